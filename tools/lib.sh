@@ -3,9 +3,12 @@
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
-# What the build links against, and what nodes are made of.
+# Debian packages that provide the build's libraries and the nodes' programs; see is_provided.
 build_packages=(libsqlite3-dev liblz4-dev pkg-config)
 node_packages=(containerd runc containernetworking-plugins nftables iproute2 procps busybox-static)
+# Searched after PATH, and for CNI plugins. Taffrail searches the same directories.
+system_directories=/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin
+cni_directories=(/usr/lib/cni /opt/cni/bin /usr/libexec/cni)
 
 fail() {
   printf '%s: %s\n' "${0##*/}" "$*" >&2
@@ -43,39 +46,101 @@ step() {
   if [ -t 1 ]; then printf '✓ %s: %s\n' "$title" "$took"; else printf '%s\n' "$took"; fi
 }
 
-# missing_packages NAME...: prints those that are not installed.
-missing_packages() {
+# has_programs NAME...: succeeds if all are in PATH or in the system directories.
+has_programs() {
   local name
   for name in "$@"; do
-    if [ "$(dpkg-query -W -f '${db:Status-Status}' "$name" 2>/dev/null)" != installed ]; then
-      printf '%s\n' "$name"
-    fi
+    PATH="$PATH:$system_directories" type -P "$name" >/dev/null || return 1
   done
 }
 
-apt_install() {
-  export DEBIAN_FRONTEND=noninteractive
-  apt-get update -q
-  apt-get install -y -q --no-install-recommends "$@"
+has_cni_plugins() {
+  local directory
+  for directory in "${cni_directories[@]}"; do
+    [ -x "$directory/ptp" ] && [ -x "$directory/host-local" ] && [ -x "$directory/loopback" ] && return
+  done
+  return 1
 }
 
-# install_packages [NAME...]: installs what is missing, also of NAME...; without root, says what
-# somebody has to install. Only what the build needs is necessary.
+# is_provided PACKAGE: succeeds if the host has the programs or libraries that Taffrail needs from
+# the package, whatever their origin. Docker's containerd.io, for one, provides containerd and runc.
+is_provided() {
+  case $1 in
+    libsqlite3-dev) pkg-config --exists sqlite3 2>/dev/null ;;
+    liblz4-dev) pkg-config --exists liblz4 2>/dev/null ;;
+    containerd) has_programs containerd containerd-shim-runc-v2 ctr ;;
+    containernetworking-plugins) has_cni_plugins ;;
+    nftables) has_programs nft ;;
+    iproute2) has_programs ip ;;
+    procps) has_programs sysctl ;;
+    busybox-static) has_programs busybox ;;
+    pkg-config | runc | iptables) has_programs "$1" ;;
+    *) [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ] ;;
+  esac
+}
+
+# missing_packages NAME...: prints the packages whose programs or libraries are missing.
+missing_packages() {
+  local name
+  for name in "$@"; do is_provided "$name" || printf '%s\n' "$name"; done
+}
+
+# apt_install ARGUMENT...: installs packages; fails rather than remove one.
+apt_install() {
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-remove --no-upgrade \
+    --no-install-recommends "$@"
+}
+
+# install_without_conflicts NAME...: installs the packages that need no other package removed.
+install_without_conflicts() {
+  local name reason installable=()
+  step "Updating the package lists" apt-get update -q
+  for name in "$@"; do
+    if reason=$(apt_install --simulate "${installable[@]}" "$name" 2>&1); then
+      installable+=("$name")
+    else
+      echo "Skipping $name (${reason##*$'\n'}). Taffrail never removes a package;" \
+        "see \"apt-get install --simulate $name\" and install its programs another way."
+    fi
+  done
+  [ ${#installable[@]} -eq 0 ] || step "Installing ${installable[*]}" apt_install "${installable[@]}"
+}
+
+# unpack_busybox DIRECTORY: unpacks busybox-static there without installing it.
+unpack_busybox() (
+  rm -rf "$1" && mkdir -p "$1" && cd "$1" &&
+    { apt-get download -q busybox-static || { apt-get update -q && apt-get download -q busybox-static; }; } &&
+    dpkg-deb -x busybox-static*.deb package && mv "$(find package -type f -name busybox -perm -u+x)" busybox
+)
+
+# provide_static_busybox: exports BUSYBOX for tools/images/build if the host's busybox is linked
+# dynamically. Installing busybox-static would remove that package.
+provide_static_busybox() {
+  local present directory="$root/.build/busybox"
+  [ -z "${BUSYBOX:-}" ] && present=$(type -P busybox) || return 0
+  [[ $(readelf -d "$present" 2>/dev/null) == *NEEDED* ]] || return 0
+  [ -x "$directory/busybox" ] || step "Unpacking busybox-static" unpack_busybox "$directory"
+  export BUSYBOX="$directory/busybox"
+}
+
+# install_packages [NAME...]: installs the missing build and node packages, and NAME... Without root
+# or apt-get it only lists them. Only a missing build package is an error.
 install_packages() {
-  if ! command -v dpkg-query >/dev/null; then
-    echo "This is no Debian: install the counterparts of ${build_packages[*]} ${node_packages[*]}"
-    return
-  fi
   local missing needed
   mapfile -t missing < <(missing_packages "${build_packages[@]}" "${node_packages[@]}" "$@")
-  [ ${#missing[@]} -gt 0 ] || return 0
-  if [ "$(id -u)" -eq 0 ]; then
-    step "Installing ${missing[*]}" apt_install "${missing[@]}"
+  if ! command -v apt-get >/dev/null; then
+    [ ${#missing[@]} -eq 0 ] ||
+      echo "Found no apt-get. Install your distribution's equivalents of: ${missing[*]}"
     return
   fi
+  if [ "$(id -u)" -eq 0 ]; then
+    [ ${#missing[@]} -eq 0 ] || install_without_conflicts "${missing[@]}"
+    provide_static_busybox
+  elif [ ${#missing[@]} -gt 0 ]; then
+    echo "Missing: ${missing[*]}. As root, run: apt-get install --no-remove ${missing[*]}"
+  fi
   mapfile -t needed < <(missing_packages "${build_packages[@]}")
-  echo "Not installed: ${missing[*]}. As root: apt-get install ${missing[*]}"
-  [ ${#needed[@]} -eq 0 ] || fail "the build needs ${needed[*]}"
+  [ ${#needed[@]} -eq 0 ] || fail "the build needs ${needed[*]}; install them and run this again"
 }
 
 require_swift() {
