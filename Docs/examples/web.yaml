@@ -1,4 +1,4 @@
-# A web server in three copies, with its configuration and one stable address.
+# A web server with three replicas, a ConfigMap and a Service.
 apiVersion: v1
 kind: Namespace
 metadata:
