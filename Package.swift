@@ -183,7 +183,8 @@ let package = Package(
       ]),
     .testTarget(name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1]),
     .testTarget(
-      name: "KubernetesAPITests", dependencies: ["KubernetesAPI", "JSONDocument", "SeededRuns"]),
+      name: "KubernetesAPITests",
+      dependencies: ["KubernetesAPI", "JSONDocument", "SeededRuns", "ChildProcesses"]),
     .testTarget(
       name: "ClusterConfigurationTests",
       dependencies: ["ClusterConfiguration", x509, asn1, crypto, cryptoExtras]),
