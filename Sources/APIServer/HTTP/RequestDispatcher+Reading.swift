@@ -62,6 +62,7 @@ extension RequestDispatcher {
     var selection = ListSelection(
       continueToken: query["continue"] ?? "", resourceVersion: query["resourceVersion"] ?? "",
       resourceVersionMatch: query["resourceVersionMatch"] ?? "")
+    selection.mayReadRestrictedHistory = call.context.user.isMaster
     // Zero and less mean no limit.
     selection.limit = max(0, Int(clamping: try Self.integer(query, "limit") ?? 0))
     _ = try Self.integer(query, "timeoutSeconds")

@@ -12,6 +12,8 @@ public struct ListSelection: Sendable {
   public var continueToken: String
   public var resourceVersion: String
   public var resourceVersionMatch: String
+  /// Whether the caller is exempt from `HistoryRestriction`.
+  var mayReadRestrictedHistory: Bool = false
 
   public init(
     labels: LabelSelector? = nil, fields: FieldSelector? = nil, limit: Int = 0,
@@ -91,12 +93,12 @@ extension Registry {
     if !selection.continueToken.isEmpty {
       let token = try ContinueToken(parsing: selection.continueToken)
       start = Key(bytes: prefix.bytes + token.after.bytes + [0])
-      reader = try await snapshot(of: token)
+      reader = try await snapshot(of: token, info, prefix: prefix, selection: selection)
       if token.revision != nil { began = token.began }
     } else if selection.resourceVersionMatch == "Exact",
       let revision = Revision(selection.resourceVersion)
     {
-      reader = try await snapshot(at: revision)
+      reader = try await snapshot(at: revision, of: info, prefix: prefix, selection: selection)
     } else {
       reader = try await self.reader(resourceVersion: selection.resourceVersion)
     }
@@ -186,7 +188,9 @@ extension Registry {
   ///
   /// - Throws: 410 where that is gone, with a token for the rest as it is now. Tokens expire though the
   ///   history may reach back further: clients learn early what they have to cope with.
-  private func snapshot(of token: ContinueToken) async throws(APIStatus) -> any KeyspaceReader {
+  private func snapshot(
+    of token: ContinueToken, _ info: ResourceInfo, prefix: Key, selection: ListSelection
+  ) async throws(APIStatus) -> any KeyspaceReader {
     guard let revision = token.revision else { return try await reader(resourceVersion: "") }
     var expired = APIStatus.expired(
       "The provided continue parameter is too old to display a consistent list result. You can start "
@@ -197,7 +201,7 @@ extension Registry {
     expired.continueToken = ContinueToken(revision: nil, after: token.after, began: 0).text
     guard WallClock.seconds() - token.began <= ContinueToken.lifetimeSeconds else { throw expired }
     do throws(APIStatus) {
-      return try await snapshot(at: revision)
+      return try await snapshot(at: revision, of: info, prefix: prefix, selection: selection)
     } catch {
       throw error.code == expired.code ? expired : error
     }

@@ -137,12 +137,22 @@ extension Registry {
   ) throws(APIStatus) -> Watch {
     let shared = events
     let takesEvents = takesEvents && !start.selection.hasSelectors && start.onlyKey == nil
+    let restriction = historyRestriction(start.info, start.selection)
+    let isRejected = LockedValue(false)
     let pump = WatchPump(loop: loop, pacer: isPaced ? pacers.pacer(of: loop) : nil) { delivery in
       switch delivery {
       case .events(var events, let upTo):
         guard upTo >= start.after else { return }
         if let first = events.first, first.revision <= start.after {
           events.removeAll { $0.revision <= start.after }
+        }
+        if let restriction {
+          // Batches can still arrive until the receiver has cancelled the watch.
+          if isRejected.get() { return }
+          guard events.allSatisfy(restriction.permits) else {
+            isRejected.set(true)
+            return receive(.failure(restriction.rejection(of: start.after)))
+          }
         }
         if takesEvents { return receive(.events(events, upTo: upTo)) }
         var changes: [WatchChange] = []
