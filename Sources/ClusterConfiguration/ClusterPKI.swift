@@ -30,7 +30,7 @@ public struct ClusterPKI: Sendable, Hashable {
   public var peerAuthority: String
   public var servers: [Server]
   public var nodes: [Node]
-  /// What API servers show to kubelets: `kube-apiserver-kubelet-client` of `system:masters`.
+  /// What API servers show to kubelets: `kube-apiserver-kubelet-client`, in no group.
   public var kubeletClient: Credential
   /// The certificate of the authority that vouches for `frontProxy` and for nothing else.
   public var frontProxyAuthority: String
@@ -150,8 +150,9 @@ extension CertificateProfile {
       isServer: true, isClient: true)
   }
 
+  /// Kubelets authorize this user through its binding to the role `system:kubelet-api-admin`.
   static let kubeletClient = CertificateProfile(
-    commonName: "kube-apiserver-kubelet-client", organization: administrators, isClient: true)
+    commonName: "kube-apiserver-kubelet-client", isClient: true)
 
   static let frontProxy = CertificateProfile(commonName: "front-proxy-client", isClient: true)
 

@@ -99,8 +99,21 @@ struct ClusterPKITests {
       try certificate(pki.admin.certificate).subject.description
         == "CN=kubernetes-admin,O=system:masters")
     let kubelet = try certificate(pki.kubeletClient.certificate)
-    #expect(kubelet.subject.description == "CN=kube-apiserver-kubelet-client,O=system:masters")
+    #expect(kubelet.subject.description == "CN=kube-apiserver-kubelet-client")
     #expect(try usages(kubelet) == [.clientAuth])
+  }
+
+  @Test func kubeletClientCertificateInSystemMastersIsReplacedWithItsKey() throws {
+    _ = try ClusterPKI.ensure(configuration: configuration, home: home)
+    let keys = KeyFolder(path: home.pkiFolder, now: Date())
+    let name = "kube-apiserver-kubelet-client"
+    let old = try keys.credential(
+      name, CertificateProfile(commonName: name, organization: "system:masters", isClient: true),
+      by: try keys.authority("ca", commonName: "taffrail-ca"))
+    let oldKey = try text(old.key)
+    let new = try ClusterPKI.ensure(configuration: configuration, home: home).kubeletClient
+    #expect(try certificate(new.certificate).subject.description == "CN=\(name)")
+    #expect(try text(new.key) != oldKey)
   }
 
   @Test func secretsAreForTheOwnerOnly() throws {

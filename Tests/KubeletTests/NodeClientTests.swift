@@ -30,7 +30,7 @@ struct NodeClientTests {
       try serializer.serialize(Certificate(pemEncoded: text))
       return ClientIdentity(certificate: serializer.serializedBytes)
     }
-    #expect(try client(keys.kubeletClient.certificate)?.isAdministrator == true)
+    #expect(try client(keys.kubeletClient.certificate)?.isAdministrator == false)
     #expect(try client(keys.admin.certificate)?.isAdministrator == true)
     let identity = try #require(try client(node.certificate))
     #expect(identity.name == "system:node:n" && !identity.isAdministrator)

@@ -83,6 +83,11 @@ enum BootstrapPolicy {
       "system:service-account-issuer-discovery", "system:service-account-issuer-discovery",
       [.group("system:serviceaccounts")]
     ),
+    // Kubelets authorize the API servers' client certificate through this binding.
+    (
+      "taffrail:apiserver-kubelet-client", "system:kubelet-api-admin",
+      [.user("kube-apiserver-kubelet-client")]
+    ),
     // A node's agent is its service proxy too, but sees no other nodes.
     ("taffrail:node-proxier", "taffrail:node-proxier", [.group(NodeIdentity.group)]),
     // What kubelets join with: a bootstrap token, later the certificate they got.
