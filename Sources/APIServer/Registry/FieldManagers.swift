@@ -81,7 +81,8 @@ final class FieldManagers: Sendable {
     guard subresource == "status" else {
       return info.subresource("status") == nil || info.writesStatus ? [] : [["status"]]
     }
-    return info.keepsMetadataOnStatus ? [["spec"], ["metadata"]] : [["spec"]]
+    let scope = MetadataScope(info, subresource: subresource)
+    return scope.preservesUserMetadata ? [["spec"], ["metadata"]] : [["spec"]]
   }
 
   private static let special: [String: [[String]]] = [

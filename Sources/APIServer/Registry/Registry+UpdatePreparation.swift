@@ -29,7 +29,9 @@ extension Registry {
       throw .preconditionFailed(
         "UID", info.gvr, namespace: old.namespace, name: name, asked: uid, found: old.uid)
     }
-    var kept = ["uid", "creationTimestamp", "generation", "resourceVersion"]
+    let kept =
+      ["uid", "creationTimestamp", "generation", "resourceVersion"]
+      + MetadataScope(info, subresource: subresource).preserved
     switch subresource {
     case _ where info.isCertificateRequests:
       CertificateRequests.prepareUpdate(
@@ -42,11 +44,6 @@ extension Registry {
       // Only status and metadata come from the caller.
       var merged = old
       merged["metadata"] = new["metadata"]
-      if info.keepsMetadataOnStatus {
-        kept += ["labels", "annotations", "finalizers", "ownerReferences"]
-      }
-      if info.gvr == .deployments { kept.append("labels") }
-      if info.isPods { kept.append("ownerReferences") }
       merged["status"] = new["status"]
       if info.isPods, merged.at("status", "qosClass") == nil {
         merged.set(old.at("status", "qosClass"), at: "status", "qosClass")

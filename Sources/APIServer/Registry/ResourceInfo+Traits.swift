@@ -50,18 +50,6 @@ extension ResourceInfo {
   /// Ranges of Service addresses have their status written with the rest, too; upstream never resets it.
   var writesStatus: Bool { groupResource == "servicecidrs.networking.k8s.io" }
 
-  /// Kinds whose metadata is no business of those who write their status.
-  var keepsMetadataOnStatus: Bool { custom != nil || Self.statusAlone.contains(groupResource) }
-
-  private static let statusAlone: Set<String> = [
-    "volumeattachments.storage.k8s.io", "resourceclaims.resource.k8s.io",
-    "flowschemas.flowcontrol.apiserver.k8s.io",
-    "prioritylevelconfigurations.flowcontrol.apiserver.k8s.io",
-    "apiservices.apiregistration.k8s.io", "servicecidrs.networking.k8s.io",
-    "mutatingadmissionpolicies.admissionregistration.k8s.io",
-    "validatingadmissionpolicies.admissionregistration.k8s.io",
-  ]
-
   /// Whether those who delete such an object may say what becomes of its dependents. Events have none.
   var hasDependents: Bool { custom != nil || resource != "events" }
 

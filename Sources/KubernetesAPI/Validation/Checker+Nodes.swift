@@ -3,7 +3,7 @@ import JSONDocument
 extension Validation.Checker {
   private static let avoidedPods = "scheduler.alpha.kubernetes.io/preferAvoidPods"
 
-  mutating func node() {
+  private mutating func nodeAnnotations() {
     if let text = object.at("metadata", "annotations", Self.avoidedPods)?.stringValue {
       do throws(JSONError) {
         _ = try JSONValue(parsing: Array(text.utf8))
@@ -13,6 +13,10 @@ extension Validation.Checker {
             "metadata.annotations.AvoidPods", .string(Self.avoidedPods), error.message))
       }
     }
+  }
+
+  mutating func node() {
+    nodeAnnotations()
     taints()
     nodeAmounts()
     if let capacity = value("status.nodeInfo.swap.capacity"), capacity.intValue ?? 1 <= 0 {
@@ -114,6 +118,7 @@ extension Validation.Checker {
   }
 
   mutating func nodeStatus() {
+    nodeAnnotations()
     nodeAmounts()
     declaredFeatures()
     var seen: Set<JSONValue> = []

@@ -3,6 +3,11 @@ import JSONDocument
 /// What a node's agent and others report of a pod.
 extension Validation.Checker {
   mutating func podStatus() {
+    let annotations = object.at("metadata", "annotations")
+    if let old, annotations != old.at("metadata", "annotations") {
+      podAnnotationsUpdate(old)
+      podAnnotations(annotations, object["spec"], "metadata.annotations")
+    }
     let status = object["status"]
     for (index, condition) in (status?["conditions"]?.arrayValue ?? []).enumerated() {
       let type = condition["type"]?.stringValue ?? ""
