@@ -46,6 +46,7 @@ final class DefinitionController: Sendable {
       guard let object = try? JSONValue(parsing: entry.value) else { continue }
       definitions.append(object)
       do throws(APIStatus) {
+        try await relocateObjects(of: object)
         if object.isBeingDeleted {
           if object.finalizers.contains(DefinitionPlanner.finalizer) {
             isWaiting = try await !finalize(object, entry) || isWaiting
@@ -155,12 +156,9 @@ final class DefinitionController: Sendable {
 
   /// The resource whose objects go; the definition need not be served any more.
   private func resource(of definition: CustomResourceDefinition) -> ResourceInfo {
-    let names =
-      definition.acceptedNames.plural.isEmpty ? definition.names : definition.acceptedNames
-    let gvr = GroupVersionResource(
-      group: definition.group, version: definition.storageVersion, resource: names.plural)
+    let gvr = definition.storageGVR
     return ResourceInfo(
-      group: gvr.group, version: gvr.version, resource: gvr.resource, kind: names.kind,
+      group: gvr.group, version: gvr.version, resource: gvr.resource, kind: definition.names.kind,
       namespaced: definition.isNamespaced, verbs: ["delete", "list"], storageGVR: gvr)
   }
 }

@@ -13,10 +13,8 @@ struct ServedDefinition: Sendable, Equatable {
   /// Nil where nothing is served.
   init?(_ object: JSONValue) {
     let definition = CustomResourceDefinition(object)
-    guard definition.isEstablished,
-      let version = definition.versions.first(where: { $0.isServed && $0.isStorage })
-        ?? definition.versions.first(where: \.isServed)
-    else { return nil }
+    let versions = definition.servedVersions
+    guard let version = versions.first(where: \.isStorage) ?? versions.first else { return nil }
     let names = definition.acceptedNames
     served = ServedResource(
       resource: GroupVersionResource(

@@ -69,16 +69,14 @@ public struct CustomCatalogue: Sendable {
     }
     let schemaRevision = isSame ? known?.schemaRevision ?? revision : revision
     var resources: [ResourceInfo] = []
-    if definition.isEstablished {
-      for version in definition.versions where version.isServed {
-        let resource = CustomResource(
-          definition, version, schema: schemas[version.name],
-          storageSchema: schemas[definition.storageVersion], rules: rules[version.name],
-          schemaRevision: schemaRevision)
-        var info = resource.info(definition)
-        info.storageVersionHash = hash(info)
-        resources.append(info)
-      }
+    for version in definition.servedVersions {
+      let resource = CustomResource(
+        definition, version, schema: schemas[version.name],
+        storageSchema: schemas[definition.storageVersion], rules: rules[version.name],
+        schemaRevision: schemaRevision)
+      var info = resource.info(definition)
+      info.storageVersionHash = hash(info)
+      resources.append(info)
     }
     return Compiled(
       revision: revision, schemaRevision: schemaRevision, definition: definition,

@@ -115,8 +115,7 @@ public final class CustomResource: Sendable {
       verbs: [
         "delete", "deletecollection", "get", "list", "patch", "create", "update", "watch",
       ], subresources: subresources,
-      storageGVR: GroupVersionResource(
-        group: group, version: definition.storageVersion, resource: names.plural))
+      storageGVR: definition.storageGVR)
     info.custom = self
     return info
   }
