@@ -27,7 +27,8 @@ struct AdmissionSubject: Sendable {
 
   /// Questions about rights and identities are no business of policies: without answers nothing works.
   var isQuestion: Bool {
-    info.group == "authorization.k8s.io" || info.group == "authentication.k8s.io"
+    info.custom == nil
+      && (info.group == "authorization.k8s.io" || info.group == "authentication.k8s.io")
   }
 
   /// What `request.kind` says.

@@ -53,7 +53,8 @@ enum CertificateRequests {
   static func organizations(of request: CertificateSigningRequest) -> [String] {
     request.subject.flatMap { attributes in
       attributes.compactMap { attribute in
-        attribute.type == .RDNAttributeType.organizationName ? String(attribute.value) : nil
+        attribute.type == .RDNAttributeType.organizationName
+          ? DirectoryString.text(of: attribute.value) : nil
       }
     }
   }
@@ -76,7 +77,7 @@ enum CertificateRequests {
     var conditions = status?["conditions"]?.arrayValue ?? []
     let fixed: [String]
     switch subresource {
-    case "approval": fixed = ["Failed"]
+    case "approval": fixed = []
     case "status":
       fixed = ["Approved", "Denied"]
       result["certificate"] = status?["certificate"]
@@ -132,8 +133,7 @@ extension Registry {
     case "status":
       guard configuration.isEnabled(AdmissionPlugin.certificateSigning),
         object.at("status", "certificate") != old.at("status", "certificate")
-          || CertificateRequests.conditions("Failed", of: object)
-            != CertificateRequests.conditions("Failed", of: old)
+          || object.at("status", "conditions") != old.at("status", "conditions")
       else { return }
       verb = "sign"
     default: return

@@ -7,7 +7,7 @@ extension Registry {
 
   /// Devices that others use are handed out in namespaces that are marked for it (KEP-5018).
   func problemsOfDeviceAccess(_ object: JSONValue, _ info: ResourceInfo) -> [FieldError] {
-    guard info.group == "resource.k8s.io" else { return [] }
+    guard info.group == "resource.k8s.io", info.custom == nil else { return [] }
     let requests: JSONValue? =
       switch info.resource {
       case "resourceclaims": object.at("spec", "devices", "requests")
@@ -19,13 +19,19 @@ extension Registry {
         $0.at("exactly", "adminAccess") == true
       })
     else { return [] }
-    let key = Key(resource: "namespaces", group: "", namespace: "", name: object.namespace)
+    // Upstream names this place for templates as well.
+    return adminAccessErrors(
+      namespace: object.namespace, field: "spec.devices.requests[\(index)].adminAccess")
+  }
+
+  /// Returns an error for `field` unless the namespace is labelled for admin access to devices.
+  func adminAccessErrors(namespace name: String, field: String) -> [FieldError] {
+    let key = Key(resource: "namespaces", group: "", namespace: "", name: name)
     let namespace = store.current().get(key).flatMap { try? JSONValue(parsing: $0.value) }
     guard namespace?.at("metadata", "labels", Self.adminLabel) != "true" else { return [] }
-    // Upstream names this place for templates as well.
     return [
       .forbidden(
-        "spec.devices.requests[\(index)].adminAccess",
+        field,
         "admin access to devices requires the `\(Self.adminLabel): true` label on the containing "
           + "namespace")
     ]

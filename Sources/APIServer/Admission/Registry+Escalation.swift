@@ -7,11 +7,15 @@ extension Registry {
   ]
 
   /// Nobody hands out more than they hold: neither by writing a role, nor by binding one.
+  ///
+  /// - Parameter requestName: the name in the request's URL. It is empty for a POST, which an
+  ///   `escalate` rule with `resourceNames` therefore does not cover.
   func checkEscalation(
-    of object: JSONValue, old: JSONValue?, _ info: ResourceInfo, _ context: RequestContext
+    of object: JSONValue, old: JSONValue?, _ info: ResourceInfo, requestName: String,
+    _ context: RequestContext
   ) throws(APIStatus) {
     guard info.group == Authorizer.group, Self.roleKinds.contains(info.resource), let access,
-      !context.user.isMaster
+      info.custom == nil, !context.user.isMaster
     else { return }
     // The garbage collector may let go of what it could not have made.
     if let old, Self.differOnlyInOwnership(object, old) { return }
@@ -25,7 +29,7 @@ extension Registry {
     }
     let wanted: [PolicyRule]
     if info.resource.hasSuffix("roles") {
-      if mayDo("escalate", info.resource, object.name) { return }
+      if mayDo("escalate", info.resource, requestName) { return }
       wanted = PolicyRule.rules(of: object)
     } else {
       let role = AccessPolicy.role(of: object)

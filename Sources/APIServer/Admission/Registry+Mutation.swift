@@ -18,15 +18,13 @@ extension Registry {
 
   /// The policies and webhooks that may change a write; nil where there are none.
   func mutators(of subject: AdmissionSubject) throws(APIStatus) -> Mutators? {
-    // Nobody may lock the way to the policies themselves.
-    guard subject.info.group != Self.policyGroup else { return nil }
     let state = store.current()
     let isForPolicies =
-      (subject.operation == .create || subject.operation == .update) && !subject.isQuestion
+      (subject.operation == .create || subject.operation == .update) && !subject.skipsPolicies
       && configuration.isEnabled(AdmissionPlugin.mutatingAdmissionPolicy)
     let bindings = isForPolicies ? state.entries(prefix: Self.mutatingBindingPrefix) : []
     let webhooks =
-      configuration.isEnabled(AdmissionPlugin.mutatingAdmissionWebhook)
+      configuration.isEnabled(AdmissionPlugin.mutatingAdmissionWebhook) && !subject.skipsWebhooks
       ? try webhooks(Self.mutatingWebhooks, state) : []
     guard !bindings.isEmpty || !webhooks.isEmpty else { return nil }
     return Mutators(bindings: bindings, webhooks: webhooks, state: state)
@@ -76,13 +74,12 @@ extension Registry {
   func judge(
     _ object: JSONValue?, old: JSONValue?, _ subject: AdmissionSubject, _ context: RequestContext
   ) async throws(APIStatus) {
-    guard subject.info.group != Self.policyGroup else { return }
     let state = store.current()
     let bindings =
-      configuration.isEnabled(AdmissionPlugin.validatingAdmissionPolicy) && !subject.isQuestion
+      configuration.isEnabled(AdmissionPlugin.validatingAdmissionPolicy) && !subject.skipsPolicies
       ? state.entries(prefix: Self.bindingPrefix) : []
     let webhooks =
-      configuration.isEnabled(AdmissionPlugin.validatingAdmissionWebhook)
+      configuration.isEnabled(AdmissionPlugin.validatingAdmissionWebhook) && !subject.skipsWebhooks
       ? try webhooks(Self.validatingWebhooks, state) : []
     guard !bindings.isEmpty || !webhooks.isEmpty else { return }
     let attributes = try attributes(of: subject, object, old: old, state, context)

@@ -66,13 +66,8 @@ extension Registry {
     guard let kind = policy.parameterKind, let reference = binding.parameters else {
       return .success([nil])
     }
-    let parts = kind.apiVersion.split(separator: "/", maxSplits: 1).map(String.init)
-    let (group, version) = parts.count == 2 ? (parts[0], parts[1]) : ("", kind.apiVersion)
-    let info =
-      catalogue.resource(group: group, version: version, kind: kind.kind)
-      ?? customResources.current().resources(group: group, version: version)
-      .first { $0.kind == kind.kind }
-    guard let info else {
+    guard let info = ParameterKind(apiVersion: kind.apiVersion, kind: kind.kind).resolve(in: self)
+    else {
       return .failure(
         ParameterProblem(
           message: "failed to find resource referenced by paramKind: "
@@ -88,6 +83,11 @@ extension Registry {
               + "cluster-scoped resources"))
       }
       namespace = name
+    } else if !reference.namespace.isEmpty {
+      // The binding's author was authorized in that namespace only.
+      return .failure(
+        ParameterProblem(
+          message: "paramRef.namespace must not be provided for a cluster-scoped `paramKind`"))
     }
     let entries =
       reference.name.isEmpty

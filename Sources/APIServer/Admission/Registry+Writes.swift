@@ -17,12 +17,14 @@ extension Registry {
     var subject: AdmissionSubject
     /// Holds while the namespace is as it was.
     var guardCompare: Compare?
+    /// Whether the request is a PUT or an apply, which was not authorized as a create.
+    var isCreateOnUpdate: Bool
   }
 
   /// Has a new object admitted, with its defaults.
   func admitted(
     _ info: ResourceInfo, namespace: String?, object: JSONValue, _ context: RequestContext,
-    isApply: Bool
+    isApply: Bool, isCreateOnUpdate: Bool
   ) async throws(APIStatus) -> AdmittedObject {
     var object = object
     let subject = AdmissionSubject(.create, info, name: object.name, namespace: namespace)
@@ -51,11 +53,12 @@ extension Registry {
       dropGivenByServer(from: &object)
       uniteOwners(of: &object, context, isAfterAdmission: true)
     }
-    try checkEscalation(of: object, old: nil, info, context)
+    try checkEscalation(
+      of: object, old: nil, info, requestName: isCreateOnUpdate ? object.name : "", context)
     return AdmittedObject(
       object: object, asked: asked, managedFields: managedFields,
       known: PodProfiles.areAnnotated(object) ? nil : known, subject: subject,
-      guardCompare: guardCompare)
+      guardCompare: guardCompare, isCreateOnUpdate: isCreateOnUpdate)
   }
 
   // MARK: Changes

@@ -148,6 +148,8 @@ enum Preparation {
       setTemplateGeneration(isChanged ? before &+ 1 : before, of: &new)
     case ("daemonsets.apps", "status"):
       new.set(old.at(path: templateGenerationPath), path: templateGenerationPath[...])
+    case ("resourceclaims.resource.k8s.io", "status"):
+      ClaimStatusChange.dropDeallocatedDevices(from: &new, old: old)
     case ("jobs.batch", _): giveLabels(to: &new)
     case (autoscalers, ""): AutoscalerConversion.keep(.status, of: old, in: &new)
     case (autoscalers, "status"): AutoscalerConversion.keep(.spec, of: old, in: &new)

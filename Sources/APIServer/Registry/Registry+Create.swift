@@ -5,11 +5,14 @@ import KubernetesAPI
 extension Registry {
   /// Creates an object.
   ///
+  /// - Parameters:
+  ///   - isApply: the request is a server-side apply, so the user needs `create` as well.
+  ///   - isUpdate: the request is a PUT, so the user needs `create` as well.
   /// - Returns: the object as stored, with its uid and resourceVersion.
   /// - Throws: 409 where the name is taken, 422 where it is invalid, 403 where admission refuses.
   public func create(
     _ info: ResourceInfo, namespace: String?, object: JSONValue, context: RequestContext,
-    isApply: Bool = false
+    isApply: Bool = false, isUpdate: Bool = false
   ) async throws(APIStatus) -> StoredObject {
     var object = object
     try checkType(of: object, info)
@@ -20,7 +23,8 @@ extension Registry {
     Preparation.nameUnnamed(&object, info)
     uniteOwners(of: &object, context)
     let new = try await admitted(
-      info, namespace: namespace, object: object, context, isApply: isApply)
+      info, namespace: namespace, object: object, context, isApply: isApply,
+      isCreateOnUpdate: isApply || isUpdate)
     let prefix = new.object.name.isEmpty ? new.object.shownName : ""
     for attempt in 0..<8 {
       var candidate = new
@@ -66,6 +70,9 @@ extension Registry {
       problemsOfCreation(object, info, context, isKnownValid: isKnownValid)
       + problemsOfDeviceAccess(object, info)
     if info.isCertificateRequests { errors += CertificateRequests.problems(of: object) }
+    if errors.isEmpty, info.isAdmissionPolicyOrBinding {
+      errors = try await parameterAuthorizationErrors(object, old: nil, info, context.user)
+    }
     if !errors.isEmpty {
       throw APIStatus.invalid(
         kind: info.kind, group: info.errorGroup, name: object.name, errors: errors)
@@ -74,6 +81,7 @@ extension Registry {
     for warning in warnings { context.warnings.add(warning) }
     var subject = new.subject
     subject.name = object.name
+    if new.isCreateOnUpdate { try authorizeCreateOnUpdate(subject, context.user) }
     try await validateCreate(object, subject, context)
     Preparation.afterAdmission(&object, info)
     if let known, !isKnownValid, warnings.isEmpty { noteValid(object, known) }

@@ -46,7 +46,7 @@ extension Registry {
       var object = object
       object.set(nil, at: "metadata", "resourceVersion")
       let created = try await create(
-        info, namespace: namespace, object: object, context: context)
+        info, namespace: namespace, object: object, context: context, isUpdate: true)
       return (created, true)
     }
   }
@@ -183,7 +183,9 @@ extension Registry {
     if !context.isPartOfAdmitted { try await admit(&new, sent: &sent, write, subject, context) }
     try checkVersion(of: sent, write, isApply: isApply)
     Preparation.forgetEmptyLists(of: &new, info)
-    if subresource.isEmpty { try checkEscalation(of: new, old: old, info, context) }
+    if subresource.isEmpty {
+      try checkEscalation(of: new, old: old, info, requestName: name, context)
+    }
     if info.isServices, subresource.isEmpty {
       given = try await provide(&new, old: old, dryRun: context.dryRun)
     }
@@ -196,6 +198,13 @@ extension Registry {
     {
       errors.append(
         .invalid("spec", before, "Pod QOS Class may not change as a result of resizing"))
+    }
+    if subresource == "status", info.gvr == .resourceClaims {
+      let verb = write.isPatch ? "patch" : "update"
+      errors = claimStatusAuthorizationErrors(new, old: old, verb: verb, context.user) + errors
+    }
+    if errors.isEmpty, subresource.isEmpty, info.isAdmissionPolicyOrBinding {
+      errors = try await parameterAuthorizationErrors(new, old: old, info, context.user)
     }
     if !errors.isEmpty {
       throw APIStatus.invalid(kind: info.kind, group: info.errorGroup, name: name, errors: errors)
