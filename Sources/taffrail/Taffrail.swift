@@ -6,16 +6,22 @@ struct Taffrail: AsyncParsableCommand {
     commandName: "taffrail",
     abstract: "A Kubernetes control plane and node agent on a replicated event log.",
     discussion: """
-      `taffrail up` starts the cluster that cluster.conf describes on this machine; kubectl drives \
-      it through the kubeconfig that it prints. `taffrail log` reads what happened, `taffrail \
-      cluster` looks at the replicas.
+      `taffrail up` starts the cluster described in cluster.conf on this machine and prints the \
+      kubeconfig path for kubectl. `taffrail log` queries the event history, and `taffrail \
+      cluster` inspects and manages the replicas.
       """,
     version: "taffrail 0.1.0 (Kubernetes 1.36)",
     subcommands: [
-      UpCommand.self, DownCommand.self, SuperviseCommand.self, EndpointCommand.self,
-      ServerCommand.self, ClusterCommand.self, LogCommand.self, BackupCommand.self,
-      BenchCommand.self, FuzzCommand.self,
-      SimulateCommand.self, TortureCommand.self, FuzzStoreCommand.self, KubeletCommand.self,
+      UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, BackupCommand.self,
+      ServerCommand.self, KubeletCommand.self, EndpointCommand.self, SuperviseCommand.self,
+    ],
+    groupedSubcommands: [
+      CommandGroup(
+        name: "Development",
+        subcommands: [
+          BenchCommand.self, SimulateCommand.self, TortureCommand.self, FuzzCommand.self,
+          FuzzStoreCommand.self,
+        ])
     ])
 
   static func main() async {
