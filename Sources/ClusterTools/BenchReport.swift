@@ -60,7 +60,7 @@ public struct BenchReport: Sendable {
       Dictionary(earlier.rows.map { ($0.key, $0.value) }, uniquingKeysWith: { _, new in new })
     }
     let rows = rows.map { row in
-      var cells = [row.part, row.name, figure(row.value), row.unit]
+      var cells = [row.part, BenchLabel.text(for: row.name), figure(row.value), row.unit]
       if hasPeer { cells += Self.pair(row.value, peer(for: row)) }
       if let before { cells += Self.pair(row.value, before[row.key]) }
       return cells
