@@ -58,7 +58,7 @@ extension ChildProcess {
   public static func start(
     _ command: [String], _ options: Options = Options()
   ) throws(StartError) -> ChildProcess {
-    precondition(!command.isEmpty, "a command has a program")
+    precondition(!command.isEmpty, "the command must not be empty")
     var environment = environment(with: options.environment)
     let path = environment["PATH"].map { $0 + ":" + systemFolders } ?? systemFolders
     environment["PATH"] = path
@@ -161,7 +161,7 @@ extension ChildProcess {
     }
     pointers.append(nil)
     return pointers.withUnsafeMutableBufferPointer { buffer in
-      guard let base = buffer.baseAddress else { preconditionFailure("it has the nil at its end") }
+      guard let base = buffer.baseAddress else { preconditionFailure("the array must end with nil") }
       return body(base)
     }
   }

@@ -23,7 +23,7 @@ public final class ChildProcess: Sendable {
 
     public var description: String {
       switch self {
-      case .exited(let status): "exited with \(status)"
+      case .exited(let status): "exited with status \(status)"
       case .killed(let signal): "killed by signal \(signal)"
       }
     }

@@ -13,7 +13,7 @@ extension ChildProcess {
       var ends: [Int32] = [0, 0]
       guard pipe(&ends) == 0 else {
         throw StartError(
-          description: "no pipe can be made: \(String(cString: strerror(errno)))",
+          description: "cannot create a pipe: \(String(cString: strerror(errno)))",
           isNotFound: false)
       }
       readingEnd = ends[0]

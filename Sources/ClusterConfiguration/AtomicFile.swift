@@ -8,7 +8,7 @@ public enum AtomicFile {
   public static func write(_ contents: String, to path: String, mode: mode_t) throws {
     let temporary = "\(path).\(getpid()).\(UInt32.random(in: 0 ... .max)).tmp"
     let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
-    guard descriptor >= 0 else { throw failure(path, "can't be written") }
+    guard descriptor >= 0 else { throw failure(path, "cannot be written") }
     var isPlaced = false
     defer {
       if !isPlaced { unlink(temporary) }
@@ -16,17 +16,17 @@ public enum AtomicFile {
     do {
       defer { close(descriptor) }
       // open() takes the umask off; the mode is to be exactly what was asked for.
-      guard fchmod(descriptor, mode) == 0 else { throw failure(path, "can't be protected") }
+      guard fchmod(descriptor, mode) == 0 else { throw failure(path, "cannot have its permissions set") }
       var bytes = Array(contents.utf8)[...]
       while !bytes.isEmpty {
         let count = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
         if count < 0 && errno == EINTR { continue }
-        guard count > 0 else { throw failure(path, "can't be written") }
+        guard count > 0 else { throw failure(path, "cannot be written") }
         bytes = bytes.dropFirst(count)
       }
-      guard fsync(descriptor) == 0 else { throw failure(path, "can't be synced") }
+      guard fsync(descriptor) == 0 else { throw failure(path, "cannot be synced") }
     }
-    guard rename(temporary, path) == 0 else { throw failure(path, "can't be replaced") }
+    guard rename(temporary, path) == 0 else { throw failure(path, "cannot be replaced") }
     isPlaced = true
     let folder = open((path as NSString).deletingLastPathComponent, O_RDONLY | O_CLOEXEC)
     if folder >= 0 {
@@ -42,17 +42,17 @@ public enum AtomicFile {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
       if errno == ENOENT || errno == ENOTDIR { return nil }
-      throw failure(path, "can't be read")
+      throw failure(path, "cannot be read")
     }
     let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
     let data: Data
     do {
       data = try handle.read(upToCount: 1 << 20) ?? Data()
     } catch {
-      throw HomeError(path: path, message: "can't be read")
+      throw HomeError(path: path, message: "cannot be read")
     }
     guard let text = String(data: data, encoding: .utf8) else {
-      throw HomeError(path: path, message: "is not text")
+      throw HomeError(path: path, message: "is not UTF-8 text")
     }
     return text
   }
@@ -63,7 +63,7 @@ public enum AtomicFile {
       try FileManager.default.createDirectory(
         atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     } catch {
-      throw HomeError(path: path, message: "can't be made a folder: \(reason(errno))")
+      throw HomeError(path: path, message: "cannot be created as a directory: \(reason(errno))")
     }
   }
 

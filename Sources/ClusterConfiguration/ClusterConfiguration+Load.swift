@@ -15,8 +15,8 @@ extension ClusterConfiguration {
       defer { try? handle.close() }
       data = try handle.read(upToCount: maximumFileBytes + 1) ?? Data()
     } catch {
-      let reason = FileManager.default.fileExists(atPath: path) ? "can't be read" : "is missing"
-      throw failure("the file \(reason); give another with --config FILE")
+      let reason = FileManager.default.fileExists(atPath: path) ? "cannot be read" : "is missing"
+      throw failure("the file \(reason); specify another with --config FILE")
     }
     guard let text = String(data: data, encoding: .utf8) else {
       throw failure("the file is not UTF-8 text")

@@ -53,7 +53,7 @@ extension ClusterConfiguration {
     let inside = podRange.map { " inside \($0)" } ?? ""
     let range = reader.value(
       section, "podRange",
-      expected: "a range of addresses\(inside), from /\(20) to /28, such as 10.244.1.0/24",
+      expected: "a CIDR range\(inside), from /\(20) to /28, such as 10.244.1.0/24",
       required: false
     ) { text -> IPv4Range? in
       guard let range = IPv4Range(text), (20...28).contains(range.prefixLength),
@@ -80,20 +80,20 @@ extension ClusterConfiguration {
     for (key, value) in mapping {
       let line = key.mark?.line ?? entry.line
       guard let name = key.scalar?.string, let text = value.scalar?.string else {
-        reader.report(line, entry.key, "a label must be a word with a word as its value")
+        reader.report(line, entry.key, "a label's key and value must be strings")
         continue
       }
       guard Label.isValidKey(name) else {
         reader.report(
           line, "\(entry.key).\(name)",
-          "not a label; expected [PREFIX/]NAME, the name of letters, digits, -, _ and ., at most 63"
+          "invalid label key; expected [PREFIX/]NAME, with at most 63 letters, digits, -, _ and . in NAME"
         )
         continue
       }
       guard Label.isValidValue(text) else {
         reader.report(
           line, "\(entry.key).\(name)",
-          "\"\(text)\" is not a label's value; expected letters, digits, -, _ and ., at most 63")
+          "\"\(text)\" is not a valid label value; expected at most 63 letters, digits, -, _ and .")
         continue
       }
       labels[name] = text

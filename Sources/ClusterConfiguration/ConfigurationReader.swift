@@ -46,7 +46,7 @@ struct ConfigurationReader {
     for (key, value) in mapping {
       let keyLine = key.mark?.line ?? section.line
       guard let name = key.scalar?.string else {
-        report(keyLine, path, "a key is \(Self.kind(of: key)); expected a word")
+        report(keyLine, path, "a key is \(Self.kind(of: key)); expected a string")
         continue
       }
       guard allowed.contains(name) else {
@@ -123,7 +123,7 @@ struct ConfigurationReader {
     for entry in found {
       if let earlier = first[entry.value] {
         report(
-          entry, "\(what) \(entry.value) is already taken by \(earlier.key) in line \(earlier.line)"
+          entry, "\(what) \(entry.value) is already used by \(earlier.key) on line \(earlier.line)"
         )
       } else {
         first[entry.value] = entry

@@ -20,13 +20,13 @@ public final class FileLock: Sendable {
 
   private init?(path: String, operation: Int32) throws {
     descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { throw AtomicFile.failure(path, "can't be opened") }
+    guard descriptor >= 0 else { throw AtomicFile.failure(path, "cannot be opened") }
     while flock(descriptor, operation) != 0 {
       if errno == EINTR { continue }
       let code = errno
       close(descriptor)
       if code == EWOULDBLOCK { return nil }
-      throw HomeError(path: path, message: "can't be locked: \(AtomicFile.reason(code))")
+      throw HomeError(path: path, message: "cannot be locked: \(AtomicFile.reason(code))")
     }
   }
 

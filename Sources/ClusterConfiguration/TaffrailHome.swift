@@ -53,7 +53,7 @@ public struct TaffrailHome: Sendable, Hashable {
       throw HomeError(
         path: path,
         message:
-          "is not empty and holds no cluster; set TAFFRAIL_HOME or dataFolder to a new folder"
+          "is not empty and contains no cluster; set TAFFRAIL_HOME or dataFolder to a new directory"
       )
     }
     for folder in [pkiFolder, logsFolder, runFolder] {
@@ -83,7 +83,7 @@ public struct TaffrailHome: Sendable, Hashable {
     else {
       throw HomeError(
         path: clusterIdentifierFile,
-        message: "is damaged; expected 16 hexadecimal digits as in the folders of the servers")
+        message: "is corrupt; expected the 16 hexadecimal digits of the cluster ID in the servers' data directories")
     }
     return identifier
   }
@@ -101,12 +101,12 @@ public struct TaffrailHome: Sendable, Hashable {
     guard FileManager.default.fileExists(atPath: path) else { return }
     guard exists, path.split(separator: "/").count >= 2 else {
       throw HomeError(
-        path: path, message: "holds no cluster (no file cluster-id); nothing was removed")
+        path: path, message: "contains no cluster (no cluster-id file); nothing was removed")
     }
     do {
       try FileManager.default.removeItem(atPath: path)
     } catch {
-      throw HomeError(path: path, message: "can't be removed: \(error.localizedDescription)")
+      throw HomeError(path: path, message: "cannot be removed: \(error.localizedDescription)")
     }
   }
 

@@ -79,17 +79,17 @@ public enum MemberRequest: Sendable, Hashable {
       (status, .object(["message": .string(message)]))
     }
     guard let json = try? JSONValue(parsing: body), let request = MemberRequest(json: json) else {
-      return failure(400, "the body is no request to change the members")
+      return failure(400, "the body is not a valid membership change request")
     }
     do throws(StoreError) {
       switch request {
       case .change(let change): _ = try await replica.changeMembership(change)
       case .transfer(let server):
         guard let status = await replica.status(), status.role == .leader else {
-          return failure(503, "this server does not lead")
+          return failure(503, "this server is not the leader")
         }
         guard status.membership.voters.contains(server) else {
-          return failure(422, "server \(server) is no voter")
+          return failure(422, "server \(server) is not a voter")
         }
         replica.transferLeadership(to: server)
       case .compact(let revision):
@@ -99,7 +99,7 @@ public enum MemberRequest: Sendable, Hashable {
       }
       return (200, await ServerStatus.json(of: replica))
     } catch .future(let current) {
-      return failure(422, "the newest revision is \(current)")
+      return failure(422, "the latest revision is \(current)")
     } catch .invalid(let reason) {
       return failure(422, reason)
     } catch .unavailable(let reason) {

@@ -9,7 +9,7 @@ extension ServiceAccountKeys {
       do {
         try complete()
       } catch {
-        logger.error("the key that signs service account tokens can't be made: \(error)")
+        logger.error("cannot generate the service account signing key: \(error)")
       }
     }
   }

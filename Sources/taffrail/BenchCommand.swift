@@ -11,7 +11,7 @@ struct BenchCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "bench",
     abstract:
-      "Measure the store, the API of one server and of three, and failover, all started for it.",
+      "Benchmark the store, the API and failover on temporary servers.",
     subcommands: [Run.self, StoreReplica.self], defaultSubcommand: Run.self)
 
   enum Part: String, ExpressibleByArgument, CaseIterable { case store, api, all }
@@ -19,50 +19,49 @@ struct BenchCommand: AsyncParsableCommand {
 
   struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Run a part of the measurements, or all.")
+      abstract: "Run the selected benchmarks.")
 
-    @Argument(help: "store, api or all.")
+    @Argument(help: "Benchmark suite to run.")
     var part: Part = .all
-    @Option(help: "Pods to create.")
+    @Option(help: "Number of pods to create.")
     var pods = 5_000
-    @Option(help: "Leaders to kill.")
+    @Option(help: "Number of leader failovers to measure.")
     var failovers = 10
-    @Option(help: "Seconds for each measurement of the store.")
+    @Option(help: "Duration of each store benchmark, in seconds.")
     var seconds = 5
-    @Option(help: "Servers whose API is measured: one, three or both.")
+    @Option(help: "Cluster size for the API benchmarks.")
     var servers: Servers = .both
-    @Option(help: "Connections over which the 32 clients of the API are spread.")
+    @Option(help: "Number of connections shared by the 32 API clients.")
     var connections = 32
-    @Option(help: "Objects with which the start of one server is timed; 0: not.")
+    @Option(help: "Number of stored objects for the startup benchmark; 0 skips it.")
     var objects = 100_000
-    @Option(help: "Informers that list and watch --informed-pods pods at one time, e.g. 1000.")
+    @Option(help: "Number of concurrent informers that list and watch pods; 0 skips them.")
     var informers = 0
-    @Option(help: "Pods for --informers.")
+    @Option(help: "Number of pods that each informer lists.")
     var informedPods = 20_000
     @Option(
       help: """
-        Numbers of writers that measure the store's writes, e.g. 1,64,1024.
+        Comma-separated writer counts for the store write benchmark.
         """)
     var writers = "1,64,1024"
     @Option(
-      help: "What of the store to measure, of: writes,reads,watches,idle,history.")
+      help: "Comma-separated store benchmarks to run: writes,reads,watches,idle,history.")
     var only: String?
     @Flag(
       help: """
-        Also measure restarts of a replica with a history of 1,000,000 events, which takes minutes \
-        and 3 GB of disk.
+        Also measure replica restarts with a history of 1,000,000 events. Takes minutes and 3 GB \
+        of disk.
         """)
     var history = false
-    @Option(help: "Also write the figures here, as JSON.")
+    @Option(help: "Also write the results to this file, as JSON.")
     var json: String?
-    @Option(help: "Print the figures of an earlier run beside, and the ratios: a file of --json.")
+    @Option(help: "Compare with the results in this file, written by an earlier --json run.")
     var compare: String?
-    @Flag(help: "Measure an etcd of three servers beside the store (Debian: etcd-server).")
+    @Flag(help: "Also benchmark a three-member etcd cluster (Debian: etcd-server).")
     var etcd = false
     @Flag(
       help: """
-        Measure a kube-apiserver with one etcd beside the server that is alone; both are looked for \
-        in PATH.
+        Also benchmark kube-apiserver with a single etcd member. Both must be in PATH.
         """)
     var kubeApiserver = false
 
@@ -73,7 +72,7 @@ struct BenchCommand: AsyncParsableCommand {
         (1...1_000_000).contains(informedPods)
       else {
         throw ValidationError(
-          "--pods and --informed-pods are 1 to 1000000, --failovers 0 to 1000, --seconds 1 to 600, "
+          "--pods and --informed-pods must be 1 to 1000000, --failovers 0 to 1000, --seconds 1 to 600, "
             + "--connections 1 to 1000, --objects 0 to 10000000, --informers 0 to 10000")
       }
       _ = try numbersOfWriters()
@@ -83,7 +82,7 @@ struct BenchCommand: AsyncParsableCommand {
     private func numbersOfWriters() throws -> [Int] {
       try writers.split(separator: ",").map { text in
         guard let number = Int(text), (1...10_000).contains(number) else {
-          throw ValidationError("--writers takes numbers of 1 to 10000, with commas between them")
+          throw ValidationError("--writers must be a comma-separated list of numbers from 1 to 10000")
         }
         return number
       }
@@ -97,7 +96,7 @@ struct BenchCommand: AsyncParsableCommand {
             guard let part = StoreBench.Part(rawValue: String(text)) else {
               throw ValidationError(
                 "--only takes \(StoreBench.Part.allCases.map(\.rawValue).joined(separator: ", ")), "
-                  + "with commas between them")
+                  + "separated by commas")
             }
             return part
           })
@@ -168,10 +167,10 @@ struct BenchCommand: AsyncParsableCommand {
 
     private static func report(_ path: String) throws -> BenchReport {
       guard let bytes = FileManager.default.contents(atPath: path) else {
-        throw LogToolError("can't read \(path)")
+        throw LogToolError("cannot read \(path); check the path given to --compare")
       }
       guard let json = try? JSONValue(parsing: Array(bytes)), let report = BenchReport(json: json)
-      else { throw LogToolError("\(path) holds no figures that --json wrote") }
+      else { throw LogToolError("\(path) is not a benchmark results file; write one with --json") }
       return report
     }
 

@@ -5,16 +5,17 @@ import Foundation
 extension ClusterCommand {
   struct Watch: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Follow the replicas: role, term, commit, lag, writes a second, log size.",
+      abstract: "Watch the replicas: role, term, commit, lag, write rate and log size.",
       discussion: """
-        A terminal is redrawn in place, with a bar for each replica that catches up or receives \
-        the state; Ctrl-C ends it. Into a pipe or a file each look is printed below the last one.
+        On a terminal, redraws the table in place, with a progress bar for each replica that is \
+        catching up or receiving a snapshot. In a pipe or file, appends each update. Press Ctrl-C \
+        to stop.
         """)
 
     @OptionGroup var options: ConfigurationOptions
-    @Option(name: .shortAndLong, help: "Seconds between two looks.")
+    @Option(name: .shortAndLong, help: "Seconds between updates.")
     var interval = 1.0
-    @Option(help: "How many looks; without it, until it is ended.")
+    @Option(help: "Exit after this many updates (default: run until interrupted).")
     var count: Int?
 
     func validate() throws {

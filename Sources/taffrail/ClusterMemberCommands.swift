@@ -8,16 +8,16 @@ import Raft
 extension ClusterCommand {
   struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Take in a server: it receives the log, and then a vote.",
+      abstract: "Add a server as a learner and promote it once it has caught up.",
       discussion: """
-        First name the server in cluster.conf, with its addresses, then run this, then start the \
-        server: taffrail server --id ID. It follows the log as a learner, and gets its vote when \
-        it has all of it.
+        Add the server and its addresses to cluster.conf, run this command, then start the server \
+        with `taffrail server --id ID`. It replicates the log as a learner and becomes a voter \
+        once it has caught up.
         """)
 
     @OptionGroup var options: ConfigurationOptions
-    @Argument(help: "The server's id in cluster.conf.") var id: Int
-    @Flag(help: "It stays a learner until `taffrail cluster promote`.") var learner = false
+    @Argument(help: "Server ID, as listed in cluster.conf.") var id: Int
+    @Flag(help: "Keep it a learner until `taffrail cluster promote`.") var learner = false
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
@@ -32,10 +32,10 @@ extension ClusterCommand {
 
   struct Promote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Give a learner a vote, as soon as it has the log.")
+      abstract: "Promote a learner to voter once it has caught up.")
 
     @OptionGroup var options: ConfigurationOptions
-    @Argument(help: "The server's id.") var id: Int
+    @Argument(help: "Server ID.") var id: Int
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
@@ -47,14 +47,14 @@ extension ClusterCommand {
 
   struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Take a server out of the cluster.",
+      abstract: "Remove a server from the cluster.",
       discussion: """
-        If it leads, another one takes over. Stop the server afterwards, and take it out of \
-        cluster.conf.
+        If the server is the leader, another server takes over. Afterwards, stop the server and \
+        remove it from cluster.conf.
         """)
 
     @OptionGroup var options: ConfigurationOptions
-    @Argument(help: "The server's id.") var id: Int
+    @Argument(help: "Server ID.") var id: Int
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
@@ -66,15 +66,15 @@ extension ClusterCommand {
 
   struct Replace: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Have a new server take the place of another.",
+      abstract: "Replace a server with a new one.",
       discussion: """
-        First name the new server in cluster.conf, then run this, then start it. When it has the \
-        log, it gets the vote of the other, which leaves in the same step.
+        Add the new server to cluster.conf, run this command, then start the new server. Once it \
+        has caught up, a single membership change makes it a voter and removes the old server.
         """)
 
     @OptionGroup var options: ConfigurationOptions
-    @Argument(help: "The id of the server that goes.") var id: Int
-    @Argument(help: "The id of the new server in cluster.conf.") var successor: Int
+    @Argument(help: "ID of the server to remove.") var id: Int
+    @Argument(help: "ID of the new server, as listed in cluster.conf.") var successor: Int
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
@@ -90,10 +90,10 @@ extension ClusterCommand {
 
   struct Transfer: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Have another server lead.")
+      abstract: "Transfer leadership to another server.")
 
     @OptionGroup var options: ConfigurationOptions
-    @Argument(help: "The id of the server that shall lead.") var id: Int
+    @Argument(help: "ID of the new leader.") var id: Int
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
@@ -105,18 +105,18 @@ extension ClusterCommand {
 extension ClusterCommand {
   struct Compact: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Forget the history before a revision, on all servers.",
+      abstract: "Discard the history before a revision on all servers.",
       discussion: """
-        What is beyond logRetention of cluster.conf goes by itself. \
-        After this no state before the revision can be read, and no watch begins before it: \
-        clients that ask for it are told to list anew (410). The present stays as it is.
+        History older than logRetention in cluster.conf is compacted automatically. After \
+        compaction, reads and watches at earlier revisions fail with 410 Gone, and clients relist. \
+        The current state is unaffected.
         """)
 
     @OptionGroup var options: ConfigurationOptions
-    @Argument(help: "The oldest revision that is kept.") var revision: UInt64
+    @Argument(help: "Oldest revision to keep.") var revision: UInt64
 
     func validate() throws {
-      guard revision > 0 else { throw ValidationError("revisions begin with 1") }
+      guard revision > 0 else { throw ValidationError("the revision must be at least 1") }
     }
 
     func run() async throws {
@@ -125,13 +125,13 @@ extension ClusterCommand {
         configuration: configuration, home: home, userAgent: "taffrail-cluster")
       defer { clients.shutDown() }
       let oldest = try await clients.compact(MemberRequest.compact(to: revision).json)
-      print("the history begins with revision \(oldest) now")
+      print("compacted; the oldest revision is now \(oldest)")
     }
   }
 }
 
 struct WaitOptions: ParsableArguments {
-  @Option(name: .long, help: "How many seconds to wait until it is so; 0: not at all.")
+  @Option(name: .long, help: "Seconds to wait for the change to complete; 0 does not wait.")
   var wait = 60
 
   func validate() throws {
@@ -170,7 +170,7 @@ struct MemberChange {
       configuration: configuration, home: home, userAgent: "taffrail-cluster")
     defer { clients.shutDown() }
     let status = await clients.status()
-    if status.leader?.id == id { return print("server \(id) leads already") }
+    if status.leader?.id == id { return print("server \(id) is already the leader") }
     _ = try await clients.changeMembers(MemberRequest.transfer(to: ReplicaID(clamping: id)).json)
     try await clients.waitForMembers(seconds: waiting.wait, "server \(id)") { status in
       (status.leader?.id == id, status.replicas.first { $0.id == id }?.role ?? "unknown")

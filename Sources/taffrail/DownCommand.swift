@@ -7,12 +7,12 @@ struct DownCommand: AsyncParsableCommand {
     commandName: "down",
     abstract: "Stop everything that `taffrail up` started.",
     discussion: """
-      Finds processes by their pid files, also if the supervisor was killed, and takes the nodes' \
-      networks and containers apart. Running it again is harmless.
+      Stops the processes named in the pid files, even if the supervisor was killed, and removes \
+      the nodes' networks and containers. Safe to run repeatedly.
       """)
 
   @OptionGroup var options: ConfigurationOptions
-  @Flag(help: "Also remove the cluster's folder: all its state, keys and logs.")
+  @Flag(help: "Also delete the cluster directory, with all data, keys and logs.")
   var wipe = false
 
   func run() async throws {

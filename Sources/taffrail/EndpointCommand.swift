@@ -5,8 +5,8 @@ import LocalCluster
 struct EndpointCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "endpoint",
-    abstract: "Relay the API's one address to whichever API servers are alive.",
-    discussion: "TLS stays between client and API server. `taffrail up` starts it.")
+    abstract: "Load-balance the cluster's API address across the healthy API servers.",
+    discussion: "Forwards TCP without terminating TLS. Started by `taffrail up`.")
 
   @OptionGroup var options: ConfigurationOptions
   @OptionGroup var logFormat: LogFormatOptions

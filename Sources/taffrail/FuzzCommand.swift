@@ -6,20 +6,20 @@ import Foundation
 struct FuzzCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "fuzz-api",
-    abstract: "Send malformed requests to an API server that is started for it.",
+    abstract: "Send malformed requests to a temporary API server.",
     discussion: """
-      Each must be refused with 4xx or a closed connection, and the server must live, without \
-      growing. The same seed always sends the same. The exit code is 1 if anything was not so.
+      The server must reject each request with a 4xx response or by closing the connection, and \
+      must not crash or leak memory. Exits with status 1 if a check fails.
       """)
 
-  @Option(help: "How many requests.")
+  @Option(help: "Number of requests.")
   var count = 10_000
 
-  @Option(help: "What they follow from.")
+  @Option(help: "Random seed; the same seed repeats the run.")
   var seed: UInt64 = 1
 
   func validate() throws {
-    if !(10...100_000_000).contains(count) { throw ValidationError("--count is 10 to 100000000") }
+    if !(10...100_000_000).contains(count) { throw ValidationError("--count must be 10 to 100000000") }
   }
 
   func run() async throws {
@@ -34,8 +34,8 @@ struct FuzzCommand: AsyncParsableCommand {
     print(
       """
       seed \(seed): \(outcome.requests) requests, \(outcome.connections) broken connections
-      answers: \(statuses.joined(separator: ", "))
-      memory: \(figure(outcome.megabytesBefore)) MB after a tenth, \
+      responses: \(statuses.joined(separator: ", "))
+      memory: \(figure(outcome.megabytesBefore)) MB after 10% of the run, \
       \(figure(outcome.megabytesAfter)) MB at the end
       open descriptors: \(outcome.descriptorsBefore), \(outcome.descriptorsAfter)
       """)

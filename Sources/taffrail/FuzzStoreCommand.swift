@@ -6,28 +6,28 @@ import Foundation
 struct FuzzStoreCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "fuzz-store",
-    abstract: "Feed changed bytes to everything that reads a disk or the network.",
+    abstract: "Fuzz the store's disk and network decoders.",
     discussion: """
-      Frames and messages of peers, logs (also behind right checksums), transactions, memberships, \
-      votes, states on their way, projections, backups, the files of a replica's folder, bodies and \
-      parameters of requests. None may stop the process. Each case follows from the seed and its \
-      number; where one stops the process its number is printed, and --from N --count 1 tries it \
-      again. The exit code is not 0 if anything was wrong.
+      Mutates peer frames and messages, log segments (also with valid checksums), transactions, \
+      memberships, votes, snapshots, projections, backups, data directory files, and request \
+      bodies and parameters. No input may crash the process. The seed and the case number \
+      determine each case. After a crash, the case number is printed; repeat it with --from N \
+      --count 1. Exits with a nonzero status if a check fails.
       """)
 
-  @Option(help: "How many cases.")
+  @Option(help: "Number of cases.")
   var count = 1_000_000
 
-  @Option(help: "What they follow from.")
+  @Option(help: "Random seed; the same seed repeats the run.")
   var seed: UInt64 = 1
 
-  @Option(help: "The number of the first.")
+  @Option(help: "First case number.")
   var from = 0
 
   func validate() throws {
-    if !(1...1_000_000_000).contains(count) { throw ValidationError("--count is 1 to 1000000000") }
+    if !(1...1_000_000_000).contains(count) { throw ValidationError("--count must be 1 to 1000000000") }
     if !(0...1_000_000_000_000).contains(from) {
-      throw ValidationError("--from is 0 to 1000000000000")
+      throw ValidationError("--from must be 0 to 1000000000000")
     }
   }
 
@@ -41,7 +41,7 @@ struct FuzzStoreCommand: ParsableCommand {
     }
     let cases = outcome.cases.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     print(
-      "seed \(seed): \(outcome.total) cases, none stopped the process (\(cases.joined(separator: ", ")))"
+      "seed \(seed): \(outcome.total) cases, no crashes (\(cases.joined(separator: ", ")))"
     )
     for violation in outcome.violations { print("WRONG: \(violation)") }
     if !outcome.violations.isEmpty { throw ExitCode(1) }

@@ -12,7 +12,7 @@ struct LogFormatOptions: ParsableArguments {
 
   @Option(
     name: .long,
-    help: "text, or json: one object a line. TAFFRAIL_LOG_FORMAT says it for all processes.")
+    help: "Log format (json: one object per line). TAFFRAIL_LOG_FORMAT sets it for all processes.")
   var logFormat: Format?
 
   private var isJSON: Bool {

@@ -7,17 +7,17 @@ import Logging
 struct ServerCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "server",
-    abstract: "Run one server: a replica of the store, an API server, controllers and a scheduler.")
+    abstract: "Run one server: store replica, API server, controllers and scheduler.")
 
   @OptionGroup var options: ConfigurationOptions
-  @OptionGroup(title: "Without a cluster.conf") var standalone: StandaloneOptions
+  @OptionGroup(title: "Standalone mode") var standalone: StandaloneOptions
   @OptionGroup var logFormat: LogFormatOptions
-  @Option(help: "Which of cluster.conf's servers this is.")
+  @Option(help: "ID of this server in cluster.conf.")
   var id: Int?
 
   func validate() throws {
     if !standalone.standalone, id == nil {
-      throw ValidationError("--id N must say which of the servers this is")
+      throw ValidationError("--id is required; give a server ID from cluster.conf, or use --standalone")
     }
   }
 

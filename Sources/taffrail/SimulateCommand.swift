@@ -7,44 +7,44 @@ import Synchronization
 struct SimulateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "simulate",
-    abstract: "Run replicas of the store through simulated faults.",
+    abstract: "Run the store in a deterministic simulation with injected faults.",
     discussion: """
-      Everything follows from the seed: the same one always tells the same story. With --seed,
-      prints what happens, one line an event; with --from and --count, runs many and prints those
-      that fail. The exit code is 1 if any does. --mutants tests the checks themselves.
+      The same seed repeats the same run. With --seed, prints a trace with one event per line. \
+      With --from and --count, runs a range of seeds and prints the failures. Exits with status 1 \
+      if a seed fails. --mutants tests the invariant checks themselves.
       """)
 
-  @Option(help: "Replay one seed and print what happens.")
+  @Option(help: "Replay one seed and print its trace.")
   var seed: UInt64?
 
-  @Option(help: "The first seed to run.")
+  @Option(help: "First seed to run.")
   var from: UInt64 = 1
 
-  @Option(help: "How many seeds to run.")
+  @Option(help: "Number of seeds to run.")
   var count: Int = 1_000
 
-  @Option(help: "Threads that run seeds at once; by default one for each processor.")
+  @Option(help: "Number of worker threads (default: one per CPU).")
   var workers: Int?
 
   @Option(
     help: ArgumentHelp(
-      "One of \(SimulationOptions.Scenario.allCases.map(\.rawValue).joined(separator: ", ")).",
-      discussion: "Without it each seed has its own."))
+      "Fault scenario: \(SimulationOptions.Scenario.allCases.map(\.rawValue).joined(separator: ", ")).",
+      discussion: "By default, the seed selects the scenario."))
   var scenario: SimulationOptions.Scenario?
 
-  @Flag(help: "With --seed, print only what came of it.")
+  @Flag(help: "With --seed, print only the result.")
   var quiet = false
 
   @Flag(
     help: """
-      Switch off one rule of the consensus at a time, such as that votes are written before they are \
-      given: a check must fail each time. The exit code is 1 where none does.
+      Disable one consensus rule at a time, such as persisting a vote before granting it, and \
+      expect an invariant check to fail. Exits with status 1 if a mutant goes undetected.
       """)
   var mutants = false
 
   func validate() throws {
     if mutants, seed != nil || scenario != nil {
-      throw ValidationError("--mutants has seeds and scenarios of its own")
+      throw ValidationError("--mutants cannot be combined with --seed or --scenario")
     }
     if count < 1 { throw ValidationError("--count must be at least 1") }
     if let workers, workers < 1 { throw ValidationError("--workers must be at least 1") }
@@ -75,14 +75,14 @@ struct SimulateCommand: ParsableCommand {
     for mutant in SimulationMutant.all {
       let summary = mutant.run(workers: threads)
       if let found = summary.failures.first {
-        print("noticed: \(mutant): seed \(found.seed): \(found.failure ?? "")")
+        print("detected: \(mutant): seed \(found.seed): \(found.failure ?? "")")
       } else {
         unnoticed += 1
-        print("NOT NOTICED: \(mutant): \(summary.seeds) seeds run clean")
+        print("NOT DETECTED: \(mutant): \(summary.seeds) seeds passed")
       }
       fflush(nil)
     }
-    print("\(SimulationMutant.all.count) rules switched off, \(unnoticed) not noticed")
+    print("\(SimulationMutant.all.count) mutants, \(unnoticed) not detected")
     if unnoticed > 0 { throw ExitCode.failure }
   }
 
@@ -95,7 +95,7 @@ struct SimulateCommand: ParsableCommand {
       if !outcome.succeeded {
         print("\(outcome)\n  replay with: tools/simulate --seed \(outcome.seed)")
       } else if number.isMultiple(of: 1_000) {
-        print("\(number) seeds, the last one \(outcome.seed)")
+        print("\(number) seeds run, latest \(outcome.seed)")
       } else {
         return
       }

@@ -5,8 +5,8 @@ import LocalCluster
 struct SuperviseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "supervise",
-    abstract: "Keep the cluster's processes running until told to stop (SIGTERM).",
-    discussion: "`taffrail up` starts it in the background; its log is logs/supervisor.log.")
+    abstract: "Run the cluster's processes and restart them on exit, until SIGTERM.",
+    discussion: "Started in the background by `taffrail up`. Logs to logs/supervisor.log.")
 
   @OptionGroup var options: ConfigurationOptions
   @OptionGroup var logFormat: LogFormatOptions

@@ -8,30 +8,30 @@ import LogTools
 struct TortureCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "torture",
-    abstract: "Kill, stop and cut off three servers under load, and check all that they answered.",
+    abstract: "Check linearizability of three servers under crashes and partitions.",
     discussion: """
-      Three servers are started for it. Clients create, update, read and delete a few keys through \
-      all of them, and watches follow, while servers are killed (SIGKILL), stopped (SIGSTOP) and, as \
-      root, cut off from each other or made to lose packets (network namespaces, nftables). \
-      Afterwards the answers must be linearizable, and the watches ordered, unique, complete, \
-      resumable, right about bookmarks and previous values. If anything is not, it is printed, \
-      everything that was seen is written to a file, and the exit code is 1. Servers, faults and \
-      clients follow from the seed, but how they meet does not.
+      Starts three temporary servers. Clients create, update, read, delete and watch a few keys \
+      through all of them, while servers are killed (SIGKILL), paused (SIGSTOP) and, when run as \
+      root, partitioned or subjected to packet loss (network namespaces, nftables). Responses must \
+      be linearizable. Watches must be ordered, free of duplicates, complete and resumable, with \
+      correct bookmarks and previous values. On a violation, prints it, writes the history to a \
+      file and exits with status 1. The seed determines the faults and operations, but not their \
+      interleaving.
       """)
 
-  @Option(help: "How long the faults go on.")
+  @Option(help: "Duration of fault injection, in seconds.")
   var seconds = 60
 
-  @Option(help: "What faults and operations follow from.")
+  @Option(help: "Random seed for faults and operations.")
   var seed: UInt64 = 1
 
-  @Option(help: "Write all that was seen here, one JSON object a line, also if all is well.")
+  @Option(help: "Write the history to this file as JSON Lines, even if all checks pass.")
   var history: String?
 
-  @Flag(help: "Don't drop packets, so that root is not needed.")
+  @Flag(help: "Skip network faults, which require root.")
   var loopback = false
 
-  @Flag(help: "Have the leader answer reads by its lease, as with leaseReads in cluster.conf.")
+  @Flag(help: "Use lease-based reads on the leader, like leaseReads in cluster.conf.")
   var leaseReads = false
 
   /// Set for the process that has namespaces of its own.
@@ -39,13 +39,13 @@ struct TortureCommand: AsyncParsableCommand {
   var isolated = false
 
   func validate() throws {
-    if !(1...86_400).contains(seconds) { throw ValidationError("--seconds is 1 to 86400") }
+    if !(1...86_400).contains(seconds) { throw ValidationError("--seconds must be 1 to 86400") }
   }
 
   func run() async throws {
     if !isolated, !loopback {
       if let reason = Self.missing {
-        print("packets are not dropped: \(reason)")
+        print("network faults are disabled: \(reason)")
       } else {
         throw ExitCode(try rerunIsolated())
       }
@@ -62,7 +62,7 @@ struct TortureCommand: AsyncParsableCommand {
     let failed = !outcome.violations.isEmpty || outcome.undecided > 0
     if let file = history ?? (failed ? "torture-\(seed).jsonl" : nil) {
       try outcome.history.write(toFile: file, atomically: true, encoding: .utf8)
-      print("all that was seen is in \(file)")
+      print("history written to \(file)")
     }
     if failed { throw ExitCode(1) }
   }
@@ -70,34 +70,34 @@ struct TortureCommand: AsyncParsableCommand {
   private func report(_ outcome: TortureRun.Outcome) {
     print(
       """
-      seed \(seed): \(outcome.faults) faults in \(seconds) s\
-      \(outcome.dropsPackets ? "" : ", none of them lost packets")
+      seed \(seed): \(outcome.faults) faults in \(seconds) \
+      s\(outcome.dropsPackets ? "" : ", no network faults")
       operations: \(outcome.operations), of which \(outcome.unknown) with unknown outcome
       watched events: \(outcome.events), watches resumed \(outcome.resumptions) times
       """)
     for (fault, times) in outcome.failoverMilliseconds.sorted(by: { $0.key < $1.key }) {
       print(
-        "\(fault): writes went on elsewhere after \(figure(LatencySummary.median(times))) ms "
-          + "(median of \(times.count)), at most \(figure(times.max() ?? 0)) ms")
+        "\(fault): writes resumed on another server after \(figure(LatencySummary.median(times))) ms "
+          + "(median of \(times.count)), maximum \(figure(times.max() ?? 0)) ms")
     }
     if outcome.undecided > 0 {
-      print("UNDECIDED: \(outcome.undecided) keys had more histories than could be tried")
+      print("UNDECIDED: \(outcome.undecided) keys exceeded the linearizability search limit")
     }
     for violation in outcome.violations { print("WRONG: \(violation)") }
     if outcome.violations.isEmpty, outcome.undecided == 0 {
-      print("every answer is linearizable, and every watch saw what it should")
+      print("all responses are linearizable and all watch checks passed")
     }
   }
 
   /// Why packets can't be dropped here.
   private static var missing: String? {
-    guard geteuid() == 0 else { return "that needs root" }
+    guard geteuid() == 0 else { return "they require root" }
     let path = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
     for tool in ["unshare", "nsenter", "ip", "nft"] {
       let isThere = path.contains {
         FileManager.default.isExecutableFile(atPath: "\($0)/\(tool)")
       }
-      if !isThere { return "there is no \(tool)" }
+      if !isThere { return "\(tool) is not in PATH" }
     }
     return nil
   }

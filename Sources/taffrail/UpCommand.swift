@@ -5,15 +5,15 @@ import LocalCluster
 struct UpCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "up",
-    abstract: "Start the cluster that cluster.conf describes on this machine.",
+    abstract: "Start the cluster described in cluster.conf on this machine.",
     discussion: """
-      Makes keys, starts the servers, the endpoint and the nodes under a supervisor, and waits \
-      until the API answers and the nodes are Ready. Running it again is harmless. `tools/up` also \
-      installs what is missing, and builds.
+      Generates keys and certificates, starts the servers, the API endpoint and the nodes under a \
+      supervisor, and waits until the API and the nodes are ready. Safe to run repeatedly. \
+      `tools/up` also installs missing dependencies and builds Taffrail.
       """)
 
   @OptionGroup var options: ConfigurationOptions
-  @Option(help: "A folder of image archives (*.tar) that every node gets.")
+  @Option(help: "Directory of image archives (*.tar) to import on every node.")
   var images: String?
 
   func run() async throws {

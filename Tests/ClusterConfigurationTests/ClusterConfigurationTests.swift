@@ -88,7 +88,7 @@ struct ClusterConfigurationTests {
     ("name: test", "name: [a]", "c:1: name: a list found; expected a name"),
     ("id: 2", "id: two", "c:6: servers[1].id: \"two\" is not allowed; expected a number from 1"),
     ("id: 2", "id: 0", "c:6: servers[1].id: \"0\" is not allowed"),
-    ("id: 2", "id: 1", "c:6: servers[1].id: the id 1 is already taken by servers[0].id in line 3"),
+    ("id: 2", "id: 1", "c:6: servers[1].id: the id 1 is already used by servers[0].id on line 3"),
     (
       "127.0.0.1:7102", "127.0.0.1",
       "c:7: servers[1].peerAddress: \"127.0.0.1\" is not allowed; expected HOST:PORT"
@@ -97,8 +97,8 @@ struct ClusterConfigurationTests {
     ("127.0.0.1:7102", "300.0.0.1:7102", "c:7: servers[1].peerAddress: \"300.0.0.1:7102\""),
     (
       "127.0.0.1:7102", "127.0.0.1:7443",
-      "c:7: servers[1].peerAddress: the address 127.0.0.1:7443 is already taken by "
-        + "servers[0].apiAddress in line 5"
+      "c:7: servers[1].peerAddress: the address 127.0.0.1:7443 is already used by "
+        + "servers[0].apiAddress on line 5"
     ),
     ("    apiAddress: 127.0.0.1:7444\n", "", "c:6: servers[1].apiAddress: is missing"),
     ("peerAddress: 127.0.0.1:7102", "peeraddress: 127.0.0.1:7102", "did you mean peerAddress?"),
@@ -111,19 +111,19 @@ struct ClusterConfigurationTests {
     ("10.244.0.0/16", "10.244.0.0/30", "c:13: podRange: \"10.244.0.0/30\" is not allowed"),
     ("10.96.0.0/16", "10.244.128.0/20", "c:14: serviceRange: 10.244.128.0/20 overlaps podRange"),
     ("172.29.66.0/24", "10.96.4.0/24", "c:15: nodeNetwork: 10.96.4.0/24 overlaps serviceRange"),
-    ("name: worker-2", "name: worker-1", "c:18: nodes[1].name: the name worker-1 is already taken"),
+    ("name: worker-2", "name: worker-1", "c:18: nodes[1].name: the name worker-1 is already used"),
     ("name: worker-2", "labels: {a: b}", "c:18: nodes[1].name: is missing"),
     (
       "- name: worker-2", "- name: worker-2\n    podRange: 10.1.1.0/24",
-      "c:19: nodes[1].podRange: \"10.1.1.0/24\" is not allowed; expected a range of addresses inside"
+      "c:19: nodes[1].podRange: \"10.1.1.0/24\" is not allowed; expected a CIDR range inside"
     ),
     (
       "- name: worker-2", "- name: worker-2\n    labels: {\"a b\": c}",
-      "c:19: nodes[1].labels.a b: not a label"
+      "c:19: nodes[1].labels.a b: invalid label key"
     ),
     (
       "- name: worker-2", "- name: worker-2\n    labels:\n      a: \"b c\"",
-      "c:20: nodes[1].labels.a: \"b c\" is not a label's value"
+      "c:20: nodes[1].labels.a: \"b c\" is not a valid label value"
     ),
     ("name: test", "name: test\nhollowNodes: -1", "c:2: hollowNodes: \"-1\" is not allowed"),
     (
@@ -198,6 +198,6 @@ struct ClusterConfigurationTests {
     }
     #expect(
       error?.description
-        == "/nonexistent/cluster.conf: the file is missing; give another with --config FILE")
+        == "/nonexistent/cluster.conf: the file is missing; specify another with --config FILE")
   }
 }

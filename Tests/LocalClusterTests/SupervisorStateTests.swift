@@ -67,7 +67,7 @@ struct SupervisorStateTests {
     let actions = state.startFailed("server-1", reason: "no such file", nowMilliseconds: 5)
     #expect(
       actions == [
-        .report("server-1: can't be started: no such file; starting it again in 50 ms")
+        .report("server-1: cannot start: no such file; restarting in 50 ms")
       ])
     #expect(state.tick(nowMilliseconds: 55) == [.launch(server)])
   }

@@ -92,7 +92,7 @@ struct AbuseTests {
     let process = try ServerProcess(
       ["fuzz-api", "--count", "1500", "--seed", "20261124"],
       environment: ["TMPDIR": folder.path])
-    try await process.ended().expect("answers: ", "400: ", status: 0)
+    try await process.ended().expect("responses: ", "400: ", status: 0)
   }
 
   private static func residentKilobytes(_ pid: Int32) throws -> Int {

@@ -27,11 +27,11 @@ struct ConfigurationTests {
     ),
     (
       "duplicate id", "id: 2", "id: 1",
-      ["FILE:6: servers[1].id: the id 1 is already taken by servers[0].id in line 3"]
+      ["FILE:6: servers[1].id: the id 1 is already used by servers[0].id on line 3"]
     ),
     (
       "duplicate address", "127.0.0.1:2703", "127.0.0.1:2701",
-      ["FILE:7: servers[1].peerAddress: the address 127.0.0.1:2701 is already taken"]
+      ["FILE:7: servers[1].peerAddress: the address 127.0.0.1:2701 is already used"]
     ),
     (
       "overlapping ranges", "10.96.0.0/16", "10.244.128.0/20",
@@ -83,14 +83,14 @@ struct ConfigurationTests {
       ["server", "--config", folder.path + "/none.conf", "--id", "1"],
       environment: ["TAFFRAIL_HOME": folder.path + "/home"]
     ).ended()
-    end.expect(folder.path + "/none.conf: the file is missing; give another with --config FILE")
+    end.expect(folder.path + "/none.conf: the file is missing; specify another with --config FILE")
   }
 
   @Test func anIDThatIsNotInTheFileIsRefusedWithThoseThatAre() async throws {
     let home = try ServerHome(ids: [1, 4])
     try await home.start(9).ended().expect("has no server with id 9; its ids are 1, 4")
     try await ServerProcess(["server", "--config", home.configuration]).ended().expect(
-      "--id N must say which of the servers this is", "Usage: taffrail server", status: 64)
+      "--id is required; give a server ID from cluster.conf", "Usage: taffrail server", status: 64)
   }
 
   @Test func controllersThatAreUnknownAreRefusedWithThoseThatAre() async throws {

@@ -20,7 +20,7 @@ import Testing
     let process = try ServerProcess(
       ["torture", "--history", history] + options, environment: ["TMPDIR": folder.path])
     let end = try await process.ended()
-    end.expect("every answer is linearizable, and every watch saw what it should", status: 0)
+    end.expect("all responses are linearizable and all watch checks passed", status: 0)
     let lines = try String(contentsOfFile: history, encoding: .utf8).split(separator: "\n")
     // It is no success to have done nothing.
     #expect(lines.count { $0.contains("\"input\":") } > 20, "\(end)")
@@ -33,7 +33,7 @@ import Testing
     .enabled(if: canDropPackets, "dropping packets needs root, unshare, nsenter, ip and nft"))
   func answersAreLinearizableWhileServersAreCutOffKilledAndStopped() async throws {
     let end = try await torture(["--seconds", "25", "--seed", "1"])
-    #expect(!end.output.contains("none of them lost packets"))
+    #expect(!end.output.contains("no network faults"))
   }
 
   /// Also where nobody is asked for a read. That leases are in force shows in elections: whoever has
@@ -42,10 +42,10 @@ import Testing
     let end = try await torture(["--seconds", "12", "--seed", "9", "--loopback", "--lease-reads"])
     let kills = try #require(
       end.output.split(separator: "\n").first {
-        $0.hasPrefix("killLeader: writes went on elsewhere")
+        $0.hasPrefix("killLeader: writes resumed on another server")
       },
       "\(end)")
-    let figure = String(kills.split(separator: " ")[6].filter { $0 != "," })
+    let figure = String(kills.split(separator: " ")[7].filter { $0 != "," })
     let milliseconds = try #require(Double(figure), "\(kills)")
     #expect(milliseconds > 200, "\(kills)")
   }

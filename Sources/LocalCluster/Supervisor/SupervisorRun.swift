@@ -14,7 +14,7 @@ public enum SupervisorRun {
   ) async throws {
     let home = plan.home
     guard let lock = try FileLock.attempt(path: "\(home.runFolder)/supervisor.lock") else {
-      throw HomeError(path: home.path, message: "another supervisor runs this cluster already")
+      throw HomeError(path: home.path, message: "another supervisor is already running this cluster")
     }
     defer { withExtendedLifetime(lock) {} }
     if let own = ProcessIdentity.running(pid: getpid()) {

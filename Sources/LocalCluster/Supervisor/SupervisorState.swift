@@ -82,7 +82,7 @@ public struct SupervisorState: Sendable {
     if let adopted {
       entries.append(
         Entry(specification: specification, phase: .running(adopted, sinceMilliseconds: now)))
-      return [.report("\(specification.name): runs already as process \(adopted.pid)")]
+      return [.report("\(specification.name): already running as process \(adopted.pid)")]
     }
     entries.append(Entry(specification: specification, phase: .starting))
     return [.launch(specification)]
@@ -101,7 +101,7 @@ public struct SupervisorState: Sendable {
     _ name: String, reason: String, nowMilliseconds now: Int64
   ) -> [Action] {
     guard let index = index(name), entries[index].phase == .starting else { return [] }
-    return ended(index, "can't be started: \(reason)", now)
+    return ended(index, "cannot start: \(reason)", now)
   }
 
   /// `reason` such as "exited with 1".
@@ -135,7 +135,7 @@ public struct SupervisorState: Sendable {
         actions.append(.launch(specification))
       case .stopping(let process, let killAt?) where killAt <= now:
         entries[index].phase = .stopping(process, killAtMilliseconds: nil)
-        actions.append(.report("\(specification.name): did not end in time; killed"))
+        actions.append(.report("\(specification.name): did not exit in time; killed"))
         actions.append(.signal(name: specification.name, process: process, number: Self.kill))
       case .waiting, .starting, .running, .stopping, .stopped:
         break
@@ -169,7 +169,7 @@ public struct SupervisorState: Sendable {
     let delay = entries[index].nextDelayMilliseconds
     entries[index].nextDelayMilliseconds = min(delay * 2, Self.maximumDelayMilliseconds)
     entries[index].phase = .waiting(untilMilliseconds: now + delay)
-    return [.report("\(name): \(reason); starting it again in \(delay) ms")]
+    return [.report("\(name): \(reason); restarting in \(delay) ms")]
   }
 
   /// Asks the running processes of the last stage that has any to end.
