@@ -248,6 +248,7 @@ let package = Package(
         .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
       ]),
     .testTarget(name: "LogToolsTests", dependencies: ["LogTools", "Keyspace", "JSONDocument"]),
+    .testTarget(name: "DocumentationTests"),
     // Drives the built executable, so it depends on it and on next to nothing else.
     .testTarget(
       name: "EndToEndTests", dependencies: ["taffrail", "ChildProcesses"],
