@@ -4,6 +4,8 @@ import PackageDescription
 let nio: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 let nioEmbedded: Target.Dependency = .product(name: "NIOEmbedded", package: "swift-nio")
+let nioTLS: Target.Dependency = .product(name: "NIOTLS", package: "swift-nio")
+let nioLocks: Target.Dependency = .product(name: "NIOConcurrencyHelpers", package: "swift-nio")
 let nioSSL: Target.Dependency = .product(name: "NIOSSL", package: "swift-nio-ssl")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
 let nioHTTP2: Target.Dependency = .product(name: "NIOHTTP2", package: "swift-nio-http2")
@@ -16,10 +18,18 @@ let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "s
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 
+// Links the Swift runtime into the release executable, so that it runs without a toolchain. Unlike
+// `--static-swift-stdlib`, this leaves the compile commands as they are for the tests, and one
+// build serves both. The libraries are those that the static Foundation needs.
+let staticRuntime: LinkerSetting = .unsafeFlags(
+  [
+    "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims",
+    "-l_FoundationCollections", "-lswiftSynchronization",
+  ], .when(configuration: .release))
+
 // Modules are listed bottom up: each may import only what stands above it here.
 let package = Package(
   name: "taffrail",
-  platforms: [.macOS(.v15)],
   products: [
     .executable(name: "taffrail", targets: ["taffrail"])
   ],
@@ -63,12 +73,12 @@ let package = Package(
     .target(
       name: "EventStore",
       dependencies: [
-        "SeededRuns", "Raft", "Keyspace", "EventLog", "ChildProcesses", "MetricFamilies",
-        "CSQLite", "CLZ4", "CMalloc", nio, nioPosix, nioSSL, x509, logging,
+        "SeededRuns", "Raft", "Keyspace", "EventLog", "ChildProcesses", "MetricFamilies", "CSQLite",
+        "CLZ4", "CMalloc", nio, nioPosix, nioSSL, x509, logging, nioLocks, nioTLS,
       ]),
 
     // Requests and connections that are passed on to another server.
-    .target(name: "HTTPRelay", dependencies: [nio, nioPosix, nioSSL, nioHTTP1]),
+    .target(name: "HTTPRelay", dependencies: [nio, nioPosix, nioSSL, nioHTTP1, nioTLS]),
 
     // The API.
     .target(name: "KubernetesAPI", dependencies: ["JSONDocument"]),
@@ -78,7 +88,8 @@ let package = Package(
     .target(
       name: "KubernetesClient",
       dependencies: [
-        "KubernetesAPI", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging,
+        "KubernetesAPI", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging, nioLocks,
+        nioTLS,
       ]),
     .target(
       name: "APIServer",
@@ -92,11 +103,11 @@ let package = Package(
     .target(
       name: "ControllerManager",
       dependencies: [
-        "KubernetesClient", "KubernetesAPI", "JSONDocument", x509, asn1, crypto, logging,
+        "KubernetesClient", "KubernetesAPI", "JSONDocument", x509, asn1, crypto, logging, nioLocks,
       ]),
     .target(
       name: "Scheduler",
-      dependencies: ["KubernetesClient", "KubernetesAPI", "JSONDocument", logging]),
+      dependencies: ["KubernetesClient", "KubernetesAPI", "JSONDocument", logging, nioLocks]),
 
     // The node.
     .target(
@@ -138,14 +149,15 @@ let package = Package(
       name: "ControlPlane",
       dependencies: [
         "ChildProcesses", "MetricFamilies", "EventStore", "APIServer", "ControllerManager",
-        "Scheduler", "KubernetesClient", "ClusterConfiguration", logging,
+        "Scheduler", "KubernetesClient", "ClusterConfiguration", "JSONDocument", "Keyspace",
+        "KubernetesAPI", "Raft", logging,
       ]),
     .target(
       name: "LocalCluster",
       dependencies: [
         "ChildProcesses", "ClusterConfiguration", "HTTPRelay", "KubernetesClient", "KubernetesAPI",
         "JSONDocument", "PodNetwork", nio, nioPosix, nioSSL, nioHTTP1,
-        .product(name: "NIOConcurrencyHelpers", package: "swift-nio"), logging,
+        nioLocks, logging,
       ]),
     // What people look at a cluster with.
     .target(
@@ -157,16 +169,17 @@ let package = Package(
         "ChildProcesses", "ControlPlane", "ClusterConfiguration", "KubernetesClient",
         "KubernetesAPI", "JSONDocument", "EventStore", "EventLog", "Keyspace", "Raft",
         "Linearizability", "SeededRuns", nio, nioPosix, nioSSL,
-        .product(name: "NIOConcurrencyHelpers", package: "swift-nio"), logging,
+        nioLocks, logging,
       ]),
     .executableTarget(
       name: "taffrail",
       dependencies: [
         "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane", "LocalCluster", "Kubelet",
         "EventStore", "EventLog", "StoreSimulation", "ClusterConfiguration", "KubernetesClient",
-        "APIServer",
+        "APIServer", "JSONDocument", "Keyspace", "KubernetesAPI", "Raft", logging,
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
-      ]),
+      ],
+      linkerSettings: [staticRuntime]),
 
     .testTarget(name: "JSONDocumentTests", dependencies: ["JSONDocument"]),
     .testTarget(name: "ChildProcessesTests", dependencies: ["ChildProcesses"]),
@@ -178,10 +191,11 @@ let package = Package(
     .testTarget(
       name: "EventStoreTests",
       dependencies: [
-        "EventStore", "Keyspace", "EventLog", "Raft", "SeededRuns", x509, crypto, nio, nioPosix,
-        nioEmbedded, nioSSL, logging,
+        "EventStore", "Keyspace", "EventLog", "Raft", "SeededRuns", "CSQLite", x509, crypto, nio,
+        nioPosix, nioEmbedded, nioSSL, logging, nioLocks, asn1,
       ]),
-    .testTarget(name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1]),
+    .testTarget(
+      name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
     .testTarget(
       name: "KubernetesAPITests",
       dependencies: ["KubernetesAPI", "JSONDocument", "SeededRuns", "ChildProcesses"]),
@@ -192,20 +206,21 @@ let package = Package(
       name: "KubernetesClientTests",
       dependencies: [
         "KubernetesClient", "KubernetesAPI", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, x509,
-        crypto,
+        crypto, nioLocks, asn1,
       ]),
     .testTarget(
       name: "APIServerTests",
       dependencies: [
         "APIServer", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesAPI",
-        "JSONDocument", "KubernetesClient", "SeededRuns", "CZlib", nio, nioPosix, nioEmbedded,
-        nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto, cryptoExtras,
+        "JSONDocument", "KubernetesClient", "SeededRuns", "CZlib", "HTTPRelay", nio, nioPosix,
+        nioEmbedded, nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto,
+        cryptoExtras, logging,
       ]),
     .testTarget(
       name: "ControllerManagerTests",
       dependencies: [
         "ControllerManager", "Scheduler", "ControlPlane", "KubernetesClient", "KubernetesAPI",
-        "JSONDocument", x509, crypto, logging,
+        "JSONDocument", x509, crypto, logging, nioLocks,
       ]),
     .testTarget(
       name: "SchedulerTests",
@@ -222,7 +237,7 @@ let package = Package(
       name: "ServiceProxyTests",
       dependencies: [
         "ChildProcesses", "PodNetwork", "ServiceProxy", "KubernetesClient", "KubernetesAPI",
-        "JSONDocument",
+        "JSONDocument", logging,
       ]),
     .testTarget(
       name: "ClusterDNSTests",
@@ -234,31 +249,32 @@ let package = Package(
       name: "KubeletTests",
       dependencies: [
         "Kubelet", "ClusterConfiguration", "ContainerRuntime", "PodNetwork", "KubernetesClient",
-        "KubernetesAPI", "JSONDocument", nioHTTP1, x509, asn1,
+        "KubernetesAPI", "JSONDocument", "ClusterDNS", nioHTTP1, x509, asn1, nio, nioPosix,
       ]),
     .testTarget(
       name: "ControlPlaneTests",
       dependencies: [
         "ControlPlane", "ClusterConfiguration", "APIServer", "KubernetesClient", "EventStore",
+        "JSONDocument", "Raft",
       ]),
     .testTarget(
       name: "LocalClusterTests",
       dependencies: [
         "LocalCluster", "ClusterConfiguration", "KubernetesClient", nio, nioPosix, nioSSL, nioHTTP1,
-        .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
+        nioLocks,
       ]),
     .testTarget(name: "LogToolsTests", dependencies: ["LogTools", "Keyspace", "JSONDocument"]),
     .testTarget(name: "DocumentationTests"),
-    // Drives the built executable, so it depends on it and on next to nothing else.
+    // These two run the built executable. A dependency on its target would give the test bundle
+    // the executable's linker settings.
     .testTarget(
-      name: "EndToEndTests", dependencies: ["taffrail", "ChildProcesses"],
+      name: "EndToEndTests", dependencies: ["ChildProcesses"],
       exclude: ["Clients", "Registry"]),
-    // The same, with nothing but servers: whatever can be done wrong to them.
     .testTarget(
       name: "ServerProcessTests",
       dependencies: [
-        "taffrail", "ChildProcesses", "JSONDocument", "KubernetesAPI", nio, nioPosix, nioSSL,
-        .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
+        "ChildProcesses", "JSONDocument", "KubernetesAPI", nio, nioPosix, nioSSL,
+        nioLocks,
       ], exclude: ["KubectlTour"]),
     .testTarget(
       name: "ClusterToolsTests",
@@ -272,11 +288,15 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
-// What the build of the program leaves out of libraries (see `build_program` in tools/lib.sh) stays here:
-// two that change one thing at a time stop the process.
+// `tools/lib.sh` turns exclusivity checks off for dependencies; Taffrail's own modules keep them.
 for target in package.targets where target.type == .regular || target.type == .executable {
   target.swiftSettings =
     (target.swiftSettings ?? []) + [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])]
+}
+
+// The tests import the same optimized modules that the executable links.
+for target in package.targets where target.type == .regular {
+  target.swiftSettings?.append(.unsafeFlags(["-enable-testing"], .when(configuration: .release)))
 }
 
 // Tests run what they test as it is shipped, but gain nothing from being optimized themselves.

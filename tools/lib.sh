@@ -148,22 +148,22 @@ require_swift() {
     fail "found no Swift toolchain; install Swift 6.3 (https://swift.org/install) and put its bin into PATH"
 }
 
-# build_program [release|debug]: builds taffrail. On Linux it has all of Swift within itself, so that it
+# The flags of every release build. The executable and the tests use the same ones, because any
+# difference recompiles all dependencies.
+#   exclusivity  Dynamic checks cost a tenth of a short request. Package.swift turns them back on
+#                for Taffrail's own modules.
+#   debug info   Line tables give backtraces their source lines; more only slows the build.
+release_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -gline-tables-only -Xcc -g0)
+
+# build_program [release|debug]: builds taffrail. The release build contains the Swift runtime, so it
 # also runs on machines without a toolchain.
-#
-# Libraries are built without a look at each access to a variable whether another one is under way, which is
-# a tenth of a short request. Tests are run with it, and Taffrail's own modules keep it.
 build_program() {
-  local build=${1:-release}
-  local flags=(-Xswiftc -enforce-exclusivity=unchecked)
+  local build=${1:-release} flags=(-c debug)
   local program="$root/.build/$build/taffrail"
-  if [ "$(uname)" != Linux ]; then
-    swift build -c "$build" "${flags[@]}" --product taffrail
-    return
-  fi
-  swift build -c "$build" "${flags[@]}" --static-swift-stdlib --product taffrail || return
-  # Linux maps what was just written in large pieces, 25 MB more for each process, until it has read
-  # the file anew.
+  [ "$build" = debug ] || flags=("${release_flags[@]}")
+  swift build "${flags[@]}" --product taffrail || return
+  # Linux maps a freshly written file in large folios, which costs each process 25 MB. Drop the file
+  # from the page cache.
   sync "$program"
   dd if="$program" iflag=nocache count=0 status=none
 }
