@@ -69,12 +69,15 @@ let package = Package(
     .target(name: "Linearizability"),
     .target(name: "MetricFamilies", dependencies: ["ChildProcesses"]),
 
+    // TLS credentials that follow their files.
+    .target(name: "TLSCredentials", dependencies: [nioSSL, logging]),
+
     // The store.
     .target(
       name: "EventStore",
       dependencies: [
         "SeededRuns", "Raft", "Keyspace", "EventLog", "ChildProcesses", "MetricFamilies", "CSQLite",
-        "CLZ4", "CMalloc", nio, nioPosix, nioSSL, x509, logging, nioLocks, nioTLS,
+        "CLZ4", "CMalloc", "TLSCredentials", nio, nioPosix, nioSSL, x509, logging, nioLocks, nioTLS,
       ]),
 
     // Requests and connections that are passed on to another server.
@@ -89,14 +92,14 @@ let package = Package(
       name: "KubernetesClient",
       dependencies: [
         "KubernetesAPI", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging, nioLocks,
-        nioTLS,
+        nioTLS, "TLSCredentials",
       ]),
     .target(
       name: "APIServer",
       dependencies: [
         "HTTPRelay", "KubernetesAPI", "JSONDocument", "Keyspace", "MetricFamilies", "CZlib", nio,
         nioPosix, nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto,
-        cryptoExtras, yams, logging,
+        cryptoExtras, yams, logging, "TLSCredentials",
       ]),
 
     // Reconcilers.
@@ -136,7 +139,7 @@ let package = Package(
       dependencies: [
         "ChildProcesses", "MetricFamilies", "ContainerRuntime", "HTTPRelay", "PodNetwork",
         "ServiceProxy", "ClusterDNS", "KubernetesClient", "KubernetesAPI", "JSONDocument", nio,
-        nioPosix, nioSSL, nioHTTP1, x509, crypto, logging,
+        nioPosix, nioSSL, nioHTTP1, x509, crypto, logging, "TLSCredentials",
       ]),
 
     // The store on an injected clock, network and disk; what the tests and `tools/simulate` run.
@@ -150,7 +153,7 @@ let package = Package(
       dependencies: [
         "ChildProcesses", "MetricFamilies", "EventStore", "APIServer", "ControllerManager",
         "Scheduler", "KubernetesClient", "ClusterConfiguration", "JSONDocument", "Keyspace",
-        "KubernetesAPI", "Raft", logging,
+        "KubernetesAPI", "Raft", "TLSCredentials", logging,
       ]),
     .target(
       name: "LocalCluster",
@@ -194,6 +197,7 @@ let package = Package(
         "EventStore", "Keyspace", "EventLog", "Raft", "SeededRuns", "CSQLite", x509, crypto, nio,
         nioPosix, nioEmbedded, nioSSL, logging, nioLocks, asn1,
       ]),
+    .testTarget(name: "TLSCredentialsTests", dependencies: ["TLSCredentials"]),
     .testTarget(
       name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
     .testTarget(
@@ -201,7 +205,7 @@ let package = Package(
       dependencies: ["KubernetesAPI", "JSONDocument", "SeededRuns", "ChildProcesses"]),
     .testTarget(
       name: "ClusterConfigurationTests",
-      dependencies: ["ClusterConfiguration", x509, asn1, crypto, cryptoExtras]),
+      dependencies: ["ClusterConfiguration", x509, asn1, crypto, cryptoExtras, yams]),
     .testTarget(
       name: "KubernetesClientTests",
       dependencies: [
@@ -249,7 +253,7 @@ let package = Package(
       name: "KubeletTests",
       dependencies: [
         "Kubelet", "ClusterConfiguration", "ContainerRuntime", "PodNetwork", "KubernetesClient",
-        "KubernetesAPI", "JSONDocument", "ClusterDNS", nioHTTP1, x509, asn1, nio, nioPosix,
+        "KubernetesAPI", "JSONDocument", "ClusterDNS", nioHTTP1, x509, asn1, nio, nioPosix, nioSSL,
       ]),
     .testTarget(
       name: "ControlPlaneTests",
@@ -273,14 +277,14 @@ let package = Package(
     .testTarget(
       name: "ServerProcessTests",
       dependencies: [
-        "ChildProcesses", "JSONDocument", "KubernetesAPI", nio, nioPosix, nioSSL,
-        nioLocks,
+        "ChildProcesses", "JSONDocument", "KubernetesAPI", "KubernetesClient", nio, nioPosix,
+        nioSSL, nioLocks,
       ], exclude: ["KubectlTour"]),
     .testTarget(
       name: "ClusterToolsTests",
       dependencies: [
         "ClusterTools", "ClusterConfiguration", "EventStore", "Keyspace", "JSONDocument",
-        "SeededRuns", nio, logging,
+        "KubernetesClient", "SeededRuns", nio, logging,
       ]),
     .testTarget(
       name: "StoreSimulationTests", dependencies: ["StoreSimulation", "Raft", "EventLog"]),

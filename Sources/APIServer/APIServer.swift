@@ -7,7 +7,7 @@ import MetricFamilies
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import NIOSSL
+import TLSCredentials
 
 /// Why the API server did not start.
 public enum APIServerError: Error, Sendable, CustomStringConvertible {
@@ -47,8 +47,7 @@ public final class APIServer: Sendable {
   ) async throws -> APIServer {
     let settings = try RegistryConfiguration(configuration)
     FileDescriptors.raiseLimit()
-    let tls = try tlsContext(configuration)
-    let verifier = try clientCertificates(configuration)
+    let tls = try ServingTLS.reloading(configuration)
     let keyPath = configuration.serviceAccountKeyPath
     let tokens = ServiceAccountTokens(
       keys: try TokenKeys { try? String(contentsOfFile: keyPath, encoding: .utf8) },
@@ -65,7 +64,7 @@ public final class APIServer: Sendable {
           tokens: tokens, store: store, anonymousAuth: configuration.anonymousAuth),
         authorizer: authorizer, tokens: tokens,
         kubelets: try KubeletClient(configuration, contexts: tlsContexts),
-        tlsContexts: tlsContexts,
+        tlsContexts: tlsContexts, servingTLS: tls,
         aggregation: AggregationClient(
           registry: registry, contexts: tlsContexts,
           certificatePath: configuration.frontProxyCertificatePath,
@@ -80,7 +79,7 @@ public final class APIServer: Sendable {
           waitMilliseconds: configuration.maximumQueueMilliseconds),
         clusterStatus: clusterStatus, serverMetrics: serverMetrics,
         clusterChange: clusterChange, settings: configuration.flags, logger: logger)
-      let listener = try await listen(configuration, tls, verifier, handler, on: group)
+      let listener = try await listen(configuration, tls, handler, on: group)
       return APIServer(configuration, handler, listener, group, logger)
     } catch {
       try? await group.shutdownGracefully()
@@ -89,13 +88,13 @@ public final class APIServer: Sendable {
   }
 
   private static func listen(
-    _ configuration: APIServerConfiguration, _ tls: NIOSSLContext, _ verifier: ClientCertificates,
+    _ configuration: APIServerConfiguration, _ tls: Reloading<ServingTLS>,
     _ handler: RequestDispatcher, on group: MultiThreadedEventLoopGroup
   ) async throws -> HTTPListener {
     do {
       return try await HTTPListener.start(
         addresses: configuration.addresses.map { ($0.host, $0.port) }, tls: tls,
-        verifier: verifier, group: group, limits: configuration.limits,
+        group: group, limits: configuration.limits,
         responder: { await handler.respond(to: $0) },
         isStreamed: { handler.isStreamed($0) }, decideEarly: { handler.decideEarly($0) })
     } catch {
@@ -211,39 +210,7 @@ public final class APIServer: Sendable {
     do {
       return try String(contentsOfFile: path, encoding: .utf8)
     } catch {
-      throw APIServerError.configuration("the \(what) \(path) can't be read: \(error)")
-    }
-  }
-
-  private static func clientCertificates(_ configuration: APIServerConfiguration) throws
-    -> ClientCertificates
-  {
-    let path = configuration.clientCAPath
-    let authority = path.isEmpty ? nil : try read(path, "client certificate authority")
-    do {
-      return try ClientCertificates(authorityPEM: authority)
-    } catch {
-      throw APIServerError.configuration(
-        "the client certificate authority \(path) can't be read: \(error)")
-    }
-  }
-
-  private static func tlsContext(_ configuration: APIServerConfiguration) throws
-    -> NIOSSLContext
-  {
-    do {
-      let chain = try NIOSSLCertificate.fromPEMFile(configuration.certificatePath)
-      let key = try NIOSSLPrivateKey(file: configuration.keyPath, format: .pem)
-      var tls = TLSConfiguration.makeServerConfiguration(
-        certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(key))
-      tls.minimumTLSVersion = .tlsv12
-      tls.applicationProtocols = ["h2", "http/1.1"]
-      tls.certificateVerification = .optionalVerification
-      return try NIOSSLContext(configuration: tls)
-    } catch {
-      throw APIServerError.configuration(
-        "the certificate \(configuration.certificatePath) or its key "
-          + "\(configuration.keyPath) can't be read: \(error)")
+      throw APIServerError.configuration("cannot read the \(what) \(path): \(error)")
     }
   }
 }

@@ -14,11 +14,6 @@ struct CertificateProfile: Hashable {
   /// Signs others instead.
   var isAuthority = false
 
-  static let authorityLifetimeSeconds = 10 * 365 * 86400.0
-  static let lifetimeSeconds = 365 * 86400.0
-  /// Renewed by the next start when less than this is left.
-  static let renewalSeconds = 30 * 86400.0
-
   func subject() throws -> DistinguishedName {
     try DistinguishedName {
       if let organization { OrganizationName(organization) }
@@ -41,7 +36,8 @@ struct CertificateProfile: Hashable {
   /// A certificate for `key`, signed by `issuer`; self-signed with `issuer` nil.
   func certificate(
     for key: Certificate.PrivateKey,
-    issuer: (certificate: Certificate, key: Certificate.PrivateKey)?, now: Date
+    issuer: (certificate: Certificate, key: Certificate.PrivateKey)?, now: Date,
+    lifetimeSeconds: Int
   ) throws -> Certificate {
     let subject = try subject()
     let names = alternativeNames
@@ -63,27 +59,19 @@ struct CertificateProfile: Hashable {
         SubjectAlternativeNames(names)
       }
     }
-    let lifetime = isAuthority ? Self.authorityLifetimeSeconds : Self.lifetimeSeconds
     return try Certificate(
       version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: key.publicKey,
       // Clocks of machines differ a little.
-      notValidBefore: now.addingTimeInterval(-300),
-      notValidAfter: now.addingTimeInterval(lifetime),
+      notValidBefore: now.addingTimeInterval(-TimeInterval(RenewalPolicy.backdateSeconds)),
+      notValidAfter: now.addingTimeInterval(TimeInterval(lifetimeSeconds)),
       issuer: issuer?.certificate.subject ?? subject, subject: subject,
       signatureAlgorithm: .ecdsaWithSHA256, extensions: extensions,
       issuerPrivateKey: issuer?.key ?? key)
   }
 
-  /// Whether `certificate` says this, was signed by `issuer`, and is good for a while yet.
-  func matches(
-    _ certificate: Certificate, key: Certificate.PrivateKey, issuer: Certificate, now: Date
-  ) -> Bool {
-    guard let subject = try? subject(), certificate.subject == subject,
-      certificate.publicKey == key.publicKey, certificate.notValidBefore <= now,
-      certificate.notValidAfter > now.addingTimeInterval(Self.renewalSeconds),
-      certificate.issuer == issuer.subject,
-      issuer.publicKey.isValidSignature(certificate.signature, for: certificate)
-    else { return false }
+  /// Whether `certificate` has this subject and these alternative names.
+  func matches(_ certificate: Certificate) -> Bool {
+    guard let subject = try? subject(), certificate.subject == subject else { return false }
     let present = (try? certificate.extensions.subjectAlternativeNames).flatMap { $0 }
     return Set(present ?? SubjectAlternativeNames()) == Set(alternativeNames)
   }

@@ -13,6 +13,7 @@ extension ClusterConfiguration {
   private static let keys = [
     "name", "dataFolder", "servers", "endpointAddress", "podRange", "serviceRange",
     "nodeNetwork", "logRetention", "quota", "leaseReads", "controllers", "nodes", "hollowNodes",
+    "certificateLifetime",
   ]
 
   /// Reads the text of a configuration file. `path` only names it in messages.
@@ -78,6 +79,9 @@ extension ClusterConfiguration {
     let runsControllers = reader.value(
       top, "controllers", expected: "all or none", required: false
     ) { text in ["all": true, "none": false][text] }
+    let lifetime = reader.value(
+      top, "certificateLifetime", expected: RenewalPolicy.expectedLifetime, required: false
+    ) { text in RenewalPolicy.lifetimeSeconds(parsing: text) }
     let nodes = readNodes(
       top, podRange: ranges?.pod, nodeNetwork: ranges?.node, reader: &reader)
     let hollow = reader.value(
@@ -91,7 +95,9 @@ extension ClusterConfiguration {
       endpointAddress: endpoint.value, podRange: ranges.pod, serviceRange: ranges.service,
       nodeNetwork: ranges.node, logRetention: retention, quota: quota,
       leaseReads: leaseReads?.value ?? false,
-      runsControllers: runsControllers?.value ?? true, nodes: nodes,
+      runsControllers: runsControllers?.value ?? true,
+      certificateLifetimeSeconds: lifetime?.value ?? RenewalPolicy.defaultLifetimeSeconds,
+      nodes: nodes,
       hollowNodes: hollow?.value ?? 0,
       warnings: reader.warnings.map { $0.text(path: path) })
   }

@@ -48,6 +48,8 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public var leaseReads = false
   /// Whether the servers run the controllers and the scheduler; not for who brings their own.
   public var runsControllers = true
+  /// The lifetime of the leaf certificates that the cluster issues for itself.
+  public var certificateLifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds
   public var nodes: [Node]
   /// How many nodes to play without running containers.
   public var hollowNodes: Int

@@ -44,6 +44,8 @@ public struct ClusterPKI: Sendable, Hashable {
   public var kubeconfig: String
   /// Of the process that plays hollow nodes.
   public var hollowKubeconfig: String
+  /// All of the above certificates and kubeconfigs, for renewal.
+  public var certificates: CertificateSet
 
   /// The private key of the API's authority, which stands beside its certificate.
   public var authorityKey: String {
@@ -58,7 +60,7 @@ public struct ClusterPKI: Sendable, Hashable {
     nodes.first { $0.name == name }
   }
 
-  /// Makes what is missing, damaged, near its end or about other hosts; keeps the rest. Several
+  /// Makes what is missing, damaged, due for renewal or about other hosts; keeps the rest. Several
   /// processes may call it at once.
   ///
   /// - Throws: `HomeError` where a file can't be read or written or an authority is damaged.
@@ -66,60 +68,65 @@ public struct ClusterPKI: Sendable, Hashable {
   public static func ensure(
     configuration: ClusterConfiguration, home: TaffrailHome, now: Date = Date()
   ) throws -> ClusterPKI {
-    try AtomicFile.createFolder(home.pkiFolder)
-    let lock = try FileLock.wait(path: "\(home.pkiFolder)/lock")
-    defer { withExtendedLifetime(lock) {} }
-    let folder = KeyFolder(path: home.pkiFolder, now: now)
-    let authority = try folder.authority("ca", commonName: "taffrail-ca")
-    let peerAuthority = try folder.authority("peer-ca", commonName: "taffrail-peer-ca")
-    let servers = try configuration.servers.map { server in
+    let pki = layout(configuration: configuration, home: home)
+    try pki.certificates.ensure(now: now)
+    return pki
+  }
+
+  /// Returns the paths and contents that `ensure` creates, without touching any file.
+  public static func layout(configuration: ClusterConfiguration, home: TaffrailHome) -> ClusterPKI {
+    var set = CertificateSet(
+      directory: home.pkiFolder, lifetimeSeconds: configuration.certificateLifetimeSeconds)
+    let authority = set.addAuthority("ca", commonName: "taffrail-ca")
+    let peerAuthority = set.addAuthority("peer-ca", commonName: "taffrail-peer-ca")
+    let servers = configuration.servers.map { server in
       Server(
         id: server.id,
-        api: try folder.credential(
+        api: set.add(
           "server-\(server.id)-api",
           .apiServer(hosts: configuration.apiHosts(of: server)), by: authority),
-        peer: try folder.credential(
+        peer: set.add(
           "server-\(server.id)-peer", .peer(id: server.id), by: peerAuthority))
     }
-    let kubeletClient = try folder.credential(
+    let kubeletClient = set.add(
       "kube-apiserver-kubelet-client", .kubeletClient, by: authority)
-    let frontProxyAuthority = try folder.authority(
+    let frontProxyAuthority = set.addAuthority(
       "front-proxy-ca", commonName: "taffrail-front-proxy-ca")
-    let frontProxy = try folder.credential("front-proxy", .frontProxy, by: frontProxyAuthority)
-    let admin = try folder.credential("admin", .admin, by: authority)
+    let frontProxy = set.add("front-proxy", .frontProxy, by: frontProxyAuthority)
+    let admin = set.add("admin", .admin, by: authority)
 
     func kubeconfig(_ path: String, user: String, server: HostPort, _ credential: Credential)
-      throws -> String
+      -> String
     {
-      try Kubeconfig(
-        cluster: configuration.name, user: user, server: "https://\(server)",
-        authority: authority.certificatePath, credential: credential
-      ).write(to: path)
+      set.addKubeconfig(
+        path, cluster: configuration.name, user: user, server: "https://\(server)",
+        authority: authority.certificatePath, credential: credential)
       return path
     }
-    let nodes = try configuration.nodes.map { node in
-      let client = try folder.credential(
+    let nodes = configuration.nodes.map { node in
+      let client = set.add(
         "node-\(node.name)-client", .node(name: node.name), by: authority)
       return Node(
         name: node.name, client: client,
-        serving: try folder.credential(
+        serving: set.add(
           "node-\(node.name)-serving",
           .kubelet(name: node.name, address: node.address), by: authority),
-        kubeconfig: try kubeconfig(
+        kubeconfig: kubeconfig(
           "\(home.pkiFolder)/node-\(node.name).kubeconfig", user: "system:node:\(node.name)",
           server: configuration.nodeEndpointAddress, client))
     }
-    let hollow = try folder.credential("hollow-nodes", .hollowNodes, by: authority)
+    let hollow = set.add("hollow-nodes", .hollowNodes, by: authority)
     return ClusterPKI(
       authority: authority.certificatePath, peerAuthority: peerAuthority.certificatePath,
       servers: servers, nodes: nodes, kubeletClient: kubeletClient,
       frontProxyAuthority: frontProxyAuthority.certificatePath, frontProxy: frontProxy,
-      admin: admin, serviceAccountKeys: try folder.serviceAccountKeys(),
-      kubeconfig: try kubeconfig(
+      admin: admin, serviceAccountKeys: ServiceAccountKeys(folder: home.pkiFolder),
+      kubeconfig: kubeconfig(
         home.kubeconfig, user: "kubernetes-admin", server: configuration.endpointAddress, admin),
-      hollowKubeconfig: try kubeconfig(
+      hollowKubeconfig: kubeconfig(
         "\(home.pkiFolder)/hollow-nodes.kubeconfig", user: "hollow-nodes",
-        server: configuration.endpointAddress, hollow))
+        server: configuration.endpointAddress, hollow),
+      certificates: set)
   }
 }
 

@@ -7,6 +7,8 @@ import X509
 struct KeyFolder {
   var path: String
   var now: Date
+  /// The lifetime of leaf certificates.
+  var lifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds
 
   struct Authority {
     var certificate: Certificate
@@ -19,38 +21,35 @@ struct KeyFolder {
   /// - Throws: `HomeError` if one is missing or damaged: a new one would lock out everything that
   ///   trusts the old.
   func authority(_ name: String, commonName: String) throws -> Authority {
-    let certificatePath = "\(path)/\(name).crt"
-    let keyPath = "\(path)/\(name).key"
+    let files = files(name)
     let profile = CertificateProfile(commonName: commonName, isAuthority: true)
-    let certificateText = try AtomicFile.read(certificatePath)
-    let keyText = try AtomicFile.read(keyPath)
-    let advice = "; put it back, or remove the folder \(path) to have all keys made anew"
     let key: Certificate.PrivateKey
-    switch (certificateText, keyText) {
-    case (nil, nil):
-      key = try newKey(at: keyPath)
-    case (.some, nil):
-      throw HomeError(path: keyPath, message: "is missing\(advice)")
-    case (_, .some(let text)):
-      guard let parsed = try? P256.Signing.PrivateKey(pemRepresentation: text) else {
-        throw HomeError(path: keyPath, message: "is damaged\(advice)")
-      }
-      key = Certificate.PrivateKey(parsed)
+    if try AtomicFile.read(files.certificate) != nil {
+      let existing = try readAuthority(name)
+      if profile.matches(existing.certificate) { return try renewAuthority(name).authority }
+      key = existing.key
+    } else if try AtomicFile.read(files.key) != nil {
+      key = try readAuthorityKey(name)
+    } else {
+      key = try newKey(at: files.key)
     }
-    if let certificateText {
-      guard let certificate = try? Certificate(pemEncoded: certificateText),
-        certificate.publicKey == key.publicKey
-      else {
-        throw HomeError(
-          path: certificatePath, message: "is damaged or does not belong to \(name).key\(advice)")
-      }
-      if profile.matches(certificate, key: key, issuer: certificate, now: now) {
-        return Authority(certificate: certificate, key: key, certificatePath: certificatePath)
-      }
-    }
-    let certificate = try profile.certificate(for: key, issuer: nil, now: now)
-    try write(certificate, to: certificatePath)
-    return Authority(certificate: certificate, key: key, certificatePath: certificatePath)
+    let certificate = try profile.certificate(
+      for: key, issuer: nil, now: now, lifetimeSeconds: RenewalPolicy.authorityLifetimeSeconds)
+    try write(certificate, to: files.certificate)
+    return Authority(certificate: certificate, key: key, certificatePath: files.certificate)
+  }
+
+  /// Reads an existing CA and extends it if it is due. The key and subject stay the same, so copies
+  /// of the previous certificate verify new leaves until those copies expire.
+  func renewAuthority(_ name: String) throws -> (authority: Authority, isRenewed: Bool) {
+    var authority = try readAuthority(name)
+    guard
+      let renewed = try extend(
+        authority.certificate, at: authority.certificatePath, by: authority,
+        lifetimeSeconds: RenewalPolicy.authorityLifetimeSeconds)
+    else { return (authority, false) }
+    authority.certificate = renewed
+    return (authority, true)
   }
 
   /// The certificate `NAME.crt` with `NAME.key`; made where they are missing, damaged, outdated or
@@ -58,30 +57,104 @@ struct KeyFolder {
   func credential(_ name: String, _ profile: CertificateProfile, by authority: Authority) throws
     -> Credential
   {
-    let credential = Credential(certificate: "\(path)/\(name).crt", key: "\(path)/\(name).key")
-    if let certificateText = try AtomicFile.read(credential.certificate),
-      let certificate = try? Certificate(pemEncoded: certificateText),
-      let keyText = try AtomicFile.read(credential.key),
-      let key = try? P256.Signing.PrivateKey(pemRepresentation: keyText),
-      profile.matches(
-        certificate, key: Certificate.PrivateKey(key), issuer: authority.certificate, now: now)
-    {
-      try protect(credential.key)
-      return credential
+    let files = files(name)
+    if let certificate = try readLeaf(files, by: authority), profile.matches(certificate) {
+      try protect(files.key)
+      _ = try extend(
+        certificate, at: files.certificate, by: authority, lifetimeSeconds: lifetimeSeconds)
+    } else {
+      try issue(files, profile, by: authority)
     }
-    // A crash between the two leaves a pair that doesn't match, which the next run replaces.
-    let key = try newKey(at: credential.key)
-    let certificate = try profile.certificate(
-      for: key, issuer: (authority.certificate, authority.key), now: now)
-    try write(certificate, to: credential.certificate)
-    return credential
+    return files
   }
 
-  /// The keys that sign tokens, as far as there are any.
-  func serviceAccountKeys() throws -> ServiceAccountKeys {
-    let keys = ServiceAccountKeys(folder: path)
-    try keys.check()
-    return keys
+  /// Extends a leaf that is due. Uses `profile` only to replace a missing or corrupt one.
+  ///
+  /// - Returns: Whether the certificate was written.
+  func renew(_ name: String, _ profile: CertificateProfile, by authority: Authority) throws -> Bool {
+    let files = files(name)
+    guard let certificate = try readLeaf(files, by: authority) else {
+      try issue(files, profile, by: authority)
+      return true
+    }
+    return try extend(
+      certificate, at: files.certificate, by: authority, lifetimeSeconds: lifetimeSeconds) != nil
+  }
+
+  private func files(_ name: String) -> Credential {
+    Credential(certificate: "\(path)/\(name).crt", key: "\(path)/\(name).key")
+  }
+
+  private func authorityError(_ file: String, _ cause: String) -> HomeError {
+    HomeError(
+      path: file,
+      message: "\(cause); restore it, or stop the cluster and delete the directory \(path) to "
+        + "regenerate all keys")
+  }
+
+  private func readAuthorityKey(_ name: String) throws -> Certificate.PrivateKey {
+    let file = files(name).key
+    guard let text = try AtomicFile.read(file) else { throw authorityError(file, "is missing") }
+    guard let key = try? P256.Signing.PrivateKey(pemRepresentation: text) else {
+      throw authorityError(file, "is corrupt")
+    }
+    return Certificate.PrivateKey(key)
+  }
+
+  private func readAuthority(_ name: String) throws -> Authority {
+    let key = try readAuthorityKey(name)
+    let file = files(name).certificate
+    guard let text = try AtomicFile.read(file) else { throw authorityError(file, "is missing") }
+    guard let certificate = try? Certificate(pemEncoded: text),
+      certificate.publicKey == key.publicKey
+    else { throw authorityError(file, "is corrupt or does not match \(name).key") }
+    return Authority(certificate: certificate, key: key, certificatePath: file)
+  }
+
+  /// Returns nil unless the certificate matches its key and is signed by `authority`.
+  private func readLeaf(_ files: Credential, by authority: Authority) throws -> Certificate? {
+    guard let certificateText = try AtomicFile.read(files.certificate),
+      let certificate = try? Certificate(pemEncoded: certificateText),
+      let keyText = try AtomicFile.read(files.key),
+      let key = try? P256.Signing.PrivateKey(pemRepresentation: keyText),
+      certificate.publicKey == Certificate.PrivateKey(key).publicKey,
+      certificate.issuer == authority.certificate.subject,
+      authority.certificate.publicKey.isValidSignature(certificate.signature, for: certificate)
+    else { return nil }
+    return certificate
+  }
+
+  private func issue(_ files: Credential, _ profile: CertificateProfile, by authority: Authority)
+    throws
+  {
+    // A crash between the two leaves a pair that doesn't match, which the next run replaces.
+    let key = try newKey(at: files.key)
+    let certificate = try profile.certificate(
+      for: key, issuer: (authority.certificate, authority.key), now: now,
+      lifetimeSeconds: lifetimeSeconds)
+    try write(certificate, to: files.certificate)
+  }
+
+  /// Reissues `certificate` with a new validity period if it is due; returns nil otherwise.
+  ///
+  /// The key is kept, so a renewal is one rename and no reader sees a mismatched pair.
+  private func extend(
+    _ certificate: Certificate, at file: String, by authority: Authority, lifetimeSeconds: Int
+  ) throws -> Certificate? {
+    guard
+      RenewalPolicy.isDue(
+        notBefore: certificate.notValidBefore, notAfter: certificate.notValidAfter,
+        lifetimeSeconds: lifetimeSeconds, now: now)
+    else { return nil }
+    let renewed = try Certificate(
+      version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: certificate.publicKey,
+      notValidBefore: now.addingTimeInterval(-TimeInterval(RenewalPolicy.backdateSeconds)),
+      notValidAfter: now.addingTimeInterval(TimeInterval(lifetimeSeconds)),
+      issuer: authority.certificate.subject, subject: certificate.subject,
+      signatureAlgorithm: .ecdsaWithSHA256, extensions: certificate.extensions,
+      issuerPrivateKey: authority.key)
+    try write(renewed, to: file)
+    return renewed
   }
 
   private func newKey(at keyPath: String) throws -> Certificate.PrivateKey {
@@ -97,7 +170,7 @@ struct KeyFolder {
 
   /// Takes back rights that somebody gave to others.
   private func protect(_ path: String) throws {
-    guard chmod(path, 0o600) == 0 else { throw AtomicFile.failure(path, "can't be protected") }
+    guard chmod(path, 0o600) == 0 else { throw AtomicFile.failure(path, "cannot set the file mode") }
   }
 }
 

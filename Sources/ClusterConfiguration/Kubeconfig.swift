@@ -31,20 +31,19 @@ public struct Kubeconfig: Sendable, Hashable {
   }
 
   public var yaml: String {
-    func base64(_ text: String) -> String { Data(text.utf8).base64EncodedString() }
-    return """
+    """
       apiVersion: v1
       kind: Config
       clusters:
       - name: "\(cluster)"
         cluster:
           server: "\(server)"
-          certificate-authority-data: \(base64(authorityPEM))
+          certificate-authority-data: \(Self.base64(authorityPEM))
       users:
       - name: "\(user)"
         user:
-          client-certificate-data: \(base64(certificatePEM))
-          client-key-data: \(base64(keyPEM))
+          client-certificate-data: \(Self.base64(certificatePEM))
+          client-key-data: \(Self.base64(keyPEM))
       contexts:
       - name: "\(cluster)"
         context:
@@ -55,12 +54,5 @@ public struct Kubeconfig: Sendable, Hashable {
       """
   }
 
-  /// Writes the file for the owner only, unless it says the same already.
-  public func write(to path: String) throws {
-    if try AtomicFile.read(path) != yaml {
-      try AtomicFile.write(yaml, to: path, mode: 0o600)
-    } else if chmod(path, 0o600) != 0 {
-      throw AtomicFile.failure(path, "can't be protected")
-    }
-  }
+  static func base64(_ text: String) -> String { Data(text.utf8).base64EncodedString() }
 }

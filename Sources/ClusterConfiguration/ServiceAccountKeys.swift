@@ -44,7 +44,7 @@ public struct ServiceAccountKeys: Sendable, Hashable {
     guard let publicKey = Self.privateKeys(in: text).last.flatMap(Self.publicKey) else {
       throw HomeError(
         path: path,
-        message: "is damaged; put it back, or remove it to make every service account token void")
+        message: "is corrupt; restore it, or delete it to invalidate all service account tokens")
     }
     if try AtomicFile.read(publicPath) != publicKey {
       try AtomicFile.write(publicKey, to: publicPath, mode: 0o644)

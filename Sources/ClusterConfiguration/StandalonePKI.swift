@@ -16,6 +16,8 @@ public struct StandalonePKI: Sendable, Hashable {
   public var admin: Credential
   /// What is missing of them takes a while to make, and is left to whoever needs it.
   public var serviceAccountKeys: ServiceAccountKeys
+  /// All of the above certificates, for renewal.
+  public var certificates: CertificateSet
 
   /// The private key of the API's authority, which stands beside its certificate.
   public var authorityKey: String {
@@ -25,29 +27,29 @@ public struct StandalonePKI: Sendable, Hashable {
   /// Makes what is missing in `directory`, keeps the rest.
   ///
   /// - Throws: `HomeError` where a file can't be read or written or an authority is damaged.
-  public static func ensure(directory: String, hosts: [String], now: Date = Date()) throws
-    -> StandalonePKI
-  {
-    try AtomicFile.createFolder(directory)
-    let lock = try FileLock.wait(path: "\(directory)/lock")
-    defer { withExtendedLifetime(lock) {} }
-    let folder = KeyFolder(path: directory, now: now)
-    let authority = try folder.authority("ca", commonName: "taffrail-ca")
-    let peerAuthority = try folder.authority("peer-ca", commonName: "taffrail-peer-ca")
-    let frontProxyAuthority = try folder.authority(
+  public static func ensure(
+    directory: String, hosts: [String],
+    lifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds, now: Date = Date()
+  ) throws -> StandalonePKI {
+    var set = CertificateSet(directory: directory, lifetimeSeconds: lifetimeSeconds)
+    let authority = set.addAuthority("ca", commonName: "taffrail-ca")
+    let peerAuthority = set.addAuthority("peer-ca", commonName: "taffrail-peer-ca")
+    let frontProxyAuthority = set.addAuthority(
       "front-proxy-ca", commonName: "taffrail-front-proxy-ca")
     let names =
       ["localhost", "127.0.0.1"] + hosts + CertificateProfile.kubernetesServiceNames
-    return StandalonePKI(
+    let pki = StandalonePKI(
       authority: authority.certificatePath, peerAuthority: peerAuthority.certificatePath,
-      api: try folder.credential("api", .apiServer(hosts: names), by: authority),
-      peer: try folder.credential("peer", .peer(id: 1), by: peerAuthority),
-      kubeletClient: try folder.credential(
+      api: set.add("api", .apiServer(hosts: names), by: authority),
+      peer: set.add("peer", .peer(id: 1), by: peerAuthority),
+      kubeletClient: set.add(
         "kube-apiserver-kubelet-client", .kubeletClient, by: authority),
       frontProxyAuthority: frontProxyAuthority.certificatePath,
-      frontProxy: try folder.credential("front-proxy", .frontProxy, by: frontProxyAuthority),
-      admin: try folder.credential("admin", .admin, by: authority),
-      serviceAccountKeys: try folder.serviceAccountKeys())
+      frontProxy: set.add("front-proxy", .frontProxy, by: frontProxyAuthority),
+      admin: set.add("admin", .admin, by: authority),
+      serviceAccountKeys: ServiceAccountKeys(folder: directory), certificates: set)
+    try set.ensure(now: now)
+    return pki
   }
 
   /// The administrator's kubeconfig for the server at `https://HOST:PORT`.

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ControlPlane
 import Foundation
 import JSONDocument
 import KubernetesAPI
@@ -24,6 +25,8 @@ public struct ClusterStatus: Sendable {
   }
 
   public var replicas: [Replica]
+  /// The certificates in the local PKI directory; read only if no server reports any.
+  var localCertificates: [JSONValue] = []
 
   public var leader: Replica? { replicas.first { $0.role == "leader" } }
 
@@ -80,6 +83,7 @@ public struct ClusterStatus: Sendable {
         notes.append("replica \(replica.id): damage: \(damage.stringValue ?? damage.text)")
       }
     }
+    notes += certificateNotes(now: .now)
     if replicas.allSatisfy({ $0.answer == nil }) {
       notes.append("no server answers; `taffrail up` starts the cluster")
     } else if leader == nil {
@@ -140,7 +144,8 @@ public struct ClusterStatus: Sendable {
           if let lag = lag(of: replica) { object["lag"] = .int(lag) }
           if let failure = replica.failure { object["failure"] = .string(failure) }
           return .object(object)
-        })
+        }),
+      "certificates": .array(certificates),
     ])
   }
 
@@ -160,11 +165,13 @@ public struct ClusterClients: Sendable {
   public let endpoint: HTTPSClient
   public let servers: [(id: Int, address: String, client: HTTPSClient)]
   private let home: TaffrailHome
+  private let certificates: CertificateSet
   private let peerAddresses: [Int: String]
 
   /// - Throws: `KubeConfigurationError` where the kubeconfig can't be used.
   public init(configuration: ClusterConfiguration, home: TaffrailHome, userAgent: String) throws {
     self.home = home
+    certificates = ClusterPKI.layout(configuration: configuration, home: home).certificates
     peerAddresses = Dictionary(
       configuration.servers.map { ($0.id, $0.peerAddress.description) },
       uniquingKeysWith: { first, _ in first })
@@ -202,6 +209,7 @@ public struct ClusterClients: Sendable {
       status.replicas[position].peerAddress = peerAddresses[status.replicas[position].id]
     }
     status.addUnnamedMembers()
+    if status.certificates.isEmpty { status.localCertificates = certificates.expiries().map(\.json) }
     return status
   }
 

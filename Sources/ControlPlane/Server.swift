@@ -36,6 +36,10 @@ public struct Server: Sendable {
     try home.prepare()
     let keys = try ClusterPKI.ensure(configuration: configuration, home: home)
     keys.serviceAccountKeys.completeInBackground(logger: logger)
+    // Started before the replica, whose recovery may outlast a short certificate lifetime.
+    let renewer = CertificateRenewer(reporting: keys.certificates, logger: logger)
+    let renewing = Task { await renewer.run(keys.certificates) }
+    defer { renewing.cancel() }
     var replicaConfiguration = try ReplicaConfiguration(
       configuration: configuration, home: home, keys: keys, id: id)
     let logger = logger
@@ -49,7 +53,7 @@ public struct Server: Sendable {
     let apiConfiguration = try apiConfiguration(keys: keys)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
     let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
-    let (replica, api) = try await start(replicaConfiguration, apiConfiguration)
+    let (replica, api) = try await start(replicaConfiguration, apiConfiguration, renewer)
     let runsControllers = configuration.runsControllers
     let reconcilers = Task { [id] in
       // They write to namespaces that the API server makes first.
@@ -92,7 +96,8 @@ public struct Server: Sendable {
 
   /// Starts both, or neither. A port that another process has is named with that process.
   private func start(
-    _ replicaConfiguration: ReplicaConfiguration, _ apiConfiguration: APIServerConfiguration
+    _ replicaConfiguration: ReplicaConfiguration, _ apiConfiguration: APIServerConfiguration,
+    _ renewer: CertificateRenewer
   ) async throws -> (Replica, APIServer) {
     var started: Replica?
     do {
@@ -100,8 +105,8 @@ public struct Server: Sendable {
       started = replica
       let api = try await APIServer.start(
         configuration: apiConfiguration, store: replica,
-        clusterStatus: { await ServerStatus.json(of: replica) },
-        serverMetrics: { await ServerMetrics.families(of: replica) },
+        clusterStatus: { renewer.adding(to: await ServerStatus.json(of: replica)) },
+        serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics },
         clusterChange: { await MemberRequest.answer($0, on: replica) }, logger: logger)
       return (replica, api)
     } catch {

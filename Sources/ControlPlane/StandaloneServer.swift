@@ -20,13 +20,15 @@ public struct StandaloneServer: Sendable {
   public var serviceRange: String
   /// Names out of `allReconcilers`.
   public var reconcilers: Set<String>
+  public var certificateLifetimeSeconds: Int
   public var logger: Logger
 
   public init(
     dataDirectory: String, host: String = "127.0.0.1", port: Int = 0,
     disabledAdmissionPlugins: Set<String> = [], allowPrivileged: Bool = true,
     anonymousAuth: Bool = false, serviceRange: String = "10.96.0.0/16",
-    reconcilers: Set<String> = [], logger: Logger
+    reconcilers: Set<String> = [],
+    certificateLifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds, logger: Logger
   ) {
     self.dataDirectory = dataDirectory
     self.host = host
@@ -36,6 +38,7 @@ public struct StandaloneServer: Sendable {
     self.anonymousAuth = anonymousAuth
     self.serviceRange = serviceRange
     self.reconcilers = reconcilers
+    self.certificateLifetimeSeconds = certificateLifetimeSeconds
     self.logger = logger
   }
 
@@ -51,9 +54,12 @@ public struct StandaloneServer: Sendable {
     public var keys: StandalonePKI
     /// The path of the administrator's kubeconfig.
     public var kubeconfig: String
+    let renewing: Task<Void, Never>
     let reconcilers: Task<Void, Never>
 
     public func shutdown() async {
+      renewing.cancel()
+      await renewing.value
       reconcilers.cancel()
       await reconcilers.value
       await api.shutdown()
@@ -67,7 +73,9 @@ public struct StandaloneServer: Sendable {
   public func start() async throws -> Running {
     try FileManager.default.createDirectory(
       atPath: dataDirectory, withIntermediateDirectories: true)
-    let keys = try StandalonePKI.ensure(directory: "\(dataDirectory)/pki", hosts: [host])
+    let keys = try StandalonePKI.ensure(
+      directory: "\(dataDirectory)/pki", hosts: [host], lifetimeSeconds: certificateLifetimeSeconds)
+    let renewer = CertificateRenewer(reporting: keys.certificates, logger: logger)
     keys.serviceAccountKeys.completeInBackground(logger: logger)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
     let replica = try await Replica.start(
@@ -89,16 +97,22 @@ public struct StandaloneServer: Sendable {
     do {
       let api = try await APIServer.start(
         configuration: configuration, store: replica,
-        clusterStatus: { await ServerStatus.json(of: replica) },
-        serverMetrics: { await ServerMetrics.families(of: replica) },
+        clusterStatus: { renewer.adding(to: await ServerStatus.json(of: replica)) },
+        serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics },
         logger: logger)
       await api.waitUntilReady()
       let address = api.boundAddresses.first ?? .init(host: host, port: port)
       let path = "\(dataDirectory)/kubeconfig"
-      try keys.kubeconfig(server: address.url).write(to: path)
+      let kubeconfig = try keys.kubeconfig(server: address.url)
+      try kubeconfig.write(to: path)
+      var certificates = keys.certificates
+      certificates.addKubeconfig(
+        path, cluster: kubeconfig.cluster, user: kubeconfig.user, server: kubeconfig.server,
+        authority: keys.authority, credential: keys.admin)
       ProgramPages.giveBack()
       return Running(
         api: api, replica: replica, keys: keys, kubeconfig: path,
+        renewing: Task { [certificates] in await renewer.run(certificates) },
         reconcilers: runReconcilers(
           api, rootCertificate: rootCertificate,
           authorityKey: try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)))
@@ -108,7 +122,7 @@ public struct StandaloneServer: Sendable {
         let holder = PortCheck.holder(of: HostPort(host: host, port: port))
       else { throw error }
       throw APIServerError.listen(
-        "\(message); \(holder) has it: stop that, or choose another address with --api",
+        "\(message); \(holder) holds the port: stop it, or choose another address with --api",
         isInUse: true)
     }
   }

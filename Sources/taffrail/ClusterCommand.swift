@@ -46,6 +46,7 @@ struct ClusterCommand: AsyncParsableCommand {
       case .table:
         print(
           ColumnText.render(header: ClusterStatus.header, rows: status.rows), terminator: "")
+        if let summary = status.certificateSummary { print(summary) }
         for note in status.notes { print(note) }
       }
       if status.leader == nil { throw ExitCode(1) }

@@ -37,12 +37,28 @@ struct StandaloneOptions: ParsableArguments {
       """, valueName: "all|none|LIST"))
   var controllers = "all"
 
+  @Option(
+    help: ArgumentHelp(
+      "With --standalone: certificate lifetime, from 10s to 1825d. Renewal starts at half of it.",
+      valueName: "duration"))
+  var certificateLifetime: String = "365d"
+
   /// Whatever is wrong with the flags, before anything is started.
   func validate() throws {
     guard standalone else { return }
     guard data != nil else { throw ValidationError("--standalone needs --data FOLDER") }
     _ = try address()
     _ = try reconcilers()
+    _ = try certificateLifetimeSeconds()
+  }
+
+  private func certificateLifetimeSeconds() throws -> Int {
+    guard let seconds = RenewalPolicy.lifetimeSeconds(parsing: certificateLifetime) else {
+      throw ValidationError(
+        "--certificate-lifetime must be \(RenewalPolicy.expectedLifetime), not "
+          + "\"\(certificateLifetime)\"")
+    }
+    return seconds
   }
 
   private func address() throws -> (host: String, port: Int) {
@@ -83,7 +99,8 @@ struct StandaloneOptions: ParsableArguments {
       dataDirectory: data, host: host, port: port,
       disabledAdmissionPlugins: Set(disableAdmissionPlugins.split(separator: ",").map(String.init)),
       allowPrivileged: allowPrivileged, anonymousAuth: anonymousAuth,
-      reconcilers: try reconcilers(), logger: logger
+      reconcilers: try reconcilers(), certificateLifetimeSeconds: try certificateLifetimeSeconds(),
+      logger: logger
     ).start()
     // Not `print`, which would keep the line back where the output is a pipe.
     FileHandle.standardOutput.write(

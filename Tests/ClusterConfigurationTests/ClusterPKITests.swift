@@ -199,7 +199,7 @@ struct ClusterPKITests {
         try ClusterPKI.ensure(configuration: configuration, home: home)
       }
       #expect(error?.path == path)
-      #expect(error?.message.contains("damaged") == true)
+      #expect(error?.message.contains("corrupt") == true)
       try AtomicFile.write(original, to: path, mode: 0o600)
     }
     try FileManager.default.removeItem(atPath: "\(home.pkiFolder)/ca.key")

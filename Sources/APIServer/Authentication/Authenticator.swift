@@ -1,5 +1,6 @@
 import Keyspace
 import KubernetesAPI
+import TLSCredentials
 
 /// Finds out who makes a request: by client certificate, service account token or
 /// bootstrap token.
@@ -27,7 +28,10 @@ struct Authenticator: Sendable {
   func authenticate(_ request: inout APIRequest, path: String) throws(APIStatus) -> UserInfo {
     var isWrong = false
     switch request.peer.kind {
-    case .verified(let user): return user
+    case .verified(let user, let validity):
+      // The chain is verified once per connection, and a connection can outlive it.
+      if validity.isCurrent { return user }
+      isWrong = true
     case .rejected: isWrong = true
     case .none: break
     }

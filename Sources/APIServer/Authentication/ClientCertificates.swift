@@ -3,6 +3,7 @@ import Foundation
 import KubernetesAPI
 import NIOCore
 import NIOSSL
+import TLSCredentials
 import X509
 
 /// Who makes a request, as authentication found out.
@@ -56,22 +57,26 @@ struct ClientCertificates: Sendable {
   }
 
   func identity(of chain: [[UInt8]]) async -> PeerIdentity.Kind {
-    guard let roots else { return .rejected("no client certificate authority is configured") }
+    guard let roots else { return .rejected("no client CA is configured") }
     let certificates: [Certificate]
     do {
       certificates = try chain.map { try Certificate(derEncoded: $0) }
     } catch {
-      return .rejected("the client certificate can't be read")
+      return .rejected("the client certificate cannot be parsed")
     }
     guard let leaf = certificates.first else { return .none }
     var verifier = Verifier(rootCertificates: roots) { RFC5280Policy() }
     let intermediates = CertificateStore(certificates.dropFirst())
     switch await verifier.validate(leaf: leaf, intermediates: intermediates) {
-    case .validCertificate:
+    case .validCertificate(let verified):
+      let validity = CertificateValidity(
+        notBefore: verified.map { Int64($0.notValidBefore.timeIntervalSince1970) }.max() ?? .max,
+        notAfter: verified.map { Int64($0.notValidAfter.timeIntervalSince1970) }.min() ?? .min)
       let digest = SHA256.hash(data: chain[0])
-      return Self.user(of: leaf, digest: digest.map { Self.hexadecimal($0) }.joined())
+      return Self.user(
+        of: leaf, digest: digest.map { Self.hexadecimal($0) }.joined(), validity: validity)
     case .couldNotValidate:
-      return .rejected("the client certificate is expired or signed by an unknown authority")
+      return .rejected("the client certificate is expired or signed by an unknown CA")
     }
   }
 
@@ -80,7 +85,9 @@ struct ClientCertificates: Sendable {
   }
 
   /// - Parameter digest: of the certificate, SHA-256 in hexadecimal; names the credential.
-  private static func user(of certificate: Certificate, digest: String) -> PeerIdentity.Kind {
+  private static func user(
+    of certificate: Certificate, digest: String, validity: CertificateValidity
+  ) -> PeerIdentity.Kind {
     if let usage = try? certificate.extensions.extendedKeyUsage, !usage.contains(.clientAuth),
       !usage.contains(.any)
     {
@@ -102,6 +109,6 @@ struct ClientCertificates: Sendable {
     return .verified(
       UserInfo(
         name: name, groups: groups + ["system:authenticated"],
-        extra: ["authentication.kubernetes.io/credential-id": ["X509SHA256=\(digest)"]]))
+        extra: ["authentication.kubernetes.io/credential-id": ["X509SHA256=\(digest)"]]), validity)
   }
 }

@@ -1,4 +1,5 @@
 import KubernetesAPI
+import TLSCredentials
 
 // Whether the server lives, and may be asked.
 extension RequestDispatcher {
@@ -13,8 +14,9 @@ extension RequestDispatcher {
       checks.append(
         (
           "poststarthook/bootstrap",
-          isStarted ? nil : "the objects that every cluster has are not there yet"
+          isStarted ? nil : "the bootstrap objects have not been created yet"
         ))
+      checks.append(("serving-certificate", servingTLS.current.readinessFailure))
     }
     if segments.count > 1 {
       let name = segments.dropFirst().joined(separator: "/")

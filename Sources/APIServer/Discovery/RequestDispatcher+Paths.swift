@@ -15,7 +15,7 @@ extension RequestDispatcher {
     "/livez/ping", "/metrics", "/metrics/slis", "/openapi/v2", "/openapi/v3", "/openid/v1/jwks",
     "/readyz",
     "/readyz/etcd", "/readyz/log", "/readyz/ping", "/readyz/poststarthook/bootstrap",
-    "/statusz", "/taffrail/status", "/version",
+    "/readyz/serving-certificate", "/statusz", "/taffrail/status", "/version",
   ]
 
   /// Answers a path that is no resource.

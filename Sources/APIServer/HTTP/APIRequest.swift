@@ -3,6 +3,7 @@ import JSONDocument
 import KubernetesAPI
 import NIOCore
 import NIOHTTP1
+import TLSCredentials
 
 /// One request as it came over HTTP/1.1 or HTTP/2.
 struct APIRequest: Sendable {
@@ -175,7 +176,7 @@ final class PeerIdentity: Sendable {
     /// No certificate was sent.
     case none
     /// A certificate that the client CA vouches for.
-    case verified(UserInfo)
+    case verified(UserInfo, CertificateValidity)
     /// A certificate that nobody vouches for, and why.
     case rejected(String)
   }

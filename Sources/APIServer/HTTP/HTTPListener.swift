@@ -5,6 +5,7 @@ import NIOHTTP1
 import NIOHTTP2
 import NIOPosix
 import NIOSSL
+import TLSCredentials
 
 /// Listens for TLS connections that speak HTTP/2 or HTTP/1.1, as ALPN decides.
 final class HTTPListener: Sendable {
@@ -20,7 +21,7 @@ final class HTTPListener: Sendable {
   var boundAddresses: [SocketAddress] { channels.compactMap(\.localAddress) }
 
   static func start(
-    addresses: [(host: String, port: Int)], tls: NIOSSLContext, verifier: ClientCertificates,
+    addresses: [(host: String, port: Int)], tls: Reloading<ServingTLS>,
     group: any EventLoopGroup, limits: HTTPLimits,
     responder: @escaping RequestResponder, isStreamed: @escaping StreamedRequests,
     decideEarly: @escaping EarlyDecisions
@@ -41,7 +42,7 @@ final class HTTPListener: Sendable {
         channel.eventLoop.makeCompletedFuture {
           guard connections.add(channel) else { throw ChannelError.ioOnClosedChannel }
           try configure(
-            channel, connections: connections, tls: tls, verifier: verifier, limits: limits,
+            channel, connections: connections, tls: tls.current, limits: limits,
             responder: responder, isStreamed: isStreamed)
         }
       }
@@ -58,18 +59,17 @@ final class HTTPListener: Sendable {
   }
 
   private static func configure(
-    _ channel: any Channel, connections: OpenConnections, tls: NIOSSLContext,
-    verifier: ClientCertificates,
+    _ channel: any Channel, connections: OpenConnections, tls: ServingTLS,
     limits: HTTPLimits, responder: @escaping RequestResponder,
     isStreamed: @escaping StreamedRequests
   ) throws {
     let peer = channel.eventLoop.makePromise(of: PeerIdentity.self)
     let handler = NIOSSLServerHandler(
-      context: tls,
+      context: tls.context,
       customVerificationCallback: { chain, promise in
         // Any certificate gets through the handshake, so that a wrong one can be answered with
         // a readable 401; `peer` holds what it is worth.
-        verifier.verify(chain, into: peer)
+        tls.verifier.verify(chain, into: peer)
         promise.succeed(.certificateVerified)
       })
     let operations = channel.pipeline.syncOperations

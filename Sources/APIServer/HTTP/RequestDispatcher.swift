@@ -6,6 +6,7 @@ import MetricFamilies
 import NIOCore
 import NIOHTTP1
 import Synchronization
+import TLSCredentials
 
 /// Takes a request through its stations: who is it, may it, what does it want.
 final class RequestDispatcher: Sendable {
@@ -16,6 +17,7 @@ final class RequestDispatcher: Sendable {
   let tokens: ServiceAccountTokens
   let kubelets: KubeletClient
   let tlsContexts: TLSContexts
+  let servingTLS: Reloading<ServingTLS>
   let aggregation: AggregationClient
   let limiter: RequestLimiter
   let flowControl: FlowControl
@@ -47,6 +49,7 @@ final class RequestDispatcher: Sendable {
   init(
     registry: Registry, authenticator: Authenticator, authorizer: Authorizer,
     tokens: ServiceAccountTokens, kubelets: KubeletClient, tlsContexts: TLSContexts,
+    servingTLS: Reloading<ServingTLS>,
     aggregation: AggregationClient, limiter: RequestLimiter, flowControl: FlowControl,
     clusterStatus: @escaping @Sendable () async -> JSONValue,
     serverMetrics: @escaping @Sendable () async -> [MetricFamily] = { [] },
@@ -60,6 +63,7 @@ final class RequestDispatcher: Sendable {
     self.tokens = tokens
     self.kubelets = kubelets
     self.tlsContexts = tlsContexts
+    self.servingTLS = servingTLS
     self.aggregation = aggregation
     self.limiter = limiter
     self.flowControl = flowControl

@@ -9,36 +9,36 @@ import NIOSSL
 /// makes its own certificate unless it is told to ask for one: nobody can vouch for that, and
 /// kube-apiserver, too, takes what comes.
 struct KubeletClient: Sendable {
-  private struct Contexts {
-    var ownAgents: NIOSSLContext
-    var kubelets: NIOSSLContext
+  private struct Peers {
+    var ownAgents: TLSContexts.Peer
+    var kubelets: TLSContexts.Peer
   }
 
-  private let tls: Contexts?
+  private let tls: Peers?
+  private let contexts: TLSContexts
 
   /// - Throws: `APIServerError` where the client certificate can't be read.
   init(_ configuration: APIServerConfiguration, contexts: TLSContexts) throws {
+    self.contexts = contexts
     guard !configuration.kubeletClientCertificatePath.isEmpty else {
       tls = nil
       return
     }
     // The node is reached by its address; that the authority vouches for it is what counts.
-    var peer = TLSContexts.Peer(
-      verifiesName: false, certificatePath: configuration.kubeletClientCertificatePath,
+    let ownAgents = TLSContexts.Peer(
+      authoritiesPath: configuration.kubeletCAPath, verifiesName: false,
+      certificatePath: configuration.kubeletClientCertificatePath,
       keyPath: configuration.kubeletClientKeyPath)
-    if !configuration.kubeletCAPath.isEmpty {
-      peer.authorities = Array(
-        try APIServer.read(configuration.kubeletCAPath, "certificate authority of kubelets").utf8)
-    }
+    var kubelets = ownAgents
+    kubelets.authoritiesPath = ""
+    kubelets.isVerified = false
+    tls = Peers(ownAgents: ownAgents, kubelets: kubelets)
     do {
-      let ownAgents = try contexts.context(for: peer)
-      peer.authorities = []
-      peer.isVerified = false
-      tls = Contexts(ownAgents: ownAgents, kubelets: try contexts.context(for: peer))
+      _ = try contexts.context(for: ownAgents)
     } catch {
       throw APIServerError.configuration(
-        "the client certificate for kubelets \(configuration.kubeletClientCertificatePath) "
-          + "can't be read: \(error)")
+        "cannot load the kubelet client certificate \(configuration.kubeletClientCertificatePath), "
+          + "its key or the kubelet CA \(configuration.kubeletCAPath): \(error)")
     }
   }
 
@@ -54,8 +54,13 @@ struct KubeletClient: Sendable {
     guard port > 0, port < 65536 else {
       throw .internalError("node \(node.name) has no kubelet port")
     }
-    let context = Self.makesItsCertificate(node) ? tls.kubelets : tls.ownAgents
-    return Backend(host: host, port: Int(port), tls: Backend.TLS(context: context))
+    let peer = Self.makesItsCertificate(node) ? tls.kubelets : tls.ownAgents
+    do {
+      let context = try contexts.context(for: peer)
+      return Backend(host: host, port: Int(port), tls: Backend.TLS(context: context))
+    } catch {
+      throw .internalError("cannot load the kubelet client certificate: \(error)")
+    }
   }
 
   /// By the version that the node tells, which nobody but the node itself and administrators can write.

@@ -1,13 +1,16 @@
 import NIOSSL
 import Synchronization
+import TLSCredentials
 
 /// How this server speaks TLS with others. Making a context reads all certificates anew, so they
-/// are kept.
+/// are kept until one of their files changes.
 final class TLSContexts: Sendable {
   /// Whom to trust, and as whom to come.
   struct Peer: Sendable, Hashable {
     /// PEM; empty: the system's authorities.
     var authorities: [UInt8] = []
+    /// A PEM file that takes the place of `authorities`; empty: none.
+    var authoritiesPath = ""
     /// False: anybody will do.
     var isVerified = true
     /// Whether the certificate must be for the name or address that was asked for.
@@ -18,14 +21,27 @@ final class TLSContexts: Sendable {
   }
 
   private static let maximum = 256
-  private let contexts = Mutex<[Peer: NIOSSLContext]>([:])
+  private let contexts = Mutex<[Peer: Reloading<NIOSSLContext>]>([:])
 
   /// - Throws: where certificates can't be read.
   func context(for peer: Peer) throws -> NIOSSLContext {
-    if let known = contexts.withLock({ $0[peer] }) { return known }
+    if let known = contexts.withLock({ $0[peer] }) { return known.current }
+    let paths = [peer.authoritiesPath, peer.certificatePath, peer.keyPath].filter { !$0.isEmpty }
+    let context = try Reloading(paths: paths) { try Self.makeContext(for: peer) }
+    contexts.withLock { contexts in
+      if contexts.count >= Self.maximum { contexts.removeAll() }
+      contexts[peer] = context
+    }
+    return context.current
+  }
+
+  private static func makeContext(for peer: Peer) throws -> NIOSSLContext {
     var configuration = TLSConfiguration.makeClientConfiguration()
     configuration.applicationProtocols = ["http/1.1"]
-    if !peer.authorities.isEmpty {
+    if !peer.authoritiesPath.isEmpty {
+      configuration.trustRoots = .certificates(
+        try NIOSSLCertificate.fromPEMFile(peer.authoritiesPath))
+    } else if !peer.authorities.isEmpty {
       configuration.trustRoots = .certificates(
         try NIOSSLCertificate.fromPEMBytes(peer.authorities))
     }
@@ -40,11 +56,6 @@ final class TLSContexts: Sendable {
       configuration.privateKey = .privateKey(
         try NIOSSLPrivateKey(file: peer.keyPath, format: .pem))
     }
-    let context = try NIOSSLContext(configuration: configuration)
-    contexts.withLock { contexts in
-      if contexts.count >= Self.maximum { contexts.removeAll() }
-      contexts[peer] = context
-    }
-    return context
+    return try NIOSSLContext(configuration: configuration)
   }
 }

@@ -1,14 +1,28 @@
 import NIOSSL
 import Raft
+import TLSCredentials
 import X509
 
 /// Mutual TLS between replicas: both sides show a certificate of the cluster's authority that
 /// names the replica as `peer-ID`.
 struct PeerTLS: Sendable {
-  let server: NIOSSLContext
-  let client: NIOSSLContext
+  private typealias Contexts = (server: NIOSSLContext, client: NIOSSLContext)
+
+  private let contexts: Reloading<Contexts>
+
+  /// Contexts for a new connection, with the certificates that are on disk now.
+  var server: NIOSSLContext { contexts.current.server }
+  var client: NIOSSLContext { contexts.current.client }
 
   init(_ files: ReplicaConfiguration.TLSFiles) throws(ReplicaStartError) {
+    contexts = try Reloading(paths: [files.authority, files.certificate, files.key]) {
+      () throws(ReplicaStartError) -> Contexts in try Self.load(files)
+    }
+  }
+
+  private static func load(
+    _ files: ReplicaConfiguration.TLSFiles
+  ) throws(ReplicaStartError) -> Contexts {
     let authority = try Self.certificates(files.authority)
     let chain = try Self.certificates(files.certificate).map {
       NIOSSLCertificateSource.certificate($0)
@@ -30,8 +44,7 @@ struct PeerTLS: Sendable {
     client.certificateVerification = .noHostnameVerification
     client.minimumTLSVersion = .tlsv13
     do {
-      self.server = try NIOSSLContext(configuration: server)
-      self.client = try NIOSSLContext(configuration: client)
+      return (try NIOSSLContext(configuration: server), try NIOSSLContext(configuration: client))
     } catch {
       throw ReplicaStartError(
         "the certificate \(files.certificate) and its key \(files.key) can't be used: \(error)")

@@ -3,6 +3,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import TLSCredentials
 
 /// The node's HTTPS server, which API servers ask for the output of containers and for streams into
 /// them, and others for figures.
@@ -50,29 +51,38 @@ public final class KubeletServer: Sendable {
   static func start(_ configuration: Configuration, access: NodeAccess, sources: Sources)
     async throws -> KubeletServer
   {
-    var tls = TLSConfiguration.makeServerConfiguration(
-      certificateChain: try NIOSSLCertificate.fromPEMFile(configuration.certificatePath).map {
-        .certificate($0)
-      },
-      privateKey: .privateKey(
-        try NIOSSLPrivateKey(file: configuration.keyPath, format: .pem)))
-    tls.trustRoots = .file(configuration.clientAuthorityPath)
-    // Those who show none are told so over HTTP, where clients understand it.
-    tls.certificateVerification = .optionalVerification
-    let context = try NIOSSLContext(configuration: tls)
+    let context = try Reloading(
+      paths: [
+        configuration.certificatePath, configuration.keyPath, configuration.clientAuthorityPath,
+      ]
+    ) { try tlsContext(configuration) }
     let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .serverChannelOption(.backlog, value: 128)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           let pipeline = channel.pipeline.syncOperations
-          try pipeline.addHandler(NIOSSLServerHandler(context: context))
+          try pipeline.addHandler(NIOSSLServerHandler(context: context.current))
           try pipeline.addUpgradableServerHandlers()
           try pipeline.addHandler(KubeletRequestHandler(access: access, sources: sources))
         }
       }
       .bind(host: configuration.host, port: configuration.port).get()
     return KubeletServer(channel: channel)
+  }
+
+  private static func tlsContext(_ configuration: Configuration) throws -> NIOSSLContext {
+    var tls = TLSConfiguration.makeServerConfiguration(
+      certificateChain: try NIOSSLCertificate.fromPEMFile(configuration.certificatePath).map {
+        .certificate($0)
+      },
+      privateKey: .privateKey(
+        try NIOSSLPrivateKey(file: configuration.keyPath, format: .pem)))
+    tls.trustRoots = .certificates(
+      try NIOSSLCertificate.fromPEMFile(configuration.clientAuthorityPath))
+    // Those who show none are told so over HTTP, where clients understand it.
+    tls.certificateVerification = .optionalVerification
+    return try NIOSSLContext(configuration: tls)
   }
 
   public func shutDown() async { try? await channel.close() }
@@ -113,11 +123,13 @@ final class KubeletRequestHandler: ChannelInboundHandler, RemovableChannelHandle
     }
   }
 
-  /// Nil for who has shown no certificate.
+  /// Nil if the client presented no certificate, or if it has expired since the handshake.
   private func client(_ context: ChannelHandlerContext) -> ClientIdentity? {
     let tls = try? context.pipeline.syncOperations.handler(type: NIOSSLServerHandler.self)
-    let certificate = tls?.peerCertificate.flatMap { try? $0.toDERBytes() }
-    return certificate.flatMap { ClientIdentity(certificate: $0) }
+    guard let certificate = tls?.peerCertificate,
+      CertificateValidity(chain: [certificate]).isCurrent
+    else { return nil }
+    return (try? certificate.toDERBytes()).flatMap { ClientIdentity(certificate: $0) }
   }
 
   func channelInactive(context: ChannelHandlerContext) {

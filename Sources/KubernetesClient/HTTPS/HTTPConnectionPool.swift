@@ -1,5 +1,6 @@
 import NIOConcurrencyHelpers
 import NIOCore
+import TLSCredentials
 
 /// Keeps connections alive between requests, and bounds how many requests run at once.
 ///
@@ -52,13 +53,15 @@ final class HTTPConnectionPool: Sendable {
     }
   }
 
+  /// Closes connections that were opened with superseded credentials: the server rejects their
+  /// requests once the old certificate expires.
   private func takeIdle() -> HTTPConnection? {
-    state.withLockedValue { state in
-      while let connection = state.idle.popLast() {
-        if connection.isActive { return connection }
-      }
-      return nil
+    let tls = connector.tls?.current
+    while let connection = state.withLockedValue({ $0.idle.popLast() }) {
+      if connection.isActive, connection.tls === tls { return connection }
+      connection.close()
     }
+    return nil
   }
 
   private func keep(_ connection: HTTPConnection, reusable: Bool) {

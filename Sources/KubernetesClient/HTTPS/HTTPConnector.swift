@@ -3,12 +3,13 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import TLSCredentials
 
 /// Opens connections to one server.
 struct HTTPConnector: Sendable {
   let host: String
   let port: Int
-  let tls: NIOSSLContext?
+  let tls: Reloading<ClientTLS>?
   let tlsServerName: String?
   let group: any EventLoopGroup
 
@@ -24,28 +25,7 @@ struct HTTPConnector: Sendable {
       tlsServerName = nil
       return
     }
-    var settings = TLSConfiguration.makeClientConfiguration()
-    settings.applicationProtocols = ["http/1.1"]
-    settings.minimumTLSVersion = .tlsv12
-    // A server that is busy streaming does not answer a close; nobody should wait for it.
-    settings.shutdownTimeout = .milliseconds(100)
-    do {
-      if let authority = configuration.certificateAuthority {
-        settings.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(authority))
-      }
-      if let certificate = configuration.clientCertificate {
-        settings.certificateChain = try NIOSSLCertificate.fromPEMBytes(certificate)
-          .map { .certificate($0) }
-      }
-      if let key = configuration.clientKey {
-        settings.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: key, format: .pem))
-      }
-      if configuration.skipsVerification { settings.certificateVerification = .none }
-      tls = try NIOSSLContext(configuration: settings)
-    } catch {
-      throw KubeConfigurationError(
-        "the certificates for \(configuration.server) cannot be used: \(error)")
-    }
+    tls = try ClientTLS.reloading(configuration)
     // Without a name the certificate is verified against the address that was connected to.
     let name = configuration.tlsServerName ?? host
     let isAddress = (try? SocketAddress(ipAddress: name, port: 0)) != nil
@@ -54,6 +34,7 @@ struct HTTPConnector: Sendable {
 
   /// Returns when the connection stands, TLS included. Failures are `HTTPFailure.neverSent`.
   func connect() async throws -> HTTPConnection {
+    let tls = tls?.current
     let usesTLS = tls != nil
     let loop = group.next()
     let ready = loop.makePromise(of: Void.self)
@@ -66,7 +47,7 @@ struct HTTPConnector: Sendable {
           let pipeline = channel.pipeline.syncOperations
           if let tls {
             try pipeline.addHandler(
-              NIOSSLClientHandler(context: tls, serverHostname: tlsServerName))
+              NIOSSLClientHandler(context: tls.context, serverHostname: tlsServerName))
           }
           try pipeline.addHTTPClientHandlers()
           try pipeline.addHandler(HTTPExchangeHandler(ready: ready, usesTLS: usesTLS))
@@ -75,7 +56,7 @@ struct HTTPConnector: Sendable {
     do {
       return try await bootstrap.connect(host: host, port: port).flatMapThrowing { channel in
         HTTPConnection(
-          channel: channel,
+          channel: channel, tls: tls,
           handler: try channel.pipeline.syncOperations.handler(type: HTTPExchangeHandler.self))
       }.flatMap { connection in
         let limit = connection.channel.eventLoop.scheduleTask(in: Self.connectTimeout) {

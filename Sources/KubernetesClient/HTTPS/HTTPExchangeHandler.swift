@@ -172,11 +172,14 @@ final class HTTPExchangeHandler: ChannelInboundHandler {
 /// One connection to the server, as every thread may hold it.
 struct HTTPConnection: Sendable {
   let channel: any Channel
+  /// The credentials that the connection was opened with; nil without TLS.
+  let tls: ClientTLS?
   private let handler: NIOLoopBound<HTTPExchangeHandler>
 
   /// On the channel's event loop only.
-  init(channel: any Channel, handler: HTTPExchangeHandler) {
+  init(channel: any Channel, tls: ClientTLS?, handler: HTTPExchangeHandler) {
     self.channel = channel
+    self.tls = tls
     self.handler = NIOLoopBound(handler, eventLoop: channel.eventLoop)
   }
 

@@ -45,7 +45,7 @@ extension KubeConfiguration {
         .trimmingCharacters(in: .whitespacesAndNewlines)
     }
     do {
-      return try KubeConfiguration(
+      var configuration = try KubeConfiguration(
         server: server,
         certificateAuthority: try reader.material(cluster, "certificate-authority"),
         clientCertificate: try reader.material(user, "client-certificate"),
@@ -53,6 +53,12 @@ extension KubeConfiguration {
         tlsServerName: cluster["tls-server-name"]?.string,
         skipsVerification: cluster["insecure-skip-tls-verify"]?.bool ?? false,
         namespace: entry["namespace"]?.string ?? "default")
+      let files = [
+        path, reader.filePath(cluster, "certificate-authority"),
+        reader.filePath(user, "client-certificate"), reader.filePath(user, "client-key"),
+      ]
+      configuration.source = Source(path: path, context: name, files: files.compactMap { $0 })
+      return configuration
     } catch let error as KubeConfigurationError where !error.message.hasPrefix(path) {
       throw KubeConfigurationError("\(path): cluster \"\(clusterName)\": \(error.message)")
     }
@@ -86,11 +92,14 @@ extension KubeConfiguration {
       return [UInt8](data)
     }
 
-    func file(_ node: Node?, _ key: String) throws -> [UInt8]? {
+    func filePath(_ node: Node?, _ key: String) -> String? {
       guard let named = node?[key]?.string, !named.isEmpty else { return nil }
       let folder = (path as NSString).deletingLastPathComponent
-      let full =
-        named.hasPrefix("/") || folder.isEmpty ? named : "\(folder)/\(named)"
+      return named.hasPrefix("/") || folder.isEmpty ? named : "\(folder)/\(named)"
+    }
+
+    func file(_ node: Node?, _ key: String) throws -> [UInt8]? {
+      guard let full = filePath(node, key) else { return nil }
       guard let data = FileManager.default.contents(atPath: full) else {
         throw KubeConfigurationError("\(path): \(key): cannot read the file \(full)")
       }

@@ -2,6 +2,14 @@ import Foundation
 
 /// How to reach a cluster, and as whom: one context of a kubeconfig file, with its files read.
 public struct KubeConfiguration: Sendable {
+  /// The origin of the credentials, from which clients reload them.
+  struct Source: Sendable {
+    var path: String
+    var context: String
+    /// The kubeconfig and the certificate and key files that it names.
+    var files: [String]
+  }
+
   /// The server's URL, e.g. `https://127.0.0.1:6443`.
   public var server: String
   public var host: String
@@ -11,15 +19,17 @@ public struct KubeConfiguration: Sendable {
   /// The name to verify the server's certificate against, where it differs from the host.
   public var tlsServerName: String?
   /// PEM; nil: the system's roots.
-  public var certificateAuthority: [UInt8]?
+  public var certificateAuthority: [UInt8]? { didSet { source = nil } }
   /// PEM, leaf first.
-  public var clientCertificate: [UInt8]?
+  public var clientCertificate: [UInt8]? { didSet { source = nil } }
   /// PEM.
-  public var clientKey: [UInt8]?
+  public var clientKey: [UInt8]? { didSet { source = nil } }
   public var token: String?
   public var skipsVerification: Bool
   /// The context's default namespace.
   public var namespace: String
+  /// Nil if the credentials were set in code.
+  var source: Source?
 
   /// Throws `KubeConfigurationError` for a URL that is none.
   public init(

@@ -1,0 +1,105 @@
+import ChildProcesses
+import ClusterConfiguration
+import Foundation
+import JSONDocument
+import KubernetesClient
+import Logging
+import MetricFamilies
+import Synchronization
+import TLSCredentials
+
+/// Renews the certificates of a running server and reports their expiry.
+///
+/// Every server runs one. The PKI directory's lock admits one at a time, and the processes that use
+/// the files reload them by themselves.
+final class CertificateRenewer: Sendable {
+  private struct Failures {
+    var count: Int = 0
+    /// The errors of the latest pass; empty if it succeeded.
+    var latest: [String] = []
+  }
+
+  /// How often the wall clock is compared with the time of the last pass.
+  private static let tick: Duration = .seconds(1)
+  /// The number of consecutive ticks with the lock held elsewhere that counts as a failure.
+  private static let maximumLockedTicks: Int = 30
+
+  private let expiries: Reloading<[CertificateSet.Expiry]>
+  private let failures: Mutex<Failures> = Mutex(Failures())
+  private let logger: Logger
+
+  /// - Parameter certificates: The certificates whose expiry is reported.
+  init(reporting certificates: CertificateSet, logger: Logger) {
+    expiries = Reloading(initial: [], paths: certificates.certificatePaths) { _ in
+      certificates.expiries()
+    }
+    self.logger = logger
+  }
+
+  /// Renews `certificates` until the task is cancelled.
+  func run(_ certificates: CertificateSet) async {
+    var lastCheck = Date()
+    var lockedTicks = 0
+    while (try? await Task.sleep(for: Self.tick)) != nil {
+      let now = Date()
+      guard
+        RenewalPolicy.isCheckDue(
+          lastCheck: lastCheck, lifetimeSeconds: certificates.lifetimeSeconds, now: now)
+      else { continue }
+      if let renewal = await OwnThread.value({ certificates.renew(now: now) }) {
+        if !renewal.renewed.isEmpty {
+          logger.notice(
+            "renewed certificates", metadata: ["names": "\(renewal.renewed.joined(separator: ","))"]
+          )
+        }
+        record(renewal.errors)
+      } else {
+        lockedTicks += 1
+        guard lockedTicks >= Self.maximumLockedTicks else { continue }
+        record(["\(certificates.lockPath): is held by another process; resume or stop it"])
+      }
+      (lastCheck, lockedTicks) = (now, 0)
+    }
+  }
+
+  private func record(_ errors: [String]) {
+    failures.withLock { failures in
+      failures.latest = errors
+      if !errors.isEmpty { failures.count += 1 }
+    }
+    for error in errors { logger.error("certificate renewal failed and will be retried: \(error)") }
+  }
+
+  var metrics: [MetricFamily] {
+    var expiry = MetricFamily(
+      "taffrail_certificate_expiration_timestamp_seconds", .gauge,
+      "Expiry of each certificate in the PKI directory, in seconds since 1970.")
+    for certificate in expiries.current {
+      expiry.add(
+        certificate.notAfter.timeIntervalSince1970,
+        ["name": certificate.name, "type": certificate.isAuthority ? "ca" : "leaf"])
+    }
+    return [
+      expiry,
+      MetricFamily(
+        "taffrail_certificate_renewal_failures_total", .counter,
+        "Certificate renewal passes that failed.", value: failures.withLock { $0.count }),
+    ]
+  }
+
+  /// Adds `certificates` and `certificateErrors` to a `/taffrail/status` response.
+  func adding(to status: JSONValue) -> JSONValue {
+    var status = status
+    status["certificates"] = .array(expiries.current.map(\.json))
+    status["certificateErrors"] = .array(failures.withLock { $0.latest }.map { .string($0) })
+    return status
+  }
+}
+
+extension CertificateSet.Expiry {
+  /// The form used by `/taffrail/status` and `cluster status`; `notAfter` is RFC 3339 in UTC.
+  public var json: JSONValue {
+    let time = WallClock(seconds: Int64(notAfter.timeIntervalSince1970)).time
+    return ["name": .string(name), "type": isAuthority ? "ca" : "leaf", "notAfter": .string(time)]
+  }
+}
