@@ -28,14 +28,11 @@ extension OpenAPI {
     }
 
     private func schema(of type: TypeInfo) -> JSONValue {
+      let description = JSONValue.string(Descriptions.type(type))
       switch type.special {
       case .time, .microTime:
-        return [
-          "description": "A point in time as RFC 3339 writes it.", "type": "string",
-          "format": "date-time",
-        ]
+        return ["description": description, "type": "string", "format": "date-time"]
       case .quantity:
-        let description: JSONValue = "An amount with a suffix, such as 500m, 1Gi or 2k."
         return dialect == .v2
           ? ["description": description, "type": "string"]
           : [
@@ -43,18 +40,17 @@ extension OpenAPI {
             "oneOf": [["type": "string"], ["type": "number"]],
           ]
       case .intOrString:
-        let description: JSONValue = "A number, or text such as a percentage or a port's name."
         return dialect == .v2
           ? ["description": description, "type": "string", "format": "int-or-string"]
           : [
             "description": description, "format": "int-or-string",
             "oneOf": [["type": "integer"], ["type": "string"]],
           ]
-      case .any: return ["description": "Any JSON value."]
-      case .anyObject: return ["description": "Any JSON object.", "type": "object"]
+      case .any: return ["description": description]
+      case .anyObject: return ["description": description, "type": "object"]
       case nil: break
       }
-      var schema: JSONObject = ["description": .string(Descriptions.type(type))]
+      var schema: JSONObject = ["description": description]
       let required = type.fields.filter(\.required).map { JSONValue.string($0.name) }
       if !required.isEmpty { schema["required"] = .array(required) }
       schema["type"] = "object"
@@ -155,78 +151,6 @@ extension OpenAPI {
         if wrapped, dialect == .v3 { return ["allOf": [reference]] }
         return reference.objectValue ?? [:]
       }
-    }
-  }
-
-  /// A few words about types and fields, our own. Those of metadata and of API versions begin with the
-  /// words by which clients look for them in what `kubectl explain` prints.
-  enum Descriptions {
-    static let objectMetadata =
-      "Standard object's metadata: name, labels, owner and all else that objects have in common."
-
-    private static let common: [String: String] = [
-      "apiVersion": "APIVersion defines the group and version of the object's schema.",
-      "kind": "The kind of object that this is.",
-      "metadata": objectMetadata,
-      "creationTimestamp": "CreationTimestamp is a timestamp of when the server made the object.",
-      "spec": "What is wanted.",
-      "status": "What was last observed; written by the system.",
-      "items": "The objects of the list.",
-      "conditions": "Observations about the current state, one of each type.",
-      "name": "The name.",
-      "namespace": "The namespace.",
-      "labels": "Keys and values by which objects are selected.",
-      "annotations": "Keys and values that tools keep with the object.",
-      "replicas": "How many replicas.",
-      "selector": "Which objects belong to this one, by their labels.",
-      "template": "What new objects are made from.",
-      "containers": "The containers that run side by side in the pod.",
-      "initContainers": "Containers that run one after the other before the others start.",
-      "volumes": "Storage that containers of the pod can mount.",
-      "image": "The image that the container is made from.",
-      "command": "The program and its first arguments, in place of the image's.",
-      "args": "Arguments, in place of the image's.",
-      "env": "Environment variables.",
-      "ports": "The ports.",
-      "resources": "Amounts of resources that are requested, and limits.",
-      "observedGeneration": "The generation that the status speaks of.",
-    ]
-
-    static func type(_ type: TypeInfo) -> String {
-      if type.shortName.hasSuffix("List"), type.field("items") != nil {
-        return "A list of \(type.shortName.dropLast(4)) objects."
-      }
-      return "\(words(type.shortName, capitalized: true))."
-    }
-
-    static func field(_ name: String, of type: TypeInfo) -> String {
-      common[name] ?? "\(words(name, capitalized: true)) of the "
-        + "\(words(type.shortName, capitalized: false))."
-    }
-
-    /// `restartPolicy` as `Restart policy`; abbreviations stay together.
-    static func words(_ name: String, capitalized: Bool) -> String {
-      var words: [String] = []
-      var current = ""
-      let characters = Array(name)
-      for (index, character) in characters.enumerated() {
-        let startsWord =
-          character.isUppercase && !current.isEmpty
-          && (!characters[index - 1].isUppercase
-            || (index + 1 < characters.count && characters[index + 1].isLowercase))
-        if startsWord {
-          words.append(current)
-          current = ""
-        }
-        current.append(character)
-      }
-      if !current.isEmpty { words.append(current) }
-      let lowered = words.map { word in
-        word.count > 1 && word.allSatisfy { $0.isUppercase || $0.isNumber }
-          ? word : word.lowercased()
-      }
-      let text = lowered.joined(separator: " ")
-      return capitalized ? text.prefix(1).uppercased() + text.dropFirst() : text
     }
   }
 }

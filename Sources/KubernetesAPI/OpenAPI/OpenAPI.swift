@@ -16,7 +16,8 @@ public enum OpenAPI {
   static let info: JSONValue = ["title": "Kubernetes", "version": "v1.36.2"]
 
   /// Counted up whenever the documents say more of the same types: clients keep them by their hashes.
-  static let edition = "4"
+  /// The digest makes an edit in `tools/api/descriptions` change the hashes automatically.
+  static let edition: String = "5-" + DescriptionTables.digest
 
   /// The path of a group and version below `/openapi/v3/`, e.g. `api/v1`, `apis/apps/v1`.
   public static func path(group: String, version: String) -> String {
