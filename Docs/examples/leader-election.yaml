@@ -51,6 +51,11 @@ metadata:
   name: candidate
   namespace: example-election
 data:
+  connect.sh: |
+    # Connects stdin and stdout to the API server. BusyBox's wget cannot send PATCH, so nc opens
+    # the socket and ssl_client adds TLS.
+    exec nc "$KUBERNETES_SERVICE_HOST" "$KUBERNETES_SERVICE_PORT" \
+      -e sh -c 'exec ssl_client -s 5 5<&0 <&3 >&4' 3<&0 4>&1
   elect.sh: |
     account=/var/run/secrets/kubernetes.io/serviceaccount
     path=/apis/coordination.k8s.io/v1/namespaces/$(cat $account/namespace)/leases/leader
@@ -59,7 +64,6 @@ data:
     trap exit TERM
 
     # request METHOD [BODY]: prints the HTTP response; fails unless the status is 200.
-    # BusyBox's wget cannot send PATCH, so nc opens the socket and ssl_client adds TLS.
     request() {
       response=$(
         {
@@ -67,8 +71,7 @@ data:
             "Authorization: Bearer $(cat $account/token)" \
             "Content-Type: application/merge-patch+json" "Content-Length: ${#2}" ""
           printf %s "$2"
-        } | timeout 2 nc "$KUBERNETES_SERVICE_HOST" "$KUBERNETES_SERVICE_PORT" \
-          -e sh -c 'exec ssl_client -s 5 5<&0 <&3 >&4' 3<&0 4>&1
+        } | timeout 2 sh /script/connect.sh
       )
       case $response in "HTTP/1.1 200"*) echo "$response" ;; *) return 1 ;; esac
     }

@@ -33,6 +33,8 @@ struct ClusterTests {
       ("images, hooks and refusals", Images.run),
       ("names and ports", Names.run),
       ("a StatefulSet with its data", Storage.run),
+      ("the examples in Docs", Examples.run),
+      ("the operator testing guide", OperatorGuide.run),
       ("measures and an autoscaler", Scaling.run),
       ("edits, selectors and output", Edits.run),
       ("every kubectl there is", Versions.run),
