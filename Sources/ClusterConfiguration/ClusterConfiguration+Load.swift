@@ -18,9 +18,7 @@ extension ClusterConfiguration {
       let reason = FileManager.default.fileExists(atPath: path) ? "cannot be read" : "is missing"
       throw failure("the file \(reason); specify another with --config FILE")
     }
-    guard let text = String(data: data, encoding: .utf8) else {
-      throw failure("the file is not UTF-8 text")
-    }
-    return try parse(yaml: text, path: path)
+    guard data.count <= maximumFileBytes else { throw failure(fileTooLarge) }
+    return try parse(yaml: try ConfigurationEncoding.decode(data, path: path), path: path)
   }
 }

@@ -3,6 +3,7 @@ import Yams
 extension ClusterConfiguration {
   /// Larger than any sensible file; protects from reading a wrong one.
   static let maximumFileBytes = 1 << 20
+  static let fileTooLarge = "the file is larger than 1 MiB; expected a cluster configuration"
   static let maximumServers = 9
   static let maximumNodes = 64
   static let maximumHollowNodes = 10_000
@@ -24,16 +25,22 @@ extension ClusterConfiguration {
       ConfigurationError(path: path, problems: [.init(line: line, key: "", message: message)])
     }
     guard yaml.utf8.count <= maximumFileBytes else {
-      throw failure(0, "the file is larger than 1 MiB; expected a cluster configuration")
+      throw failure(0, fileTooLarge)
+    }
+    // An invisible character causes misleading errors, so it is reported in their place.
+    func rejectInvisibleCharacters(syntaxErrorLine: Int? = nil) throws {
+      let errors = InvisibleCharacters(in: yaml).errors(syntaxErrorLine: syntaxErrorLine)
+      if !errors.isEmpty { throw ConfigurationError(path: path, problems: errors) }
     }
     let root: Yams.Node?
     do {
       root = try Yams.compose(yaml: yaml)
     } catch let error as YamlError {
       let (line, message) = describe(error)
+      try rejectInvisibleCharacters(syntaxErrorLine: line)
       throw failure(line, message)
     } catch {
-      throw failure(0, "not readable as YAML: \(error)")
+      throw failure(0, "invalid YAML: \(error)")
     }
     guard let root else {
       throw failure(
@@ -42,10 +49,14 @@ extension ClusterConfiguration {
     var reader = ConfigurationReader()
     let configuration = read(root, path: path, reader: &reader)
     guard reader.problems.isEmpty, let configuration else {
+      try rejectInvisibleCharacters()
       let problems = reader.problems.enumerated().sorted {
         ($0.element.line, $0.offset) < ($1.element.line, $1.offset)
       }
       throw ConfigurationError(path: path, problems: problems.map(\.element))
+    }
+    if let folder = configuration.dataFolder, InvisibleCharacters.hasStrayCharacter(inPath: folder) {
+      try rejectInvisibleCharacters()
     }
     return configuration
   }
@@ -58,7 +69,7 @@ extension ClusterConfiguration {
     let name = reader.value(top, "name", expected: nameForm) {
       DNSLabel.isValid($0) ? $0 : nil
     }
-    let folder = reader.text(top, "dataFolder", expected: "a folder", required: false)
+    let folder = reader.text(top, "dataFolder", expected: "a directory", required: false)
     let servers = readServers(top, reader: &reader)
     let endpoint = reader.value(top, "endpointAddress", expected: expectedAddress) {
       HostPort($0)
@@ -111,11 +122,11 @@ extension ClusterConfiguration {
     if let entry = top.entries["servers"], case .sequence = entry.value {
       if elements.isEmpty || elements.count > maximumServers {
         reader.report(
-          entry, "\(elements.count) servers; expected 1 to \(maximumServers), best 3 or 5")
+          entry, "\(elements.count) servers; expected 1 to \(maximumServers) (3 or 5 recommended)")
       } else if elements.count.isMultiple(of: 2) {
         reader.warn(
           entry.line, entry.key,
-          "\(elements.count) servers survive no more failures than \(elements.count - 1)")
+          "\(elements.count) servers tolerate no more failures than \(elements.count - 1)")
       }
     }
     var servers: [Server] = []
@@ -152,7 +163,7 @@ extension ClusterConfiguration {
       _ reader: inout ConfigurationReader
     ) -> ConfigurationReader.Found<IPv4Range>? {
       let expected =
-        "a range of addresses such as \(example), from /\(lengths.lowerBound)"
+        "a CIDR range such as \(example), from /\(lengths.lowerBound)"
         + " to /\(lengths.upperBound), with no bits set beyond the prefix"
       return reader.value(top, name, expected: expected) { text in
         IPv4Range(text).flatMap { lengths.contains($0.prefixLength) ? $0 : nil }
@@ -166,7 +177,7 @@ extension ClusterConfiguration {
     for (index, later) in found.enumerated() {
       for earlier in found[..<index] where later.value.overlaps(earlier.value) {
         reader.report(
-          later, "\(later.value) overlaps \(earlier.key) \(earlier.value); give each its own")
+          later, "\(later.value) overlaps \(earlier.key) \(earlier.value); use disjoint ranges")
       }
     }
     return found.count == 3 ? (found[0].value, found[1].value, found[2].value) : nil
@@ -203,7 +214,7 @@ extension ClusterConfiguration {
         entry.value, path: entry.key, line: entry.line, allowed: ["objects", "bytes"])
     else { return quota }
     let objects = reader.value(
-      section, "objects", expected: "a number of at least 1000, or 0 for no bound", required: false
+      section, "objects", expected: "a number of at least 1000, or 0 for no limit", required: false
     ) { text in Int(text).flatMap { $0 == 0 || $0 >= 1_000 ? $0 : nil } }
     let bytes = reader.value(
       section, "bytes", expected: "a size of at least 16MiB, such as 2GiB", required: false
@@ -217,16 +228,16 @@ extension ClusterConfiguration {
     switch error {
     case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
       .composer(_, let problem, let mark, _):
-      return (mark.line, "not readable as YAML: \(problem)")
+      return (mark.line, "invalid YAML: \(problem)")
     case .duplicatedKeysInMapping(let duplicates, let context):
       return (
         context.mark.line,
-        "the key \(duplicates.joined(separator: ", ")) stands here more than once"
+        "duplicate key \(duplicates.joined(separator: ", ")); keep only one"
       )
     case .reader(let problem, _, _, _):
-      return (0, "not readable as YAML: \(problem)")
+      return (0, "invalid YAML: \(problem)")
     default:
-      return (0, "not readable as YAML: \(error)")
+      return (0, "invalid YAML: \(error)")
     }
   }
 }
