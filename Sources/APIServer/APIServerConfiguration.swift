@@ -91,7 +91,7 @@ extension RegistryConfiguration {
   init(_ configuration: APIServerConfiguration) throws {
     guard let range = AddressRange(configuration.serviceRange) else {
       throw APIServerError.configuration(
-        "the service range \"\(configuration.serviceRange)\" is no IPv4 CIDR such as "
+        "the service range \"\(configuration.serviceRange)\" must be an IPv4 CIDR such as "
           + "10.96.0.0/16, with a prefix from 8 to 30")
     }
     self.init(

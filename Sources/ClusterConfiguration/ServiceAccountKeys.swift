@@ -18,7 +18,7 @@ public struct ServiceAccountKeys: Sendable, Hashable {
   /// - Throws: `HomeError` where the file can't be read, or the key that signs is damaged.
   func check() throws {
     guard let text = try AtomicFile.read(path) else { return }
-    guard chmod(path, 0o600) == 0 else { throw AtomicFile.failure(path, "can't be protected") }
+    guard chmod(path, 0o600) == 0 else { throw AtomicFile.failure(path, "cannot have its permissions set") }
     try writePublicKey(of: text)
   }
 

@@ -33,13 +33,13 @@ extension ClusterClients {
   public func compact(_ request: JSONValue) async throws -> Int64 {
     let answer = try await askLeader(request)
     guard let oldest = answer["oldestRevision"]?.intValue else {
-      throw MemberChangeError(description: "the server does not know how to compact")
+      throw MemberChangeError(description: "the server does not support compaction; upgrade it")
     }
     return oldest
   }
 
   private func askLeader(_ request: JSONValue) async throws -> JSONValue {
-    var reason = "no server leads: fewer than a majority can be reached"
+    var reason = "no leader: a quorum of replicas is unreachable"
     // The leader may be about to change, to complete another change, or to let go of a server that leaves, which
     // takes five seconds.
     for _ in 0..<16 {
@@ -54,7 +54,7 @@ extension ClusterClients {
         method: "POST", path: "/taffrail/members", body: request.serialized())
       let body = try? JSONValue(parsing: answer.body)
       if answer.status == 200, let body { return body }
-      reason = body?["message"]?.stringValue ?? "server \(leader.id) answered \(answer.status)"
+      reason = body?["message"]?.stringValue ?? "server \(leader.id) returned \(answer.status)"
       guard answer.status == 503 else { break }
       try await Task.sleep(for: .milliseconds(500))
     }
@@ -77,7 +77,7 @@ extension ClusterClients {
       guard ContinuousClock.now < deadline else {
         if seconds == 0 { return }
         throw MemberChangeError(
-          description: "\(what) is \(state) after \(seconds) seconds; it goes on by itself, see "
+          description: "\(what) is \(state) after \(seconds) seconds; the change continues in the background, see "
             + "taffrail cluster status")
       }
       try await Task.sleep(for: .milliseconds(250))

@@ -52,8 +52,8 @@ public struct ClusterWatchView: Sendable {
 
   private func headline(_ status: ClusterStatus) -> String {
     let running = status.replicas.count { $0.answer != nil }
-    let leader = status.leader.map { "server \($0.id) leads" } ?? "no leader"
-    return "cluster \(name): \(running) of \(status.replicas.count) servers answer, \(leader)"
+    let leader = status.leader.map { "server \($0.id) is the leader" } ?? "no leader"
+    return "cluster \(name): \(running) of \(status.replicas.count) servers responding, \(leader)"
   }
 
   private mutating func row(
@@ -88,7 +88,7 @@ public struct ClusterWatchView: Sendable {
     if let (bytes, total) = snapshot(to: replica.id, status) {
       widest[replica.id] = nil
       return Self.bar(Double(bytes) / Double(max(1, total)))
-        + " state \(ClusterStatus.size(bytes)) of \(ClusterStatus.size(total))"
+        + " snapshot \(ClusterStatus.size(bytes)) of \(ClusterStatus.size(total))"
     }
     guard let lag, lag > (widest[replica.id] == nil ? Self.catchingUpEntries : 0) else {
       widest[replica.id] = nil
@@ -96,7 +96,7 @@ public struct ClusterWatchView: Sendable {
     }
     let most = max(widest[replica.id] ?? lag, lag)
     widest[replica.id] = most
-    return Self.bar(Double(most - lag) / Double(most)) + " \(lag) entries to go"
+    return Self.bar(Double(most - lag) / Double(most)) + " \(lag) entries behind"
   }
 
   /// What the leader says of a state that it streams to a replica: it knows also of one that does

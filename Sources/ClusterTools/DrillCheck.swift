@@ -17,12 +17,12 @@ public struct DrillCheck: Sendable {
     let lost = acknowledged.keys.filter { listed[$0] == nil }.sorted()
     if !lost.isEmpty {
       violations.append(
-        "\(lost.count) acknowledged writes are gone: \(lost.prefix(5).joined(separator: ", "))")
+        "\(lost.count) acknowledged writes were lost: \(lost.prefix(5).joined(separator: ", "))")
     }
     for (name, revision) in acknowledged.sorted(by: { $0.key < $1.key })
     where revision != 0 && listed[name] != nil && listed[name] != revision {
       violations.append(
-        "\(name) was acknowledged at revision \(revision) but stands at \(listed[name] ?? 0)")
+        "\(name) was acknowledged at revision \(revision) but is stored at \(listed[name] ?? 0)")
     }
     var seen: [String: Int] = [:]
     var last: UInt64 = 0
@@ -35,7 +35,7 @@ public struct DrillCheck: Sendable {
     }
     let repeated = seen.filter { $0.value > 1 }.keys.sorted()
     if !repeated.isEmpty {
-      violations.append("the watcher saw twice: \(repeated.prefix(5).joined(separator: ", "))")
+      violations.append("the watcher saw duplicates: \(repeated.prefix(5).joined(separator: ", "))")
     }
     let missed = listed.keys.filter { seen[$0] == nil }.sorted()
     if !missed.isEmpty {
@@ -45,7 +45,7 @@ public struct DrillCheck: Sendable {
     let phantom = seen.keys.filter { listed[$0] == nil }.sorted()
     if !phantom.isEmpty {
       violations.append(
-        "the watcher saw what is not there: \(phantom.prefix(5).joined(separator: ", "))")
+        "the watcher saw objects that do not exist: \(phantom.prefix(5).joined(separator: ", "))")
     }
     return violations
   }

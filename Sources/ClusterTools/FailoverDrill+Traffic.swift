@@ -24,7 +24,7 @@ final class DrillRecord: Sendable {
     while !state.withLock({ isDone($0) }) {
       guard ContinuousClock.now < deadline else {
         throw FailoverDrill.Failure(
-          description: "waited \(Int(timeoutSeconds)) seconds in vain for \(what)")
+          description: "timed out after \(Int(timeoutSeconds)) seconds waiting for \(what)")
       }
       try await Task.sleep(for: .milliseconds(1))
     }

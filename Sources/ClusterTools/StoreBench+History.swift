@@ -18,7 +18,7 @@ extension StoreBench {
     let resident = ProcessFigures.of(getpid())?.residentMegabytes ?? 0
     await replica.shutdown()
 
-    progress("restarting with it")
+    progress("restarting with that history")
     var (serving, restarted) = try await restart { try await startAlone(logTailBytes: 64 << 20) }
     guard restarted.current().count(from: Key("a"), to: nil) == Self.objects else {
       throw FailoverDrill.Failure(description: "objects are missing after the restart")
@@ -37,7 +37,7 @@ extension StoreBench {
     for suffix in ["", "-wal", "-shm"] {
       try? FileManager.default.removeItem(atPath: "\(folder)/projection.sqlite\(suffix)")
     }
-    progress("replaying it")
+    progress("replaying the log")
     (serving, restarted) = try await restart { try await startAlone(logTailBytes: 4 << 30) }
     let revision = restarted.current().revision
     await restarted.shutdown()

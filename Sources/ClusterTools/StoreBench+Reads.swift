@@ -15,7 +15,7 @@ extension StoreBench {
       task, number in
       _ = try await replica.barrier()
       guard replica.current().get(keys[(task + number) % keys.count]) != nil else {
-        throw FailoverDrill.Failure(description: "a key that was written is not there")
+        throw FailoverDrill.Failure(description: "a written key is missing")
       }
     }
     report.add(
@@ -99,7 +99,7 @@ extension StoreBench {
       Double(delivered) / summary.elapsedSeconds, "events/s")
     guard delivered == summary.count * Self.watchers else {
       throw FailoverDrill.Failure(
-        description: "\(summary.count) events to \(Self.watchers) watchers made \(delivered)")
+        description: "\(summary.count) events to \(Self.watchers) watchers resulted in \(delivered) deliveries")
     }
   }
 }

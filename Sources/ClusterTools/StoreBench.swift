@@ -84,7 +84,7 @@ public struct StoreBench: Sendable {
       replica: replica, processes: [getpid()] + followers.map(\.pid))
     try await cluster.awaitLeadership()
     if parts.contains(.idle) {
-      progress("doing nothing")
+      progress("measuring idle load")
       try await idle(cluster, into: &report)
     }
     if parts.contains(.writes) {
@@ -122,7 +122,7 @@ struct BenchCluster: Sendable {
         return
       }
       guard ContinuousClock.now < deadline else {
-        throw FailoverDrill.Failure(description: "the first replica did not come to lead")
+        throw FailoverDrill.Failure(description: "the first replica did not become the leader")
       }
       try await Task.sleep(for: .milliseconds(20))
     }

@@ -21,7 +21,7 @@ public final class ContainerRuntimeClient: RuntimeService {
     guard path.hasPrefix("/") else {
       throw ContainerRuntimeError(
         code: .other, operation: "Connect",
-        message: "the runtime endpoint '\(endpoint)' is not unix:// followed by an absolute path")
+        message: "the runtime endpoint '\(endpoint)' must be unix:// followed by an absolute path")
     }
     // The kernel's sun_path holds 108 bytes with the terminating zero.
     guard path.utf8.count < 108 else {

@@ -114,7 +114,7 @@ struct ProtobufFields {
 
   /// - Throws: `RPCError` for what is no message.
   init(_ bytes: [UInt8]) throws {
-    let malformed = RPCError(code: .internalError, message: "the answer is no protobuf message")
+    let malformed = RPCError(code: .internalError, message: "the response is not a protobuf message")
     var rest = bytes[...]
     func varint() throws -> UInt64 {
       var value: UInt64 = 0

@@ -44,7 +44,7 @@ public struct Server: Sendable {
       configuration: configuration, home: home, keys: keys, id: id)
     let logger = logger
     replicaConfiguration.onFatal = { reason in
-      logger.critical("the replica stops: \(reason)")
+      logger.critical("replica is stopping: \(reason)")
       exit(2)
     }
     let (removals, removal) = AsyncStream.makeStream(
@@ -73,7 +73,7 @@ public struct Server: Sendable {
     let leaving = Task {
       for await _ in removals {
         guard await replica.isLeaving() else { continue }
-        logger.notice("the cluster goes on without this server: clients are sent to the others")
+        logger.notice("this server was removed from the cluster; clients must use the other servers")
         await Self.stopServing(api, reconcilers)
         return true
       }

@@ -64,27 +64,27 @@ struct Block: Sendable {
     _ bytes: [UInt8], at offset: Int, after chain: UInt64?
   ) throws(FormatProblem) -> Block {
     guard bytes.count - offset >= BlockHeader.size else {
-      throw FormatProblem(offset: offset, reason: "a block's header ends early")
+      throw FormatProblem(offset: offset, reason: "truncated block header")
     }
     guard let header = BlockHeader.decode(bytes, at: offset) else {
-      throw FormatProblem(offset: offset, reason: "a block's header is wrong")
+      throw FormatProblem(offset: offset, reason: "invalid block header")
     }
     let start = offset + BlockHeader.size
     guard bytes.count - start >= header.storedLength else {
-      throw FormatProblem(offset: offset, reason: "a block ends early")
+      throw FormatProblem(offset: offset, reason: "truncated block")
     }
     let stored = start..<(start + header.storedLength)
     if CRC32C.checksum(bytes, in: stored) != header.checksum {
       throw FormatProblem(
         offset: firstBadRecord(bytes, in: stored, header) ?? offset,
-        reason: "a block's checksum is wrong")
+        reason: "block checksum mismatch")
     }
     if let chain, chain != header.chain {
       throw FormatProblem(
-        offset: offset, reason: "a block does not continue the chain of those before it")
+        offset: offset, reason: "a block breaks the checksum chain")
     }
     guard let content = content(of: bytes, in: stored, header) else {
-      throw FormatProblem(offset: offset, reason: "a block can't be decompressed")
+      throw FormatProblem(offset: offset, reason: "a block cannot be decompressed")
     }
     var block = Block(header: header, content: content, records: [], chain: header.chain)
     var position = 0

@@ -55,17 +55,17 @@ extension EventLog {
     guard let first = records.first else { return nil }
     guard first.index >= firstIndex, first.index <= lastIndex + 1 else {
       throw .invalid(
-        "entry \(first.index) can't be appended to a log of \(firstIndex) to \(lastIndex)")
+        "entry \(first.index) cannot be appended to a log of \(firstIndex) to \(lastIndex)")
     }
     guard let term = index.term(at: first.index - 1) else {
-      throw .invalid("the entry before \(first.index) is not known")
+      throw .invalid("the entry before \(first.index) is unknown")
     }
     var before = LogPosition(index: first.index - 1, term: term)
     let end = first.index <= lastIndex ? before : nil
     for record in records {
       guard record.index == before.index + 1, record.term >= before.term else {
         throw .invalid(
-          "entry \(record.index) of term \(record.term) can't follow entry \(before.index) "
+          "entry \(record.index) of term \(record.term) cannot follow entry \(before.index) "
             + "of term \(before.term)")
       }
       guard record.payload.count < BlockHeader.maximumContent / 2 else {

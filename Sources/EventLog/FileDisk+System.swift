@@ -60,8 +60,8 @@ extension FileDisk {
       throw DiskError(
         kind: .other, operation: "lock", file: path,
         message:
-          "the folder is in use by \(holder.isEmpty ? "another process" : "process \(holder)")"
-          + "; stop it first, or use another folder")
+          "the directory is in use by \(holder.isEmpty ? "another process" : "process \(holder)")"
+          + "; stop it first, or use another directory")
     }
     let owner = Array("\(getpid())\n".utf8)
     if ftruncate(descriptor, 0) != 0 || pwrite(descriptor, owner, owner.count, 0) < 0 {

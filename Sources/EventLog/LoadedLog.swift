@@ -112,7 +112,7 @@ struct LoadedLog {
     guard header.sequence == sequence else {
       throw .damaged(
         segment: name, offset: 32,
-        reason: "it is \(SegmentHeader.name(header.sequence)) under another name")
+        reason: "it is segment \(SegmentHeader.name(header.sequence)) under another name")
     }
     if let before = segments.last {
       // Whole blocks that are missing at a segment's end show only here.
@@ -134,11 +134,11 @@ struct LoadedLog {
       if index.term(at: entry.index) == entry.term, vote.term >= entry.term { return }
       throw .damaged(
         segment: last.name, offset: last.size,
-        reason: "entry \(entry.index) of term \(entry.term) was applied, but is not in the log")
+        reason: "entry \(entry.index) of term \(entry.term) was applied but is missing from the log")
     }
     throw .damaged(
       segment: last.name, offset: last.size,
-      reason: "the log ends with entry \(index.last.index), though \(entry.index) was applied"
+      reason: "the log ends at entry \(index.last.index), but entry \(entry.index) was applied"
         + (tornTail.map { "; \($0.reason)" } ?? ""))
   }
 
@@ -149,7 +149,7 @@ struct LoadedLog {
       switch record.type {
       case .vote: vote = record.vote(in: block.content)
       case .end:
-        if entries != nil { return "the log is cut in the middle of a block" }
+        if entries != nil { return "a truncation record appears in the middle of a block" }
         if let reason = index.cut(to: position) { return reason }
       case .entry:
         if let reason = index.append(position) { return reason }
@@ -177,7 +177,7 @@ extension Disk {
       return try read(name, at: offset, count: wanted)
     } catch {
       guard error.kind == .input else { throw LogError.from(error) }
-      throw .damaged(segment: name, offset: offset, reason: "it can't be read: \(error.message)")
+      throw .damaged(segment: name, offset: offset, reason: "it cannot be read: \(error.message)")
     }
   }
 

@@ -25,22 +25,22 @@ public enum LogError: Error, Sendable, Hashable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .damaged(let segment, let offset, let reason):
-      "\(segment) is damaged at byte \(offset): \(reason)"
+      "\(segment) is corrupt at byte \(offset): \(reason)"
     case .missingSegment(let name): "\(name) is missing"
     case .otherCluster(let found, let expected):
       "the log belongs to cluster \(Hexadecimal.text(found)), not to "
-        + "\(Hexadecimal.text(expected)); is the data folder the right one?"
+        + "\(Hexadecimal.text(expected)); check the data directory path"
     case .otherReplica(let found, let expected):
-      "the log belongs to replica \(found), not to \(expected); is the data folder the right one?"
+      "the log belongs to replica \(found), not to \(expected); check the data directory path"
     case .unknownVersion(let file, let version):
-      "\(file) has format version \(version), which this program does not know; "
-        + "was it written by a newer one?"
-    case .noSpace(let message): "no space is left: \(message)"
+      "\(file) has unsupported format version \(version); "
+        + "use the build that wrote it or a newer one"
+    case .noSpace(let message): "no disk space left: \(message)"
     case .syncFailed(let message):
-      "a sync failed, so the log takes no more until the process is restarted: \(message)"
+      "a sync failed, so the log rejects writes until the process restarts: \(message)"
     case .disk(let error): error.description
     case .invalid(let message): message
-    case .compacted(let first): "entries before \(first) are no longer kept"
+    case .compacted(let first): "entries before \(first) have been compacted"
     }
   }
 

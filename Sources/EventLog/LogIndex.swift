@@ -68,7 +68,7 @@ struct LogIndex: Sendable {
   /// Ends the log at `end`; returns what is wrong with that, if anything.
   mutating func cut(to end: LogPosition) -> String? {
     guard end.index <= last.index else {
-      return "the log is cut at \(end.index), though it ends at \(last.index)"
+      return "the log is truncated at \(end.index), beyond its last entry \(last.index)"
     }
     if end.index < base.index {
       // The segments that held the entries before were removed after this cut was made.
@@ -76,7 +76,7 @@ struct LogIndex: Sendable {
       return nil
     }
     guard term(at: end.index) == end.term else {
-      return "the log is cut at \(end.index) of term \(end.term), which is not its entry there"
+      return "the log is truncated at \(end.index) of term \(end.term), which does not match the entry there"
     }
     while let block = blocks.last, block.first > end.index { blocks.removeLast() }
     if let block = blocks.last, block.last > end.index { blocks[blocks.count - 1].last = end.index }

@@ -28,7 +28,7 @@ struct LogManifest: Sendable, Hashable {
     guard bytes.count == size, Array(bytes[..<magic.count]) == magic,
       CRC32C.checksum(bytes, in: 0..<(size - 4)) == bytes.integer(at: size - 4) as UInt32
     else {
-      throw .damaged(segment: name, offset: 0, reason: "its length or checksum is wrong")
+      throw .damaged(segment: name, offset: 0, reason: "length or checksum mismatch")
     }
     let version: UInt32 = bytes.integer(at: 8)
     guard version == Self.version else { throw .unknownVersion(file: name, version: version) }
@@ -36,7 +36,7 @@ struct LogManifest: Sendable, Hashable {
       clusterID: bytes.integer(at: 16), replicaID: bytes.integer(at: 24),
       oldest: bytes.integer(at: 32), newest: bytes.integer(at: 40))
     guard max(manifest.oldest, manifest.newest) <= SegmentHeader.maximumSequence else {
-      throw .damaged(segment: name, offset: 32, reason: "no log has so many segments")
+      throw .damaged(segment: name, offset: 32, reason: "invalid segment count")
     }
     return manifest
   }

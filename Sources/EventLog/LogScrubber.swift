@@ -37,7 +37,7 @@ public enum LogScrubber {
       let header = try SegmentHeader.decode(next, segment: SegmentHeader.name(sequence + 1))
       guard header.isReset || header.chain == scanner.chain else {
         return .init(
-          segment: name, offset: scanner.end, reason: "it lacks its last records")
+          segment: name, offset: scanner.end, reason: "its last records are missing")
       }
       return nil
     } catch {

@@ -131,7 +131,7 @@ extension LogVerification {
     }
     if scanner.header.sequence != sequence {
       problems.append(
-        Problem(segment: name, offset: 32, reason: "the segment has another one's name"))
+        Problem(segment: name, offset: 32, reason: "the segment has another segment's name"))
     }
     if clusterID != 0,
       scanner.header.clusterID != clusterID || scanner.header.replicaID != replicaID

@@ -29,14 +29,14 @@ struct SegmentHeader: Sendable, Hashable {
 
   static func decode(_ bytes: [UInt8], segment: String) throws(LogError) -> SegmentHeader {
     guard bytes.count >= size else {
-      throw .damaged(segment: segment, offset: bytes.count, reason: "the header ends early")
+      throw .damaged(segment: segment, offset: bytes.count, reason: "truncated segment header")
     }
     guard Array(bytes[..<magic.count]) == magic else {
       throw .damaged(segment: segment, offset: 0, reason: "this is not a log segment")
     }
     guard CRC32C.checksum(bytes, in: 0..<(size - 4)) == bytes.integer(at: size - 4) as UInt32
     else {
-      throw .damaged(segment: segment, offset: 0, reason: "the header's checksum is wrong")
+      throw .damaged(segment: segment, offset: 0, reason: "segment header checksum mismatch")
     }
     let version: UInt32 = bytes.integer(at: 8)
     guard version == Self.version else { throw .unknownVersion(file: segment, version: version) }

@@ -44,17 +44,17 @@ struct StoredRecord: Sendable, Hashable {
     in content: [UInt8], at offset: inout Int, chain: inout UInt64
   ) throws(FormatProblem) -> StoredRecord {
     guard content.count - offset >= headerSize else {
-      throw FormatProblem(offset: offset, reason: "a record's header ends early")
+      throw FormatProblem(offset: offset, reason: "truncated record header")
     }
     let length = Int(content.integer(at: offset + 4, as: UInt32.self))
     guard length <= content.count - offset - headerSize else {
-      throw FormatProblem(offset: offset, reason: "a record ends early")
+      throw FormatProblem(offset: offset, reason: "truncated record")
     }
     let payload = (offset + headerSize)..<(offset + headerSize + length)
     guard
       CRC32C.checksum(content, in: (offset + 4)..<payload.upperBound)
         == content.integer(at: offset, as: UInt32.self)
-    else { throw FormatProblem(offset: offset, reason: "a record's checksum is wrong") }
+    else { throw FormatProblem(offset: offset, reason: "record checksum mismatch") }
     guard let type = Kind(rawValue: content[offset + 8]) else {
       throw FormatProblem(offset: offset, reason: "a record has an unknown type")
     }
@@ -68,10 +68,10 @@ struct StoredRecord: Sendable, Hashable {
     }
     guard expected == content.integer(at: offset + 28) else {
       throw FormatProblem(
-        offset: offset, reason: "a record does not continue the chain of those before it")
+        offset: offset, reason: "a record breaks the checksum chain")
     }
     if type == .vote, length != 16 {
-      throw FormatProblem(offset: offset, reason: "a vote has a wrong length")
+      throw FormatProblem(offset: offset, reason: "a vote record has an invalid length")
     }
     chain = expected
     offset = payload.upperBound

@@ -57,7 +57,7 @@ extension Replica {
   ) async throws(StoreError) -> Membership {
     guard transport != nil else {
       throw .invalid(
-        "this server stands alone, and its peers would not reach it; begin with at least two "
+        "this server has no peer listener, so it cannot change membership; start with at least two "
           + "servers in cluster.conf")
     }
     let result = await withUnsafeContinuation { (continuation: CoreInput.Change) in
@@ -71,6 +71,6 @@ extension Replica {
   private var refusal: StoreError {
     mailbox.isClosed
       ? .stopped("the replica is shut down")
-      : .unavailable("too many calls wait on this replica; try again")
+      : .unavailable("too many requests are pending on this replica; try again")
   }
 }

@@ -62,7 +62,7 @@ public final class Replica: EventStore, Sendable {
       } catch {
         // Its threads and its folder's lock must not stay behind.
         await replica.shutdown()
-        throw ReplicaStartError("the replica did not come up: \(error)")
+        throw ReplicaStartError("the replica failed to start: \(error)")
       }
     }
     return replica

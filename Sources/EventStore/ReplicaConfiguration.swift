@@ -151,18 +151,18 @@ public struct ReplicaStartError: Error, Sendable, Hashable, CustomStringConverti
 
 extension ReplicaConfiguration {
   func validate() throws(ReplicaStartError) {
-    guard clusterID != 0 else { throw ReplicaStartError("the cluster's id must not be 0") }
+    guard clusterID != 0 else { throw ReplicaStartError("the cluster ID must not be 0") }
     let ids = [id] + peers.map(\.id)
-    guard !ids.contains(0) else { throw ReplicaStartError("a replica's id must not be 0") }
+    guard !ids.contains(0) else { throw ReplicaStartError("a replica ID must not be 0") }
     guard Set(ids).count == ids.count else {
-      throw ReplicaStartError("the replicas' ids \(ids) must differ from each other")
+      throw ReplicaStartError("the replica IDs \(ids) must be unique")
     }
     guard peers.isEmpty || tls != nil else {
-      throw ReplicaStartError("replicas talk over TLS only: name authority, certificate and key")
+      throw ReplicaStartError("peer connections require TLS; configure a CA, a certificate and a key")
     }
     guard tickMilliseconds > 0, heartbeatTicks > 0, electionTicks > heartbeatTicks else {
       throw ReplicaStartError(
-        "ticks must be positive, and an election must take more of them than a heartbeat")
+        "ticks must be positive, and the election timeout must exceed the heartbeat interval")
     }
   }
 

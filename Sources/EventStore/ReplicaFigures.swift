@@ -40,53 +40,53 @@ extension Replica {
   }
 
   private func raftMetrics(_ status: ReplicaStatus, _ figures: ReplicaFigures) -> [MetricFamily] {
-    var role = MetricFamily("taffrail_raft_role", .gauge, "1 for the role that the replica has.")
+    var role = MetricFamily("taffrail_raft_role", .gauge, "1 for the replica's current Raft role.")
     for each in [Role.follower, .preCandidate, .candidate, .leader] {
       role.add(status.role == each ? 1 : 0, ["role": each.rawValue])
     }
     var families = [
       role,
-      MetricFamily("taffrail_raft_term", .gauge, "The term.", value: status.term),
+      MetricFamily("taffrail_raft_term", .gauge, "Current Raft term.", value: status.term),
       MetricFamily(
-        "taffrail_raft_leader", .gauge, "The leader's id; 0: none known.", value: status.leader),
+        "taffrail_raft_leader", .gauge, "ID of the leader; 0 if unknown.", value: status.leader),
       MetricFamily(
-        "taffrail_raft_commit_index", .gauge, "The last entry known to be committed.",
+        "taffrail_raft_commit_index", .gauge, "Index of the last entry known to be committed.",
         value: status.commit),
       MetricFamily(
-        "taffrail_raft_applied_index", .gauge, "The last entry applied.", value: status.applied),
+        "taffrail_raft_applied_index", .gauge, "Index of the last applied entry.", value: status.applied),
       MetricFamily(
-        "taffrail_raft_last_index", .gauge, "The last entry of the log.",
+        "taffrail_raft_last_index", .gauge, "Index of the last log entry.",
         value: status.lastIndex),
       MetricFamily(
-        "taffrail_raft_voters", .gauge, "Servers with a vote.",
+        "taffrail_raft_voters", .gauge, "Number of voting members.",
         value: status.membership.voters.count),
       MetricFamily(
-        "taffrail_raft_learners", .gauge, "Servers that follow without a vote.",
+        "taffrail_raft_learners", .gauge, "Number of learners.",
         value: status.membership.learners.count),
       MetricFamily(
-        "taffrail_raft_elections_total", .counter, "Elections that this replica stood for.",
+        "taffrail_raft_elections_total", .counter, "Elections started by this replica.",
         value: figures.elections),
       MetricFamily(
-        "taffrail_raft_leader_changes_total", .counter, "Leaders that this replica came to know.",
+        "taffrail_raft_leader_changes_total", .counter, "Leader changes seen by this replica.",
         value: figures.leaderChanges),
       MetricFamily(
-        "taffrail_raft_proposals_total", .counter, "Writes asked for at this replica.",
+        "taffrail_raft_proposals_total", .counter, "Write proposals submitted to this replica.",
         value: figures.proposals),
       MetricFamily(
-        "taffrail_raft_proposals_pending", .gauge, "Writes that wait for their place in the log.",
+        "taffrail_raft_proposals_pending", .gauge, "Write proposals not yet completed.",
         value: figures.pendingProposals),
       MetricFamily(
-        "taffrail_raft_reads_total", .counter, "Consistent reads asked for at this replica.",
+        "taffrail_raft_reads_total", .counter, "Linearizable reads requested from this replica.",
         value: figures.barriers),
       MetricFamily(
-        "taffrail_raft_reads_pending", .gauge, "Consistent reads that wait.",
+        "taffrail_raft_reads_pending", .gauge, "Linearizable reads not yet completed.",
         value: figures.pendingBarriers),
       MetricFamily(
         "taffrail_raft_read_batches_total", .counter,
-        "Rounds to the leader, each for all the reads that waited then.",
+        "ReadIndex requests; each serves a batch of pending reads.",
         value: figures.readRounds),
       MetricFamily(
-        "taffrail_raft_log_memory_bytes", .gauge, "Bytes of the log kept for followers.",
+        "taffrail_raft_log_memory_bytes", .gauge, "Bytes of log entries cached in memory for followers.",
         value: figures.logMemoryBytes),
     ]
     families += peerMetrics(status, figures)
@@ -95,9 +95,9 @@ extension Replica {
 
   private func peerMetrics(_ status: ReplicaStatus, _ figures: ReplicaFigures) -> [MetricFamily] {
     var connected = MetricFamily(
-      "taffrail_peer_connected", .gauge, "Whether this replica can send to the peer.")
+      "taffrail_peer_connected", .gauge, "1 if this replica is connected to the peer.")
     var lag = MetricFamily(
-      "taffrail_peer_lag_entries", .gauge, "Entries that the peer is behind this leader.")
+      "taffrail_peer_lag_entries", .gauge, "Entries by which the peer lags this leader.")
     var inFlight = MetricFamily(
       "taffrail_peer_inflight_bytes", .gauge,
       "Bytes of entries sent to the peer that it has not acknowledged.")
@@ -112,36 +112,36 @@ extension Replica {
   private func storeMetrics(_ status: ReplicaStatus, _ figures: ReplicaFigures) -> [MetricFamily] {
     var apply = MetricFamily(
       "taffrail_apply_duration_seconds", .histogram,
-      "Publishing a batch of applied entries to readers, watches and callers.")
+      "Time to publish a batch of applied entries to readers, watches and callers.")
     apply.add(figures.apply)
     var queues = MetricFamily(
-      "taffrail_queue_length", .gauge, "What waits for one of the replica's threads.")
+      "taffrail_queue_length", .gauge, "Items queued for each replica thread.")
     queues.add(figures.coreQueue, ["queue": "core"])
     queues.add(writer.queueLength, ["queue": "log"])
     queues.add(projector.queueLength, ["queue": "projection"])
     return [
       apply, queues,
       MetricFamily(
-        "taffrail_applied_entries_total", .counter, "Entries applied since the start.",
+        "taffrail_applied_entries_total", .counter, "Entries applied since startup.",
         value: figures.appliedEntries),
       MetricFamily(
-        "taffrail_store_revision", .gauge, "The revision applied.", value: status.revision),
+        "taffrail_store_revision", .gauge, "Latest applied revision.", value: status.revision),
       MetricFamily(
-        "taffrail_store_oldest_revision", .gauge, "The oldest revision that can be read.",
+        "taffrail_store_oldest_revision", .gauge, "Oldest readable revision.",
         value: max(hub.oldestAllowed, projector.meta.compactedRevision)),
       MetricFamily("taffrail_store_objects", .gauge, "Keys.", value: status.keyCount),
       MetricFamily(
         "taffrail_store_bytes", .gauge, "Bytes of keys and values.", value: status.stateBytes),
       MetricFamily(
-        "taffrail_store_quota_objects", .gauge, "Keys allowed; 0: no bound.",
+        "taffrail_store_quota_objects", .gauge, "Key quota; 0 if unlimited.",
         value: configuration.maximumObjects),
       MetricFamily(
-        "taffrail_store_quota_bytes", .gauge, "Bytes of keys and values allowed; 0: no bound.",
+        "taffrail_store_quota_bytes", .gauge, "Quota for bytes of keys and values; 0 if unlimited.",
         value: configuration.maximumStateBytes),
       MetricFamily(
-        "taffrail_store_disk_full", .gauge, "1 while writes are refused for want of space.",
+        "taffrail_store_disk_full", .gauge, "1 while writes are rejected for lack of disk space.",
         value: status.diskIsFull ? 1 : 0),
-      MetricFamily("taffrail_store_leases", .gauge, "Leases on keys.", value: figures.leases),
+      MetricFamily("taffrail_store_leases", .gauge, "Number of active key leases.", value: figures.leases),
     ]
   }
 
@@ -149,15 +149,15 @@ extension Replica {
     let figures = statistics.log
     var append = MetricFamily(
       "taffrail_log_append_duration_seconds", .histogram,
-      "Writing one group of entries to the log, without its sync.")
+      "Time to write one batch of log entries, excluding the sync.")
     append.add(figures.appends)
     var sync = MetricFamily(
-      "taffrail_log_sync_duration_seconds", .histogram, "Syncing the log (fdatasync).")
+      "taffrail_log_sync_duration_seconds", .histogram, "Time to sync the log (fdatasync).")
     sync.add(figures.syncs)
     return [
       append, sync,
       MetricFamily(
-        "taffrail_log_appends_total", .counter, "Groups of entries appended and synced.",
+        "taffrail_log_appends_total", .counter, "Batches of entries appended and synced.",
         value: figures.syncs.count),
       MetricFamily(
         "taffrail_log_entries_total", .counter, "Entries appended.", value: figures.entries),
@@ -166,13 +166,13 @@ extension Replica {
       MetricFamily(
         "taffrail_log_bytes", .gauge, "Bytes of the log on disk.", value: statistics.logBytes),
       MetricFamily(
-        "taffrail_log_first_index", .gauge, "The first entry on disk.",
+        "taffrail_log_first_index", .gauge, "Index of the first log entry on disk.",
         value: statistics.logFirstIndex),
       MetricFamily(
-        "taffrail_log_damaged_segments", .gauge, "Segments found damaged and not yet set aside.",
+        "taffrail_log_damaged_segments", .gauge, "Corrupt segments not yet quarantined.",
         value: scrubber.problems.count),
       MetricFamily(
-        "taffrail_checkpoint_index", .gauge, "The entry up to which the state on disk has all.",
+        "taffrail_checkpoint_index", .gauge, "Index of the last entry that is durable in the projection.",
         value: statistics.checkpoint),
     ]
   }
@@ -181,8 +181,8 @@ extension Replica {
     guard let snapshots = transport?.snapshots else { return [] }
     let totals = snapshots.totals
     var bytes = MetricFamily(
-      "taffrail_snapshot_progress_bytes", .gauge, "What the receiver has of a state on its way.")
-    var total = MetricFamily("taffrail_snapshot_size_bytes", .gauge, "Of a state on its way.")
+      "taffrail_snapshot_progress_bytes", .gauge, "Bytes of an in-flight snapshot that the receiver has.")
+    var total = MetricFamily("taffrail_snapshot_size_bytes", .gauge, "Total size of an in-flight snapshot.")
     for state in snapshots.outgoing {
       bytes.add(state.bytes, ["direction": "out", "peer": "\(state.peer)"])
       total.add(state.totalBytes, ["direction": "out", "peer": "\(state.peer)"])
@@ -194,38 +194,38 @@ extension Replica {
     return [
       bytes, total,
       MetricFamily(
-        "taffrail_snapshots_sent_total", .counter, "States that a peer installed.",
+        "taffrail_snapshots_sent_total", .counter, "Snapshots sent and installed by a peer.",
         value: totals.sent),
       MetricFamily(
-        "taffrail_snapshots_received_total", .counter, "States received whole.",
+        "taffrail_snapshots_received_total", .counter, "Snapshots received completely.",
         value: totals.received),
       MetricFamily(
-        "taffrail_snapshots_interrupted_total", .counter, "Streams of a state that broke.",
+        "taffrail_snapshots_interrupted_total", .counter, "Snapshot transfers that were interrupted.",
         value: totals.interrupted),
       MetricFamily(
         "taffrail_snapshots_resumed_total", .counter,
-        "Streams that went on where an earlier one had been.", value: totals.resumed),
+        "Snapshot transfers resumed after an interruption.", value: totals.resumed),
       MetricFamily(
-        "taffrail_snapshot_sent_bytes_total", .counter, "Bytes of states sent, uncompressed.",
+        "taffrail_snapshot_sent_bytes_total", .counter, "Snapshot bytes sent, uncompressed.",
         value: totals.sentBytes),
       MetricFamily(
         "taffrail_snapshot_received_bytes_total", .counter,
-        "Bytes of states received, uncompressed.", value: totals.receivedBytes),
+        "Snapshot bytes received, uncompressed.", value: totals.receivedBytes),
     ]
   }
 
   private func watchMetrics() -> [MetricFamily] {
     let counts = hub.counts
-    var watches = MetricFamily("taffrail_store_watches", .gauge, "Watches of the store.")
+    var watches = MetricFamily("taffrail_store_watches", .gauge, "Active store watches.")
     watches.add(counts.live, ["state": "live"])
     watches.add(counts.replaying, ["state": "history"])
     return [
       watches,
       MetricFamily(
-        "taffrail_store_window_events", .gauge, "Events in memory for watches to begin from.",
+        "taffrail_store_window_events", .gauge, "Events cached in memory for starting watches.",
         value: counts.windowEvents),
       MetricFamily(
-        "taffrail_store_window_bytes", .gauge, "What these events take.",
+        "taffrail_store_window_bytes", .gauge, "Size of the events cached for starting watches.",
         value: counts.windowBytes),
     ]
   }

@@ -17,8 +17,8 @@ struct Gathered<Element>: ~Copyable {
 
   /// Valid until anything is added or taken away.
   subscript(position: Int) -> UnsafeMutablePointer<Element> {
-    precondition(position >= 0 && position < count, "there is an element \(position)")
-    guard let start else { preconditionFailure("there is room where elements are") }
+    precondition(position >= 0 && position < count, "index \(position) is out of range")
+    guard let start else { preconditionFailure("a non-empty collection must have storage") }
     return start + position
   }
 
@@ -52,7 +52,7 @@ struct Gathered<Element>: ~Copyable {
 
   /// Moves the elements from `first` on to where there is room for them.
   mutating func moveLast(from first: Int, to place: UnsafeMutablePointer<Element>) {
-    precondition(first >= 0 && first <= count, "there is an element \(first)")
+    precondition(first >= 0 && first <= count, "index \(first) is out of range")
     guard let start, first < count else { return }
     place.moveInitialize(from: start + first, count: count - first)
     count = first

@@ -75,7 +75,7 @@ final class JSONMembers: ManagedBuffer<JSONMembersHeader, JSONMember> {
   private func makeRoom(as other: JSONMembers) -> Int {
     let count = other.info.pointee.count
     precondition(
-      info.pointee.count == 0 && count <= info.pointee.capacity, "there is room for all members")
+      info.pointee.count == 0 && count <= info.pointee.capacity, "the member count exceeds the capacity")
     info.pointee.count = count
     info.pointee.index = other.info.pointee.index
     info.pointee.removedCount = other.info.pointee.removedCount
@@ -83,7 +83,7 @@ final class JSONMembers: ManagedBuffer<JSONMembersHeader, JSONMember> {
   }
 
   func append(_ member: JSONMember) {
-    precondition(info.pointee.count < info.pointee.capacity, "there is room for one more member")
+    precondition(info.pointee.count < info.pointee.capacity, "no capacity for another member")
     (start + info.pointee.count).initialize(to: member)
     info.pointee.count += 1
   }
@@ -91,7 +91,7 @@ final class JSONMembers: ManagedBuffer<JSONMembersHeader, JSONMember> {
   /// The members from `position` on move down.
   func insert(_ member: JSONMember, at position: Int) {
     let count = info.pointee.count
-    precondition(position <= count && count < info.pointee.capacity, "there is room for it")
+    precondition(position <= count && count < info.pointee.capacity, "no capacity for the inserted member")
     (start + position + 1).moveInitialize(from: start + position, count: count - position)
     (start + position).initialize(to: member)
     info.pointee.count += 1
@@ -99,7 +99,7 @@ final class JSONMembers: ManagedBuffer<JSONMembersHeader, JSONMember> {
 
   /// The members from `position` on move up.
   func remove(at position: Int) -> JSONValue {
-    precondition(position < info.pointee.count, "there is a member \(position)")
+    precondition(position < info.pointee.count, "member index \(position) is out of range")
     let removed = (start + position).move()
     let after = info.pointee.count - position - 1
     (start + position).moveInitialize(from: start + position + 1, count: after)

@@ -171,13 +171,13 @@ public struct JSONObject: Sendable {
 
   /// Edits the member at a position in place, without a copy of what is below it.
   public mutating func edit(at position: Int, _ body: (inout JSONValue) -> Void) {
-    precondition(position >= 0 && position < count, "there is a member \(position)")
+    precondition(position >= 0 && position < count, "member index \(position) is out of range")
     body(&unique().start[position].value)
   }
 
   /// Adds a member whose key is known not to be there yet, before the one at a position.
   public mutating func insert(new key: String, _ value: JSONValue, at position: Int) {
-    assert(!contains(key), "\(key) is there already")
+    assert(!contains(key), "duplicate key \(key)")
     let members = unique(capacity: count == 0 ? Self.firstCapacity : count + 1)
     members.insert(JSONMember(key: key, value: value), at: position)
     if count > Self.indexThreshold { members.rebuildIndex(above: Self.indexThreshold) }
@@ -185,7 +185,7 @@ public struct JSONObject: Sendable {
 
   /// Adds a member whose key is known not to be there yet.
   public mutating func append(new key: String, _ value: JSONValue) {
-    assert(!contains(key), "\(key) is there already")
+    assert(!contains(key), "duplicate key \(key)")
     // What an unread object was read to may be others' as well.
     if isKnownUniquelyReferenced(&members), let own = members, own.info.pointee.unread == nil,
       own.view.hasRoom
@@ -245,7 +245,7 @@ extension JSONObject {
 
   public func member(at position: Int) -> (key: String, value: JSONValue) {
     guard let view = members?.view, position >= 0, position < view.count else {
-      preconditionFailure("there is no member \(position)")
+      preconditionFailure("member index \(position) is out of range")
     }
     let member = view[position]
     return (member.pointee.key, member.pointee.value)

@@ -8,7 +8,7 @@ public struct JSONOutput: ~Copyable {
   public private(set) var count = 0
 
   public init(capacity: Int = 1024) {
-    precondition(capacity > 0, "there is room for something")
+    precondition(capacity > 0, "the capacity must be positive")
     start = .allocate(capacity: capacity)
     self.capacity = capacity
   }
@@ -23,7 +23,7 @@ public struct JSONOutput: ~Copyable {
   }
 
   func bytes(from position: Int) -> [UInt8] {
-    precondition(position <= count, "\(position) is within what was written")
+    precondition(position <= count, "offset \(position) is beyond the written output")
     return Array(UnsafeBufferPointer(start: start + position, count: count - position))
   }
 

@@ -17,11 +17,11 @@ extension JSONPatch.Operation {
   {
     if insertion, token == "-" { return count }
     guard var position = Int(token) else {
-      throw .notApplicable("\(token) is no position in an array")
+      throw .notApplicable("\(token) is not a valid array index")
     }
     if position < 0 { position += insertion ? count + 1 : count }
     guard position >= 0, position < count || (insertion && position == count) else {
-      throw .notApplicable("position \(token) is outside of the array")
+      throw .notApplicable("array index \(token) is out of range")
     }
     return position
   }

@@ -57,7 +57,7 @@ public enum JSONPatch {
       var from: JSONPointer?
       if let text = members["from"]?.stringValue {
         guard let pointer = JSONPointer(parsing: text) else {
-          throw .notApplicable("\(text) is no JSON pointer")
+          throw .notApplicable("\(text) is not a valid JSON pointer")
         }
         from = pointer
       }

@@ -30,7 +30,7 @@ final class UnreadObject: Sendable {
       return try? parser.parseObject().objectValue
     }
     // Anything else would be taken for an empty object, and stored as one.
-    guard let object else { preconditionFailure("an object reads as it was written") }
+    guard let object else { preconditionFailure("a serialized object must parse") }
     return object.members ?? JSONMembers.make(capacity: 0)
   }
 

@@ -77,7 +77,7 @@ package struct ByteReader {
     let count = try varint()
     // Each takes at least two bytes, so a count beyond what is left is a lie.
     guard count <= UInt64(limit), count <= UInt64(bytes.count - offset) else {
-      throw .malformed(offset: start, reason: "\(count) \(what) are too many")
+      throw .malformed(offset: start, reason: "too many \(what): \(count)")
     }
     return Int(count)
   }
@@ -139,7 +139,7 @@ package struct ByteReader {
     let start = offset
     let length = try varint()
     guard length <= UInt64(limit) else {
-      throw .malformed(offset: start, reason: "a length of \(length) is over \(limit)")
+      throw .malformed(offset: start, reason: "length \(length) exceeds \(limit)")
     }
     guard length <= UInt64(bytes.count - offset) else { throw .truncated(offset: bytes.count) }
     return Int(length)
@@ -154,12 +154,12 @@ package struct ByteReader {
     // Most are ASCII, of which there is nothing to validate.
     if bytes.allSatisfy({ $0 < 0x80 }) { return String(decoding: bytes, as: UTF8.self) }
     guard let text = String(validating: bytes, as: UTF8.self) else {
-      throw .malformed(offset: start, reason: "a text is not UTF-8")
+      throw .malformed(offset: start, reason: "a string is not UTF-8")
     }
     return text
   }
 
   package func end() throws(CodecError) {
-    if offset != bytes.count { throw .malformed(offset: offset, reason: "bytes after the end") }
+    if offset != bytes.count { throw .malformed(offset: offset, reason: "trailing bytes") }
   }
 }

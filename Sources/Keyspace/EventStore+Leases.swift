@@ -7,10 +7,10 @@ extension EventStore {
   public func grantLease(
     id: UInt64, ttlMilliseconds: UInt64, timeMilliseconds: UInt64
   ) async throws(StoreError) -> Lease {
-    guard id != 0 else { throw .invalid("a lease's id must not be 0") }
+    guard id != 0 else { throw .invalid("a lease ID must not be 0") }
     guard Lease.timesToLive.contains(ttlMilliseconds) else {
       throw .invalid(
-        "a lease's time to live is \(Lease.timesToLive.lowerBound) to "
+        "a lease TTL must be \(Lease.timesToLive.lowerBound) to "
           + "\(Lease.timesToLive.upperBound) ms, not \(ttlMilliseconds)")
     }
     switch try await commit(
@@ -21,7 +21,7 @@ extension EventStore {
     case .conflict(_, let actual):
       guard let value = current().get(Lease.recordKey(id)), value.modRevision == actual,
         Lease.number(value) == ttlMilliseconds
-      else { throw .invalid("there is another lease with the id \(id)") }
+      else { throw .invalid("a lease with ID \(id) already exists") }
       return Lease(id: id, revision: actual, ttlMilliseconds: ttlMilliseconds)
     }
   }

@@ -29,7 +29,7 @@ public struct EventWindow: Sendable {
   public init(
     after revision: Revision = 0, maximumCount: Int = 100_000, maximumBytes: Int = 48 << 20
   ) {
-    precondition(maximumCount > 0 && maximumBytes > 0, "a window holds something")
+    precondition(maximumCount > 0 && maximumBytes > 0, "the window limits must be positive")
     oldestRevision = revision
     newestRevision = revision
     self.maximumCount = maximumCount

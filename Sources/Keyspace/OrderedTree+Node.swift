@@ -15,7 +15,7 @@ extension OrderedTree {
     static func make(isLeaf: Bool) -> Node {
       precondition(
         MemoryLayout<Value>.stride == 8,
-        "values are as large as references, which take their places")
+        "values must be the size of a reference")
       let made = create(minimumCapacity: 2 * keyRoom + 1) { _ in
         OrderedTreeNodeHeader(isLeaf: isLeaf)
       }

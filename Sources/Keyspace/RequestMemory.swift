@@ -109,7 +109,7 @@ private struct PlaceTable: Sendable {
 
   /// - Parameter place: of an identifier that the table does not have.
   mutating func insert(_ place: Int, in list: [UInt64]) {
-    precondition(place < 1 << Self.placeBits - 1, "a place has its bits")
+    precondition(place < 1 << Self.placeBits - 1, "the index must fit in its bit field")
     if 2 * (count + 1) > slots.count { grow(list) }
     put(place, in: list)
     count += 1

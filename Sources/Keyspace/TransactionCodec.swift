@@ -12,8 +12,8 @@ public enum CodecError: Error, Sendable, Hashable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .unknownVersion(let version):
-      "transaction format \(version) is not known here; was it written by a newer version?"
-    case .truncated(let offset): "the transaction ends early, at byte \(offset)"
+      "unsupported transaction format \(version); use the build that wrote it or a newer one"
+    case .truncated(let offset): "the transaction is truncated at byte \(offset)"
     case .malformed(let offset, let reason):
       "the transaction is malformed at byte \(offset): \(reason)"
     case .invalid(let reason): reason
@@ -114,7 +114,7 @@ extension TransactionCodec {
             + "at most \(TransactionLimits.valueBytes) are allowed")
       }
       if let offset, offset < 0 || offset > value.count {
-        throw .invalid("the revision's place is outside of the value of \(key)")
+        throw .invalid("the revision offset is outside the value of \(key)")
       }
     }
     try validate(transaction, valueBytes: valueBytes)
@@ -126,10 +126,10 @@ extension TransactionCodec {
       throw .invalid("a transaction needs a mutation or a compare")
     }
     if transaction.mutations.count > TransactionLimits.mutations {
-      throw .invalid("a transaction has at most \(TransactionLimits.mutations) mutations")
+      throw .invalid("a transaction may have at most \(TransactionLimits.mutations) mutations")
     }
     if transaction.compares.count > TransactionLimits.compares {
-      throw .invalid("a transaction has at most \(TransactionLimits.compares) compares")
+      throw .invalid("a transaction may have at most \(TransactionLimits.compares) compares")
     }
     var total = 256 + valueBytes
     for compare in transaction.compares {
@@ -152,18 +152,18 @@ extension TransactionCodec {
     )
     let longest = max(texts.0, texts.1, texts.2, texts.3, texts.4)
     guard longest <= TransactionLimits.textBytes else {
-      throw .invalid("user, agent and verb have at most \(TransactionLimits.textBytes) bytes")
+      throw .invalid("user, agent and verb may have at most \(TransactionLimits.textBytes) bytes")
     }
     total += texts.0 + texts.1 + texts.2 + texts.3 + texts.4 + 20
     if total > TransactionLimits.totalBytes {
-      throw .invalid("a transaction has at most \(TransactionLimits.totalBytes) bytes")
+      throw .invalid("a transaction may have at most \(TransactionLimits.totalBytes) bytes")
     }
   }
 
   private static func validate(_ key: Key) throws(CodecError) {
-    if key.bytes.isEmpty { throw .invalid("a key is never empty") }
+    if key.bytes.isEmpty { throw .invalid("a key must not be empty") }
     if key.bytes.count > TransactionLimits.keyBytes {
-      throw .invalid("a key has at most \(TransactionLimits.keyBytes) bytes")
+      throw .invalid("a key may have at most \(TransactionLimits.keyBytes) bytes")
     }
   }
 }

@@ -90,7 +90,7 @@ public struct TransactionDecoder: Sendable {
     let start = reader.offset
     let kind = try reader.byte()
     guard kind <= 2 else {
-      throw .malformed(offset: start, reason: "mutation kind \(kind) is not known")
+      throw .malformed(offset: start, reason: "unknown mutation kind \(kind)")
     }
     let key = Key(bytes: try reader.block(limit: TransactionLimits.keyBytes))
     if kind == 2 { return .delete(key: key) }
@@ -102,7 +102,7 @@ public struct TransactionDecoder: Sendable {
       let offset = try reader.varint()
       guard offset <= UInt64(place.count) else {
         throw .malformed(
-          offset: offsetStart, reason: "the revision's place is outside of the value")
+          offset: offsetStart, reason: "the revision offset is outside the value")
       }
       revisionOffset = Int(offset)
     }

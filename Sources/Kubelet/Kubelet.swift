@@ -77,7 +77,7 @@ public final class Kubelet: Sendable {
       group.addTask { await folders.run() }
       group.addTask {
         await reporter.register()
-        self.logger.info("node \(self.configuration.nodeName) is registered")
+        self.logger.info("registered node \(self.configuration.nodeName)")
         await reporter.run()
       }
       group.addTask {
@@ -160,8 +160,8 @@ public final class Kubelet: Sendable {
     } catch {
       logger.error(
         """
-        no DNS on this node: port 53 of \(configuration.address) can't be used (\(error)); end \
-        what holds it and restart this agent
+        DNS is unavailable on this node: cannot listen on port 53 of \(configuration.address) \
+        (\(error)); stop the process that uses the port and restart the kubelet
         """)
       return nil
     }

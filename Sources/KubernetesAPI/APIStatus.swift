@@ -101,7 +101,7 @@ public struct APIStatus: Error, Sendable, Hashable, CustomStringConvertible {
     self.init(
       code: object["code"]?.intValue.map(Int.init) ?? code,
       reason: object["reason"]?.stringValue ?? "Unknown",
-      message: object["message"]?.stringValue ?? "the server answered \(code)",
+      message: object["message"]?.stringValue ?? "the server returned \(code)",
       kind: details?["kind"]?.stringValue ?? "", group: details?["group"]?.stringValue ?? "",
       name: details?["name"]?.stringValue ?? "",
       causes: (details?["causes"]?.arrayValue ?? []).map {

@@ -41,8 +41,8 @@ public struct WatchCheck: Sendable {
     for write in acknowledged {
       guard let event = byRevision[write.revision] else {
         violations.append(
-          "\(write.key) = \(write.value) was acknowledged as revision \(write.revision), of which "
-            + "no watch tells")
+          "\(write.key) = \(write.value) was acknowledged as revision \(write.revision), for which "
+            + "no watch reported an event")
         continue
       }
       if event.key != write.key || event.value != write.value || event.kind == .deleted {
@@ -52,7 +52,7 @@ public struct WatchCheck: Sendable {
       }
     }
     for event in events where event.kind != .deleted && refused.contains(event.value) {
-      violations.append("\(Self.text(event)), which was refused")
+      violations.append("\(Self.text(event)), but that write was rejected")
     }
     return Array(violations.prefix(Self.maximumViolations))
   }
@@ -84,7 +84,7 @@ public struct WatchCheck: Sendable {
       if !isOrdered {
         let resumed = stream.resumptions.contains(position) ? ", right after it was resumed" : ""
         violations.append(
-          "\(stream.name) was given \(text(event)) after "
+          "\(stream.name) received \(text(event)) after "
             + "\(lastWasBookmark ? "the bookmark" : "revision") \(last)\(resumed)")
       }
       last = max(last, event.revision)
@@ -102,16 +102,16 @@ public struct WatchCheck: Sendable {
       switch event.kind {
       case .added:
         if let before {
-          violations.append("\(Self.text(event)), but there was \(before.value) already")
+          violations.append("\(Self.text(event)), but the key already had value \(before.value)")
         }
         present[event.key] = (event.value, event.revision)
       case .modified:
-        if before == nil { violations.append("\(Self.text(event)), but there was nothing") }
+        if before == nil { violations.append("\(Self.text(event)), but the key did not exist") }
         present[event.key] = (event.value, event.revision)
       case .deleted:
         if before?.value != event.value {
           let was = before.map { String($0.value) } ?? "nothing"
-          violations.append("\(Self.text(event)), but before it there was \(was)")
+          violations.append("\(Self.text(event)), but the previous value was \(was)")
         }
         present[event.key] = nil
       case .bookmark: break
@@ -121,7 +121,7 @@ public struct WatchCheck: Sendable {
       let (watched, listed) = (present[key], final[key])
       if watched?.value != listed?.value || watched?.revision != listed?.revision {
         violations.append(
-          "\(key) ends as \(listed.map { "\($0)" } ?? "absent"), but by the watches as "
+          "\(key) is listed as \(listed.map { "\($0)" } ?? "absent"), but the watches end with "
             + "\(watched.map { "\($0)" } ?? "absent")")
       }
     }
@@ -137,21 +137,21 @@ public struct WatchCheck: Sendable {
     var next = expected.startIndex
     for event in given {
       while next < expected.endIndex, expected[next].revision < event.revision {
-        violations.append("\(stream.name) was not given \(Self.text(expected[next]))")
+        violations.append("\(stream.name) missed \(Self.text(expected[next]))")
         next += 1
       }
       guard next < expected.endIndex, expected[next].revision == event.revision else {
-        violations.append("\(stream.name) was given \(Self.text(event)), which nobody else saw")
+        violations.append("\(stream.name) received \(Self.text(event)), which no other watch saw")
         continue
       }
       if expected[next] != event {
         violations.append(
-          "\(stream.name) was given \(Self.text(event)) instead of \(Self.text(expected[next]))")
+          "\(stream.name) received \(Self.text(event)) instead of \(Self.text(expected[next]))")
       }
       next += 1
     }
     for event in expected[next...] where event.revision <= max(stream.position, finalRevision) {
-      violations.append("\(stream.name) was not given \(Self.text(event))")
+      violations.append("\(stream.name) missed \(Self.text(event))")
     }
     return violations
   }

@@ -63,17 +63,17 @@ public struct ProcessUsage: Sendable, Hashable {
   /// Under the names that its clients use.
   public var families: [MetricFamily] {
     [
-      Self.family("cpu_seconds_total", .counter, "CPU time, user and system.", cpuSeconds),
+      Self.family("cpu_seconds_total", .counter, "Total user and system CPU time, in seconds.", cpuSeconds),
       Self.family("threads", .gauge, "Threads.", threads),
-      Self.family("virtual_memory_bytes", .gauge, "Virtual memory.", virtualBytes),
-      Self.family("resident_memory_bytes", .gauge, "Resident memory.", residentBytes), startTime,
-      Self.family("open_fds", .gauge, "Open files.", openFiles),
-      Self.family("max_fds", .gauge, "Open files allowed.", maximumFiles),
+      Self.family("virtual_memory_bytes", .gauge, "Virtual memory size, in bytes.", virtualBytes),
+      Self.family("resident_memory_bytes", .gauge, "Resident memory size, in bytes.", residentBytes), startTime,
+      Self.family("open_fds", .gauge, "Open file descriptors.", openFiles),
+      Self.family("max_fds", .gauge, "Maximum number of open file descriptors.", maximumFiles),
     ]
   }
 
   public var startTime: MetricFamily {
-    Self.family("start_time_seconds", .gauge, "When it was started, since 1970.", startSeconds)
+    Self.family("start_time_seconds", .gauge, "Process start time, in Unix seconds.", startSeconds)
   }
 
   private static func family(

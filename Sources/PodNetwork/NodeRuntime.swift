@@ -21,7 +21,7 @@ public struct NodeRuntime: Sendable, Hashable {
     cluster: String, node: String, directory: String, podRange: IPv4Network, mtu: Int = 1500,
     registryFolders: [String] = ["/etc/containerd/certs.d"]
   ) {
-    precondition(directory.hasPrefix("/"), "the node's folder must be an absolute path")
+    precondition(directory.hasPrefix("/"), "the node directory must be an absolute path")
     self.cluster = cluster
     self.node = node
     self.directory = directory

@@ -26,7 +26,7 @@ extension Membership {
   public func applying(_ change: MembershipChange) throws(MembershipError) -> Membership {
     guard !isJoint else {
       throw MembershipError(
-        "another change of the members is not complete yet; try again", isPassing: true)
+        "another membership change is in progress; try again", isPassing: true)
     }
     var target = self
     switch change {
@@ -39,7 +39,7 @@ extension Membership {
       }
       guard servers[index].part != .removed else { throw leaving(server) }
       guard servers[index].part == .learner else {
-        throw MembershipError("server \(server) is a voter already, or becomes one by itself")
+        throw MembershipError("server \(server) is already a voter or will be promoted automatically")
       }
       target.servers[index].part = .voter
     case .remove(let server): try target.remove(server)
@@ -54,19 +54,19 @@ extension Membership {
 
   private mutating func insert(_ server: Server) throws(MembershipError) {
     guard server.id > 0, server.id <= Self.maximumServer else {
-      throw MembershipError("\(server.id) is not within 1 and 255")
+      throw MembershipError("server ID \(server.id) must be 1 to 255")
     }
     if let present = self.server(server.id) {
       guard present.part != .removed else { throw leaving(server.id, isPassing: true) }
       let isElsewhere = (present.host, present.port) != (server.host, server.port)
       throw MembershipError(
-        "server \(server.id) is a member already"
+        "server \(server.id) is already a member"
           + (isElsewhere
-            ? ", at \(present.host):\(present.port); to give it another address, remove it first"
+            ? ", at \(present.host):\(present.port); to change its address, remove it first"
             : ""))
     }
     guard servers.count < Self.maximumServers else {
-      throw MembershipError("\(servers.count) servers are the most there can be")
+      throw MembershipError("the cluster already has the maximum of \(servers.count) servers")
     }
     if let taken = servers.first(where: { $0.host == server.host && $0.port == server.port }),
       server.port != 0
@@ -102,8 +102,8 @@ extension Membership {
   /// - Parameter isPassing: whether the change needs no more than that it is gone.
   private func leaving(_ server: ReplicaID, isPassing: Bool = false) -> MembershipError {
     MembershipError(
-      "server \(server) is leaving, and is gone in some seconds"
-        + (isPassing ? "; try again then" : ""),
+      "server \(server) is being removed, which takes a few seconds"
+        + (isPassing ? "; try again afterwards" : ""),
       isPassing: isPassing)
   }
 

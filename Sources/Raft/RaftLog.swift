@@ -83,7 +83,7 @@ struct RaftLog: Sendable {
   private mutating func noticeMembership(_ entry: LogEntry) {
     guard entry.kind == .membership else { return }
     guard let membership = Membership(encoded: entry.payload) else {
-      preconditionFailure("entry \(entry.index) holds no membership; it was to be checked before")
+      preconditionFailure("entry \(entry.index) has no valid membership and should have been rejected")
     }
     memberships.append((entry.index, membership))
   }
@@ -215,7 +215,7 @@ extension RaftLog {
 extension RaftLog {
   mutating func applied(to index: LogIndex) {
     guard index > applied else { return }
-    precondition(index <= delivered, "applied \(index), but only \(delivered) were given out")
+    precondition(index <= delivered, "applied \(index), but only \(delivered) were delivered")
     for position in position(of: applied + 1)...position(of: index) {
       unappliedBytes -= Self.size(of: storage[position])
     }

@@ -124,7 +124,7 @@ extension RaftNode {
     snapshotIndex: LogIndex, snapshotTerm: Term, membership: Membership? = nil
   ) {
     guard snapshotIndex > log.applied else { return }
-    precondition(snapshotTerm <= term, "the announcement of the state was not stepped")
+    precondition(snapshotTerm <= term, "the snapshot message must be stepped first")
     if role == .leader { becomeFollower(term: term, leader: 0) }
     log.restore(
       index: snapshotIndex, term: snapshotTerm, membership: membership ?? log.membership)

@@ -64,11 +64,11 @@ extension RaftNode {
   ///   change is under way; otherwise where the entry stands.
   public mutating func propose(_ membership: Membership) -> (term: Term, index: LogIndex)? {
     guard canChangeMembership, transferee == 0 else { return nil }
-    precondition(!membership.isEmpty, "a group without voters can't go on")
+    precondition(!membership.isEmpty, "a group must have voters")
     precondition(
       membership.isJoint
         ? membership.outgoing == adopted.voters : membership.voters == adopted.voters,
-      "voters change by way of a joint membership")
+      "voters must change through joint consensus")
     return append(membership)
   }
 

@@ -98,7 +98,7 @@ extension RaftNode {
       // By position: an entry that is taken out of the list is copied, with its reference.
       let bytes = entries.indices.reduce(0) { $0 + RaftLog.size(of: entries[$1]) }
       progress[position].sent(upTo: previousIndex + UInt64(entries.count), bytes: bytes)
-    case .snapshot: preconditionFailure("a follower that awaits the state gets no appends")
+    case .snapshot: preconditionFailure("a follower awaiting a snapshot must not receive appends")
     }
   }
 
@@ -154,7 +154,7 @@ extension RaftNode {
     precondition(
       read.entries.isEmpty
         ? request.through == request.after : read.entries[0].index == request.after + 1,
-      "the disk has other entries than were asked for")
+      "the disk returned entries other than those requested")
     sendAppend(
       to: position, previousIndex: request.after, previousTerm: read.previousTerm,
       entries: read.entries)

@@ -66,7 +66,7 @@ public struct RaftNode: Sendable {
     let voters = configuration.peers.sorted()
     precondition(configuration.id != 0 && voters.first != 0, "0 is not an id")
     precondition(
-      zip(voters, voters.dropFirst()).allSatisfy { $0.0 < $0.1 }, "a voter is named twice")
+      zip(voters, voters.dropFirst()).allSatisfy { $0.0 < $0.1 }, "duplicate voter")
     precondition(configuration.heartbeatTicks > 0 && configuration.maximumInFlightAppends > 0)
     precondition(configuration.electionTicks > configuration.heartbeatTicks)
     self.configuration = configuration
@@ -77,7 +77,7 @@ public struct RaftNode: Sendable {
       applied: applied, membership: membership ?? Membership(voters: voters))
     precondition(
       hardState.term >= log.lastTerm || configuration.mutations.contains(.forgetsTerm),
-      "the log is of a later term than the hard state")
+      "the log's term is later than the hard state's")
     term = max(hardState.term, log.lastTerm)
     vote = hardState.vote
     handedHardState = hardState

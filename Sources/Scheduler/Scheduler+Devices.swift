@@ -18,7 +18,7 @@ extension Scheduler {
     }
     if let allocation = step.allocation {
       guard claim.at("status", "allocation") == nil else {
-        throw APIStatus.conflict(.resourceClaims, name: key.name, "it was given devices meanwhile")
+        throw APIStatus.conflict(.resourceClaims, name: key.name, "devices were allocated to it concurrently")
       }
       claim.set(allocation, at: "status", "allocation")
       claim.set(
@@ -44,7 +44,7 @@ extension Scheduler {
         .resourceClaims, namespace: key.namespace, name: key.name, object: claim,
         subresource: "status")
     } catch {
-      logger.debug("the devices of \(key): \(error)")
+      logger.debug("cannot release the devices of \(key): \(error)")
     }
   }
 
@@ -94,7 +94,7 @@ extension Scheduler {
         .resourceClaims, namespace: key.namespace, name: key.name,
         options: DeleteOptions(preconditionUID: claim.meta.uid))
     } catch {
-      logger.debug("the claim \(key): \(error)")
+      logger.debug("cannot delete claim \(key): \(error)")
     }
   }
 }

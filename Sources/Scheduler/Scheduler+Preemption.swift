@@ -11,7 +11,7 @@ extension Scheduler {
       }
     } catch {
       // The next try in vain finds what is left to do.
-      logger.debug("room for \(pod.key): \(error)")
+      logger.debug("preemption for \(pod.key) failed: \(error)")
     }
   }
 

@@ -34,7 +34,7 @@ extension Scheduler {
       let facts = VolumeFacts(volume)
       guard facts.claimReference == nil || facts.isKept(for: claim) else {
         throw APIStatus.conflict(
-          .persistentVolumes, name: name, "the volume was taken by another claim")
+          .persistentVolumes, name: name, "the volume was bound to another claim")
       }
       _ = try await client.update(
         .persistentVolumes, namespace: nil, name: name,

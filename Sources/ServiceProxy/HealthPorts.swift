@@ -54,7 +54,7 @@ actor HealthPorts {
       } catch {
         isComplete = false
         let service = byPort[port].map { " of \($0.namespace)/\($0.service)" } ?? ""
-        logger.warning("the health port \(port)\(service) can't be served: \(error)")
+        logger.warning("cannot serve health check port \(port)\(service): \(error)")
       }
     }
     if isComplete || retry != nil { return }

@@ -5,7 +5,7 @@ import Glibc
 enum Netlink {
   struct Failure: Error, CustomStringConvertible {
     var code: Int32
-    var description: String { "the kernel's connections: \(String(cString: strerror(code)))" }
+    var description: String { "conntrack: \(String(cString: strerror(code)))" }
   }
 
   private static let headerBytes = 16

@@ -67,7 +67,7 @@ public final class ServiceProxy: Sendable {
     let missing = ConnectionSettings.apply()
     if missing.isEmpty { return }
     logger.info(
-      "long connections to services may break: \(missing.joined(separator: ", ")) can't be set")
+      "long-lived service connections may break: cannot set \(missing.joined(separator: ", "))")
   }
 
   private func reconcile() async {
@@ -101,7 +101,7 @@ public final class ServiceProxy: Sendable {
         await health.serve(table.healthChecks)
         logger.debug("\(table.ports.count) service ports")
       } catch {
-        logger.error("the rules for services can't be written: \(error)")
+        logger.error("cannot apply service rules: \(error)")
         // Perhaps others are in force than those that were written: then all are made anew.
         applied = nil
         health.changed()
@@ -119,9 +119,9 @@ extension ServiceProxy {
       OwnThread.run { [logger] in
         do {
           let count = try ConnectionTable.removeFlows(table.stale)
-          if count > 0 { logger.debug("\(count) UDP flows go to other endpoints") }
+          if count > 0 { logger.debug("cleared \(count) stale UDP conntrack entries") }
         } catch {
-          logger.warning("UDP clients may go on to endpoints that are gone: \(error)")
+          logger.warning("cannot clear stale UDP conntrack entries; clients may reach removed endpoints: \(error)")
         }
         continuation.resume()
       }

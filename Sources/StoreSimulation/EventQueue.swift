@@ -46,7 +46,7 @@ struct EventQueue<Event> {
       sink()
     }
     guard let event = events[first.slot].take() else {
-      preconditionFailure("each item of the heap has its event")
+      preconditionFailure("every heap item must have an event")
     }
     free.append(first.slot)
     return (first.time, event)

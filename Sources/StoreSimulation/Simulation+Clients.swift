@@ -132,7 +132,7 @@ extension Simulation {
 
   private func fail(_ attempt: SimulatedClient.Attempt, _ error: StoreError) {
     if case .invalid(let reason) = error {
-      oracle.fail("a transaction is refused: \(reason)")
+      oracle.fail("a transaction was rejected: \(reason)")
     }
     retry(attempt, in: random.next(in: 100...2_000))
   }

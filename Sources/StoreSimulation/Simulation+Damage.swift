@@ -56,7 +56,7 @@ extension Simulation {
     outcome.damages += 1
     switch damage {
     case .wipe:
-      trace("the folder of \(victim.id) is wiped")
+      trace("the data directory of \(victim.id) is wiped")
       victim.disk = SimulatedDisk()
       victim.checkpoint = SimulatedCheckpoint()
       victim.installing = nil
@@ -65,13 +65,13 @@ extension Simulation {
       trace("the log of \(victim.id) is lost")
       victim.disk = SimulatedDisk()
     case .stateLost:
-      trace("the state of \(victim.id) is lost")
+      trace("the projection of \(victim.id) is lost")
       victim.checkpoint = SimulatedCheckpoint()
     case .rot, .unreadable, .misdirected, .stale, .missing:
       let before = victim.disk.copy()
       guard let file = damageFile(of: victim, damage) else { return }
       if isNoticed(victim, before) {
-        trace("\(file) of \(victim.id) is damaged: \(damage)")
+        trace("\(file) of \(victim.id) is corrupted: \(damage)")
       } else {
         victim.disk = before
       }
@@ -144,7 +144,7 @@ extension Simulation {
       modRevision: entry.modRevision)
     victim.checkpoint.isTainted = true
     outcome.tainted += 1
-    trace("a bit of the state of \(victim.id) changes")
+    trace("a bit flips in the state of \(victim.id)")
   }
 
   func untainted(_ state: SimulatedCheckpoint) -> SimulatedCheckpoint {
@@ -160,7 +160,7 @@ extension Simulation {
   func quarantine(_ replica: SimulatedReplica, _ reason: String) {
     trace("replica \(replica.id) stops: \(reason)")
     guard replica.isTainted else {
-      return oracle.fail("replica \(replica.id) is sound, but takes itself out: \(reason)")
+      return oracle.fail("replica \(replica.id) is healthy but stopped itself: \(reason)")
     }
     outcome.quarantined += 1
     replica.isDistrusted = true

@@ -60,7 +60,7 @@ extension Simulation {
       guard case .noSpace = error else { return lose(replica, error) }
       // As it was, and tried again when there may be space.
       replica.writes.insert(contentsOf: batches.map { .persist($0) }, at: 0)
-      trace("replica \(replica.id) has no space")
+      trace("replica \(replica.id) is out of disk space")
       replica.core?.setRefusesProposals(true)
       return schedule(.retryWrite(replica.id, life: replica.life), in: 2 * Self.tick)
     }
@@ -179,7 +179,7 @@ extension Simulation {
     // What is streamed is the checkpoint, or fresh; both are at some applied index.
     let state = untainted(random.chance(50) ? SimulatedCheckpoint(core) : replica.checkpoint)
     let delay = random.next(in: 500...(6 * Self.tick))
-    trace("replica \(replica.id) streams its state at \(state.index) to \(peer)")
+    trace("replica \(replica.id) streams a snapshot at \(state.index) to \(peer)")
     if network.isCut(from: replica.id, to: peer) || (phase == .faults && random.chance(10)) {
       return schedule(
         .input(
@@ -240,7 +240,7 @@ extension Simulation {
     outcome.installedSnapshots += 1
     replica.installedInRow += 1
     if replica.installedInRow == 2 { outcome.snapshotsInRow += 1 }
-    trace("replica \(replica.id) has installed the state at \(state.index)")
+    trace("replica \(replica.id) installed the snapshot at \(state.index)")
     replica.core?.snapshotInstalled(
       index: state.index, term: state.term, keyspace: state.keyspace,
       membership: state.membership)

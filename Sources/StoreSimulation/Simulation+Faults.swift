@@ -24,7 +24,7 @@ extension Simulation {
     case .powerLossOfAll:
       for replica in replicas where replica.isRunning { crash(replica, losesPower: true) }
     case .isolate:
-      trace("replica \(victim.id) is cut off")
+      trace("replica \(victim.id) is partitioned")
       network.isolate(victim.id, among: ids)
       noticeCuts(of: victim.id)
     case .cutOneWay:
@@ -32,11 +32,11 @@ extension Simulation {
       trace("messages from \(victim.id) to \(other) are lost")
       network.cut(from: victim.id, to: other)
     case .heal:
-      trace("the network is whole again")
+      trace("the partition heals")
       network.heal()
     case .pause:
       guard victim.isRunning, !victim.isBusy else { return }
-      trace("replica \(victim.id) stands still")
+      trace("replica \(victim.id) pauses")
       victim.isPaused = true
       schedule(
         .resume(victim.id, life: victim.life), in: random.next(in: 500...(25 * Self.tick)))
@@ -59,11 +59,11 @@ extension Simulation {
     case .clock: changeClock(victim)
     case .stalledDisk:
       let leader = replicas.first { $0.core?.raft.role == .leader } ?? victim
-      trace("the disk of \(leader.id) stands still")
+      trace("the disk of \(leader.id) stalls")
       leader.stalledUntil = now + random.next(in: (5 * Self.tick)...(60 * Self.tick))
     case .flap:
       let other = random.pick(ids.filter { $0 != victim.id })
-      trace("the link from \(victim.id) to \(other) comes and goes")
+      trace("the link from \(victim.id) to \(other) flaps")
       flapLink(victim.id, other, random.next(in: 4...20))
     }
   }

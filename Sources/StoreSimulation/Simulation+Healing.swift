@@ -31,7 +31,7 @@ extension Simulation {
       // There is no group yet.
       core = Set(ids)
     }
-    trace("replicas \(core.sorted()) work")
+    trace("replicas \(core.sorted()) are healthy")
     network.heal()
     network.weather = .init()
     for replica in replicas {
@@ -82,8 +82,8 @@ extension Simulation {
     if waiting.isEmpty { return heal() }
     if now >= deadline {
       return oracle.fail(
-        "a majority, \(core.sorted()), works for \(Self.coreTicks) ticks, but clients \(waiting) "
-          + "were answered nothing")
+        "quorum \(core.sorted()) was healthy for \(Self.coreTicks) ticks, but clients \(waiting) "
+          + "received no response")
     }
     schedule(.end, in: Self.pollTicks * Self.tick)
   }
@@ -92,7 +92,7 @@ extension Simulation {
 
   /// From here on everything works, and all must come to agree.
   func heal() {
-    trace("everything heals")
+    trace("all faults heal")
     phase = .peace
     deadline = now + Self.peaceTicks * Self.tick
     network.heal()
@@ -119,22 +119,22 @@ extension Simulation {
   /// Why it can't be over yet.
   private var unsettled: String? {
     if let tainted = replicas.first(where: { $0.isTainted || $0.checkpoint.isTainted }) {
-      return "replica \(tainted.id) has another state, and does not notice"
+      return "replica \(tainted.id) has diverged without detecting it"
     }
     if let client = clients.indices.first(where: { clients[$0].operation != nil }) {
-      return "client \(client) was never answered, though everything works"
+      return "client \(client) never received a response although all faults healed"
     }
     let leader = voters.compactMap { replica($0).core?.raft.leader }.first
     for replica in replicas where voters.contains(replica.id) {
       guard let core = replica.core, replica.log != nil else {
-        return "replica \(replica.id) did not come back: "
-          + (replica.recovery.map { "\($0.decision)" } ?? "it does not run")
+        return "replica \(replica.id) did not recover: "
+          + (replica.recovery.map { "\($0.decision)" } ?? "it is not running")
       }
       let status = core.raft.status
       if status.leader == 0 || status.applied != status.lastIndex || status.leader != leader
         || status.applied != oracle.committedCount || core.raft.membership.isJoint
       {
-        return "replica \(replica.id) has not settled: leader \(status.leader), applied "
+        return "replica \(replica.id) has not converged: leader \(status.leader), applied "
           + "\(status.applied) of \(status.lastIndex)"
       }
     }

@@ -16,7 +16,7 @@ extension Simulation {
       id: replica.id, peers: founders.filter { $0 != replica.id }, need: need,
       nonce: random.next())
     outcome.recoveries += 1
-    trace("replica \(replica.id) takes no part: it needs \(need)")
+    trace("replica \(replica.id) is waiting to rejoin: it needs \(need)")
     tickRecovery(replica)
   }
 
@@ -45,7 +45,7 @@ extension Simulation {
   }
 
   private func begin(_ replica: SimulatedReplica, term: Term) {
-    trace("replica \(replica.id) begins: no peer has an entry either")
+    trace("replica \(replica.id) bootstraps: no peer has an entry either")
     do throws(LogError) {
       try EventLog.begin(disk: replica.disk, options: logOptions(replica.id), term: term)
       replica.recovery = nil
@@ -62,7 +62,7 @@ extension Simulation {
   ) {
     guard let recovery = replica.recovery else { return }
     if let refusal = recovery.refusal(of: state.index, leaderTerm: leaderTerm, from: from) {
-      trace("replica \(replica.id) refuses the state: \(refusal)")
+      trace("replica \(replica.id) rejects the snapshot: \(refusal)")
       return reply(to: from, replica, state, false)
     }
     do {

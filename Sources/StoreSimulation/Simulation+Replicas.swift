@@ -29,7 +29,7 @@ extension Simulation {
       case .whole(var log, let setAside):
         if let setAside {
           outcome.setAside += 1
-          trace("replica \(replica.id) sets aside \(setAside.files): \(setAside.damage)")
+          trace("replica \(replica.id) quarantines \(setAside.files): \(setAside.damage)")
         }
         if log.recovery.tornTail != nil { outcome.tornTails += 1 }
         if replica.isDistrusted {
@@ -53,7 +53,7 @@ extension Simulation {
       } else if replica.disk.isFull {
         schedule(.start(replica.id), in: 10 * Self.tick)
       } else {
-        oracle.fail("replica \(replica.id) can't open its log: \(error)")
+        oracle.fail("replica \(replica.id) cannot open its log: \(error)")
       }
     }
   }
@@ -173,7 +173,7 @@ extension Simulation {
   /// Goes on after a pause: first what arrived meanwhile, and of the missed ticks only a few.
   func resume(_ replica: SimulatedReplica) {
     replica.isPaused = false
-    trace("replica \(replica.id) goes on")
+    trace("replica \(replica.id) resumes")
     drain(replica)
     if !replica.isWriting { write(replica) }
   }
@@ -255,7 +255,7 @@ extension Simulation {
     restartingIn delay: ClosedRange<Int> = 200...(30 * tick)
   ) {
     outcome.crashes += 1
-    trace("replica \(replica.id) crashes" + (losesPower ? ", and the power with it" : ""))
+    trace("replica \(replica.id) crashes" + (losesPower ? ", with power loss" : ""))
     for id in replica.waiting.keys.sorted() {
       if let attempt = replica.waiting[id] { retry(attempt, in: random.next(in: 100...3_000)) }
     }

@@ -85,7 +85,7 @@ extension Simulation {
     case 0: crash(replica, losesPower: true, restartingIn: 1_000...30_000)
     case 1: crash(replica, losesPower: false, restartingIn: 1_000...30_000)
     default:
-      trace("leader \(replica.id) is cut off")
+      trace("leader \(replica.id) is partitioned")
       network.isolate(replica.id, among: ids)
       noticeCuts(of: replica.id)
     }
@@ -95,13 +95,13 @@ extension Simulation {
 
   private func flap() {
     guard let leader = establishedLeader else {
-      return oracle.fail("nobody leads after \(Self.settlingTicks) quiet ticks")
+      return oracle.fail("no leader after \(Self.settlingTicks) fault-free ticks")
     }
     if let protected {
       if protected.id != leader.id || protected.term != leader.core?.raft.term {
         return oracle.fail(
-          "leader \(protected.id) of term \(protected.term) lost its office to \(leader.id), "
-            + "though a majority could always hear it")
+          "leader \(protected.id) of term \(protected.term) lost leadership to \(leader.id), "
+            + "although a quorum could always reach it")
       }
     } else {
       protected = (leader.id, leader.core?.raft.term ?? 0)
@@ -140,14 +140,14 @@ extension Simulation {
         return oracle.fail(
           "no write for \(Self.silenceTicks) ticks after leader \(silenced.id) fell silent")
       }
-      trace("writes go on without \(silenced.id)")
+      trace("writes resume without \(silenced.id)")
       if replica(silenced.id).isPaused { resume(replica(silenced.id)) }
       network.heal()
       self.silenced = nil
       return schedule(.scenario, in: random.next(in: 60...150) * Self.tick)
     }
     guard let leader = establishedLeader else {
-      return oracle.fail("nobody leads after a quiet time")
+      return oracle.fail("no leader after a fault-free period")
     }
     silenced = (leader.id, oracle.acknowledgedCount)
     // Its own clients are answered nothing: those of the others tell.
@@ -181,7 +181,7 @@ extension Simulation {
       }
       return schedule(.scenario, in: random.next(in: 10...30) * Self.tick)
     }
-    trace("leader \(leader.id) is cut off, and its clock is slow")
+    trace("leader \(leader.id) is partitioned, and its clock is slow")
     for replica in replicas {
       let isSlow = replica.id == leader.id
       let usual = random.next(in: 850...1_150)

@@ -118,7 +118,7 @@ final class Simulation {
       outcome.events += 1
       handle(event)
       if queue.count > Self.maximumEvents {
-        oracle.fail("a storm: \(queue.count) messages and other events are on their way")
+        oracle.fail("message storm: \(queue.count) messages and other events are in flight")
       }
     }
     outcome.failure = oracle.failure
@@ -136,15 +136,15 @@ final class Simulation {
   private func traceReplicas() {
     for replica in replicas {
       guard let core = replica.core else {
-        trace("replica \(replica.id) does not run")
+        trace("replica \(replica.id) is not running")
         continue
       }
       let status = core.raft.status
       trace(
         "replica \(replica.id) is \(status.role.rawValue) of term \(status.term), has entries up to "
           + "\(status.lastIndex), \(status.commit) committed, \(core.applied) applied; "
-          + "\(core.raft.membership); \(replica.writes.count) writes wait"
-          + (replica.isWriting ? ", one is under way" : ""))
+          + "\(core.raft.membership); \(replica.writes.count) writes pending"
+          + (replica.isWriting ? ", one in flight" : ""))
     }
   }
 

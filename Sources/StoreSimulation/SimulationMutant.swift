@@ -21,8 +21,8 @@ public struct SimulationMutant: Sendable, CustomStringConvertible {
   }
 
   public static let all = [
-    SimulationMutant("a vote is not written", .forgetsVote, .shortReigns, seeds: 200),
-    SimulationMutant("a term is not written", .forgetsTerm, .shortReigns, seeds: 60),
+    SimulationMutant("a vote is not persisted", .forgetsVote, .shortReigns, seeds: 200),
+    SimulationMutant("a term is not persisted", .forgetsTerm, .shortReigns, seeds: 60),
     SimulationMutant(
       "entries of earlier terms are counted", .commitsEarlierTerms, .shortReigns, seeds: 60),
     SimulationMutant("logs are not compared", .ignoresLogMismatch, .shortReigns, seeds: 60),
@@ -30,9 +30,9 @@ public struct SimulationMutant: Sendable, CustomStringConvertible {
     SimulationMutant(
       "a pre-vote ignores the lease", .preVoteIgnoresLease, .flappingFollower, seeds: 20),
     SimulationMutant(
-      "a promise to the leader is forgotten", .forgetsPromise, .leaseReads, seeds: 60),
+      "the leader lease promise is forgotten", .forgetsPromise, .leaseReads, seeds: 60),
     SimulationMutant(
-      "a lease ignores that clocks differ", .ignoresClockRates, .leaseReads, seeds: 60),
+      "a lease ignores clock drift", .ignoresClockRates, .leaseReads, seeds: 60),
   ]
 
   /// Runs its seeds until a check fails.

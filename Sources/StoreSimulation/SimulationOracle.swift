@@ -69,7 +69,7 @@ struct SimulationOracle {
     let fact = Written(previousTerm: previousTerm, digest: digest.value)
     let position = Position(index: record.index, term: record.term)
     if let known = written[position], known != fact {
-      fail("replica \(id) writes another entry \(record.index) of term \(record.term)")
+      fail("replica \(id) writes a conflicting entry \(record.index) of term \(record.term)")
     }
     written[position] = fact
   }
@@ -105,7 +105,7 @@ struct SimulationOracle {
   private mutating func appliesFirst(_ id: ReplicaID, _ entry: AppliedEntry) {
     guard let applied = entry.transaction else { return }
     guard let transaction = transactions[applied.requestID] else {
-      return fail("entry \(entry.index) holds a transaction that nobody proposed")
+      return fail("entry \(entry.index) contains a transaction that was never proposed")
     }
     events += applied.events
     let expected = model.apply(transaction)
@@ -143,7 +143,7 @@ struct SimulationOracle {
     guard applied > 0, applied <= history.count else { return }
     let index = Int(applied) - 1
     if let known = history[index].stateHash {
-      if known != stateHash { fail("replica \(id) has another state at entry \(applied)") }
+      if known != stateHash { fail("replica \(id) has diverged at entry \(applied)") }
     } else {
       history[index].stateHash = stateHash
     }
@@ -153,10 +153,10 @@ struct SimulationOracle {
 
   mutating func acknowledges(_ id: ReplicaID, requestID: UInt64, _ result: TransactionResult) {
     guard let applied = firstApplied[requestID] else {
-      return fail("replica \(id) acknowledges request \(requestID), which nobody applied")
+      return fail("replica \(id) acknowledges request \(requestID), which was never applied")
     }
     if applied.result != result {
-      fail("replica \(id) answers \(result) to request \(requestID), it was \(applied.result)")
+      fail("replica \(id) returns \(result) for request \(requestID), expected \(applied.result)")
     }
     acknowledged.append((requestID, result))
     if case .committed(let revision) = result {
@@ -185,7 +185,7 @@ struct SimulationOracle {
     for event in given {
       guard low < events.count, events[low] === event || events[low].isEqual(event) else {
         return fail(
-          "a watch on replica \(id) from revision \(revision) is given revision "
+          "a watch on replica \(id) from revision \(revision) receives revision "
             + "\(event.revision), which is not the next event")
       }
       low += 1
@@ -213,12 +213,12 @@ struct SimulationOracle {
           bytes: $0.value, created: $0.createRevision, modified: $0.modRevision)
     }
     if !equal || entries.count != model.values.count || snapshot.revision != model.revision {
-      fail("replica \(id) ends with another state than the transactions make")
+      fail("the final state of replica \(id) differs from the model's")
     }
     guard log.base.index < log.lastIndex else { return }
     for index in (log.base.index + 1)...log.lastIndex where index <= committedCount {
       if log.term(at: index) != history[Int(index) - 1].term {
-        fail("the log of replica \(id) holds another entry \(index) than was committed")
+        fail("entry \(index) in the log of replica \(id) differs from the committed entry")
       }
     }
   }

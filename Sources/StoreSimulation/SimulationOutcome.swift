@@ -44,10 +44,10 @@ public struct SimulationOutcome: Sendable, CustomStringConvertible {
       ("events", \.events), ("writes", \.acknowledgedWrites), ("reads", \.reads),
       ("leaders", \.elections), ("crashes", \.crashes), ("torn tails", \.tornTails),
       ("entries read", \.entriesReadForFollowers),
-      ("states streamed", \.installedSnapshots), ("twice in a row", \.snapshotsInRow),
+      ("snapshots streamed", \.installedSnapshots), ("consecutive snapshots", \.snapshotsInRow),
       ("checkpoints", \.checkpoints), ("damages", \.damages), ("recoveries", \.recoveries),
-      ("restored", \.restored), ("set aside", \.setAside), ("states changed", \.tainted),
-      ("quarantined", \.quarantined), ("lists anew", \.relists),
+      ("restored", \.restored), ("quarantined", \.setAside), ("states corrupted", \.tainted),
+      ("quarantined", \.quarantined), ("relists", \.relists),
     ]
   }
 

@@ -7,7 +7,7 @@ import LogTools
 
 /// Where `cluster.conf` is; every subcommand that needs the cluster takes it.
 struct ConfigurationOptions: ParsableArguments {
-  @Option(name: .long, help: "The cluster's description.")
+  @Option(name: .long, help: "Path to the cluster configuration file.")
   var config = "cluster.conf"
 
   func load() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
@@ -19,7 +19,7 @@ struct ConfigurationOptions: ParsableArguments {
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster",
-    abstract: "Look at the replicas of the store, change them, and put them to the test.",
+    abstract: "Inspect the store's replicas, change membership and test failover.",
     subcommands: [
       Status.self, Watch.self, Add.self, Promote.self, Remove.self, Replace.self, Transfer.self,
       Compact.self, KillLeader.self, Restore.self,
@@ -30,7 +30,7 @@ struct ClusterCommand: AsyncParsableCommand {
       abstract: "Show each replica: pid, role, term, applied revision, lag and log size.")
 
     @OptionGroup var options: ConfigurationOptions
-    @Option(name: .shortAndLong, help: "json, or a table if left out.")
+    @Option(name: .shortAndLong, help: "Output format: table or json.")
     var output: OutputFormat = .table
 
     enum OutputFormat: String, ExpressibleByArgument { case table, json }
@@ -56,21 +56,22 @@ struct ClusterCommand: AsyncParsableCommand {
   struct KillLeader: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "kill-leader",
-      abstract: "Kill or stop the leader's process, and prove that nothing was lost.",
+      abstract: "Kill or pause the leader and verify that no write is lost.",
       discussion: """
-        While writers create objects and a watcher follows them, the leader's process is killed \
-        (SIGKILL), or with --silent stopped (SIGSTOP) until the first write without it. Printed are a timeline and the proof: every acknowledged write is there, and the watcher \
-        saw every event once and in order. Exits with 1 if not.
+        Kills the leader (SIGKILL) while writers create objects and a watcher follows them. With \
+        --silent, pauses it (SIGSTOP) until a write succeeds without it. Prints a timeline, then \
+        checks that every acknowledged write exists and that the watcher saw every event once and \
+        in order. Exits with status 1 if a check fails.
         """)
 
     @OptionGroup var options: ConfigurationOptions
     @Option(
       name: [.customLong("times"), .customLong("repeat")],
-      help: "How many times, one after the other; then the median is printed.")
+      help: "Number of rounds. With more than one, prints the median failover time.")
     var times = 1
-    @Flag(help: "Stop it rather than kill it: it falls silent, and its connections stay.")
+    @Flag(help: "Pause the leader instead of killing it, so its connections stay open.")
     var silent = false
-    @Option(name: .long, help: "Writers at once.")
+    @Option(name: .long, help: "Number of concurrent writers.")
     var writers = 4
 
     func validate() throws {
@@ -101,7 +102,7 @@ struct ClusterCommand: AsyncParsableCommand {
         failovers.append(report.failoverMilliseconds)
         if report.violations.isEmpty {
           print(
-            "every acknowledged write is there (\(report.acknowledgedWrites)); the watcher saw"
+            "no acknowledged write was lost (\(report.acknowledgedWrites)); the watcher saw"
               + " every event once and in order (\(report.watchedEvents))")
         } else {
           failed = true
@@ -111,7 +112,7 @@ struct ClusterCommand: AsyncParsableCommand {
       if times > 1 {
         print(
           "failover after \(silent ? "SIGSTOP" : "SIGKILL"), median of \(times): "
-            + "\(figure(LatencySummary.median(failovers))) ms, the slowest "
+            + "\(figure(LatencySummary.median(failovers))) ms, maximum "
             + "\(figure(failovers.max() ?? 0)) ms")
       }
       if failed { throw ExitCode(1) }

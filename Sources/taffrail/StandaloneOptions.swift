@@ -8,31 +8,30 @@ import Logging
 struct StandaloneOptions: ParsableArguments {
   @Flag(
     help: """
-      One replica, an API server, controllers and a scheduler from flags alone, without a \
-      cluster.conf.
+      Run a single-replica control plane configured by flags, without cluster.conf.
       """)
   var standalone = false
 
-  @Option(help: "With --standalone: the folder for state, keys and the kubeconfig.")
+  @Option(help: "With --standalone: directory for data, keys and the kubeconfig.")
   var data: String?
 
-  @Option(help: "With --standalone: where to listen; port 0 picks a free one.")
+  @Option(help: "With --standalone: listen address; port 0 picks a free port.")
   var api = "127.0.0.1:0"
 
-  @Option(help: "With --standalone: admission plugins to leave out, separated by commas.")
+  @Option(help: "With --standalone: comma-separated admission plugins to disable.")
   var disableAdmissionPlugins = ""
 
-  @Option(help: "With --standalone: whether pods may have privileged containers.")
+  @Option(help: "With --standalone: allow privileged containers.")
   var allowPrivileged = true
 
   /// As with kube-apiserver, whose place this server takes in test suites.
-  @Option(help: "With --standalone: whether requests without credentials get to authorization.")
+  @Option(help: "With --standalone: treat requests without credentials as system:anonymous.")
   var anonymousAuth = true
 
   @Option(
     help: ArgumentHelp(
       """
-      With --standalone: which controllers run: all, none, or names separated by commas out of \
+      With --standalone: controllers to run: all, none, or a comma-separated list of \
       \(StandaloneServer.allReconcilers.joined(separator: ", ")).
       """, valueName: "all|none|LIST"))
   var controllers = "all"
@@ -46,7 +45,7 @@ struct StandaloneOptions: ParsableArguments {
   /// Whatever is wrong with the flags, before anything is started.
   func validate() throws {
     guard standalone else { return }
-    guard data != nil else { throw ValidationError("--standalone needs --data FOLDER") }
+    guard data != nil else { throw ValidationError("--standalone requires --data DIRECTORY") }
     _ = try address()
     _ = try reconcilers()
     _ = try certificateLifetimeSeconds()
@@ -83,7 +82,7 @@ struct StandaloneOptions: ParsableArguments {
         let nearest = Suggestion.nearest(to: unknown, among: all)
         let hint = nearest.map { ", did you mean \($0)?" } ?? ""
         throw ValidationError(
-          "--controllers: there is no controller \"\(unknown)\"\(hint); write all, none, or some of "
+          "--controllers: unknown controller \"\(unknown)\"\(hint); use all, none, or a list of "
             + all.joined(separator: ", "))
       }
       return Set(names)
@@ -91,7 +90,7 @@ struct StandaloneOptions: ParsableArguments {
   }
 
   func run() async throws {
-    guard let data else { throw ValidationError("--standalone needs --data FOLDER") }
+    guard let data else { throw ValidationError("--standalone requires --data DIRECTORY") }
     let (host, port) = try address()
     var logger = Logger(label: "taffrail.standalone")
     logger.logLevel = .notice

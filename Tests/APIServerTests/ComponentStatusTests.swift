@@ -24,8 +24,8 @@ import Testing
     #expect(ComponentStatuses.problem(of: lease, now: now) == nil)
     #expect(
       ComponentStatuses.problem(of: lease, now: now.adding(seconds: 6))
-        == "its leader was last heard of at 2026-01-31T18:00:10Z")
-    #expect(ComponentStatuses.problem(of: nil, now: now) == "no server runs it")
+        == "its leader last renewed the lease at 2026-01-31T18:00:10Z")
+    #expect(ComponentStatuses.problem(of: nil, now: now) == "not running on any server")
   }
 
   @Test func partsAreListedAndReadOneByOne() async throws {

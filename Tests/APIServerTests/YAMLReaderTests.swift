@@ -53,7 +53,7 @@ import Testing
     ("a: b: c", "yaml: mapping values are not allowed in this context"),
     ("a: *x", "yaml: unknown anchor 'x' referenced"),
     ("x: 1\na: [", "yaml: line 2: did not find expected node content"),
-    ("[a]: 1", "yaml: invalid map key: [a]"), ("a: .nan", "yaml: .nan has no form in JSON"),
+    ("[a]: 1", "yaml: invalid map key: [a]"), ("a: .nan", "yaml: .nan cannot be represented in JSON"),
     ("a: {<<: 1}", "yaml: map merge requires map or sequence of maps as the value"),
     ("%YAML 1.2\n---\na: b", "yaml: found incompatible YAML document"),
   ])

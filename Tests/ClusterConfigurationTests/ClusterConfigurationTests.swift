@@ -147,8 +147,8 @@ struct ClusterConfigurationTests {
       "c:2: leaseReads: \"maybe\" is not allowed; expected true or false"
     ),
     ("name: test", "name: test\nlogRetention: 7d", "c:2: logRetention: the value \"7d\" found"),
-    ("name: test", "name: test\nname: again", "the key name stands here more than once"),
-    ("name: test", "name: \"test", "not readable as YAML"),
+    ("name: test", "name: test\nname: again", "duplicate key name; keep only one"),
+    ("name: test", "name: \"test", "invalid YAML"),
   ]
 
   @Test(arguments: mistakes)
@@ -188,7 +188,7 @@ struct ClusterConfigurationTests {
     let configuration = try ClusterConfiguration.parse(yaml: yaml, path: "c")
     #expect(
       configuration.warnings == [
-        "c:2: servers: warning: 2 servers survive no more failures than 1"
+        "c:2: servers: warning: 2 servers tolerate no more failures than 1"
       ])
   }
 

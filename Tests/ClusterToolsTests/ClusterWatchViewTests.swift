@@ -34,16 +34,16 @@ import Testing
     var view = ClusterWatchView(name: "test", isTerminal: false)
     let first = view.frame(
       try status(revision: 100, applied: 10_000, follower: 0), atSeconds: 0, columns: 200)
-    #expect(first.contains("cluster test: 2 of 3 servers answer, server 1 leads"))
-    #expect(first.contains("[------------------------------] 0 % 10000 entries to go"))
+    #expect(first.contains("cluster test: 2 of 3 servers responding, server 1 is the leader"))
+    #expect(first.contains("[------------------------------] 0 % 10000 entries behind"))
     #expect(first.contains("replica 3: connection refused"))
     #expect(!first.contains("\u{1B}"))
     let second = view.frame(
       try status(revision: 1_100, applied: 10_000, follower: 5_000, state: true), atSeconds: 2,
       columns: 200)
     #expect(second.contains("500"))
-    #expect(second.contains("[###############---------------] 50 % 5000 entries to go"))
-    #expect(second.contains("[#######-----------------------] 25 % state 1.0 MiB of 4.0 MiB"))
+    #expect(second.contains("[###############---------------] 50 % 5000 entries behind"))
+    #expect(second.contains("[#######-----------------------] 25 % snapshot 1.0 MiB of 4.0 MiB"))
     let third = view.frame(
       try status(revision: 1_100, applied: 10_000, follower: 10_000), atSeconds: 3, columns: 200)
     #expect(!third.contains("["))

@@ -23,12 +23,12 @@ struct DrillCheckTests {
 
   @Test func namesALostWrite() {
     let violations = check(acknowledged: ["a": 1], watched: [], listed: [:])
-    #expect(violations == ["1 acknowledged writes are gone: a"])
+    #expect(violations == ["1 acknowledged writes were lost: a"])
   }
 
   @Test func namesAChangedRevision() {
     let violations = check(acknowledged: ["a": 1], watched: [("a", 2)], listed: ["a": 2])
-    #expect(violations == ["a was acknowledged at revision 1 but stands at 2"])
+    #expect(violations == ["a was acknowledged at revision 1 but is stored at 2"])
   }
 
   @Test func namesWhatTheWatcherGotWrong() {
@@ -37,8 +37,8 @@ struct DrillCheckTests {
       listed: ["a": 1, "b": 2, "c": 5])
     #expect(
       violations == [
-        "the watcher saw revision 1 after 2", "the watcher saw twice: a",
-        "the watcher missed 1: c", "the watcher saw what is not there: x",
+        "the watcher saw revision 1 after 2", "the watcher saw duplicates: a",
+        "the watcher missed 1: c", "the watcher saw objects that do not exist: x",
       ])
   }
 }

@@ -61,7 +61,7 @@ extension ClusterTests {
           "--timeout=15s"
         ) { $0.status == 0 }.expect()
       }
-      try #require(drill.wait()).expect("every acknowledged write is there")
+      try #require(drill.wait()).expect("no acknowledged write was lost")
       let left = cluster.kubectlUntil(
         "get", "ships,deployments,replicasets,pods,configmaps", "-n", "fleet", "-l", "ship",
         "-o", "name"

@@ -34,7 +34,7 @@ enum LeaderLoss {
     for _ in 0..<2 {
       let drill = cluster.taffrail(
         "cluster", "kill-leader", "--config", cluster.configuration, timeoutSeconds: 60)
-      drill.expect("killed", "new leader", "first write", "caught up", "every acknowledged write")
+      drill.expect("killed", "new leader", "first write", "caught up", "no acknowledged write was lost")
       print(drill.output)
     }
     _ = FileManager.default.createFile(atPath: cluster.root + "/stop-loop", contents: nil)

@@ -225,7 +225,7 @@ import Testing
     }
     let text = failure?.description ?? ""
     #expect(text.contains((segment as NSString).lastPathComponent), "\(text)")
-    #expect(text.contains("damaged at byte") && text.contains("Nothing was changed"), "\(text)")
+    #expect(text.contains("corrupt at byte") && text.contains("Nothing was changed"), "\(text)")
     #expect(text.contains("taffrail cluster restore"), "\(text)")
     #expect(try Data(contentsOf: URL(fileURLWithPath: segment)) == damaged)
     // A synced tail that is gone is no torn write: the state knows of what was in it.

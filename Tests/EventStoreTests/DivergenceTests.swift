@@ -79,7 +79,7 @@ import Testing
     let right = try #require(await cluster.replica(1))
     _ = try await commitThroughFailure(right, put("one more", "x", requestID: 77))
     let reason = try await poll("replica 3 to stop") { stopped.withLockedValue { $0[3] } }
-    #expect(reason.contains("differs from that of its peers"))
+    #expect(reason.contains("diverged from its peers'"))
     #expect(stopped.withLockedValue { $0.count } == 1)
     // As a process that has ended; then it is started again.
     await cluster.kill(3)

@@ -78,7 +78,7 @@ import Testing
       try Data("no database at all, but long enough to be looked at".utf8)
         .write(to: URL(fileURLWithPath: "\(folder)/projection.sqlite"))
       try Self.check(folder, model, replayed: 201, uncommitted: 0)
-      #expect(try FolderHistory.open(folder).notes.contains { $0.contains("is damaged") })
+      #expect(try FolderHistory.open(folder).notes.contains { $0.contains("is corrupt") })
       #expect(try FolderHistory.open(folder).reader.meta.clusterID == 7)
     }
   }
@@ -127,7 +127,7 @@ import Testing
         try log.removeSegments(before: 200)
       }
       let failure = #expect(throws: ProjectionError.self) { try FolderHistory.open(folder) }
-      #expect(failure?.description.contains("begins only after entry") == true)
+      #expect(failure?.description.contains("starts after entry") == true)
       // With the projection the tail is enough.
       do {
         let (projection, _) = try openProjection(folder)
@@ -152,7 +152,7 @@ import Testing
       bytes[700] ^= 4
       try bytes.write(to: url)
       let history = try FolderHistory.open(folder)
-      #expect(history.notes.contains { $0.contains(first) && $0.contains("damaged at byte") })
+      #expect(history.notes.contains { $0.contains(first) && $0.contains("corrupt at byte") })
       try expect(history.reader, reads: model)
     }
   }
@@ -160,7 +160,7 @@ import Testing
   @Test func aFolderOfSomethingElse() throws {
     try withProjectionFolder { folder in
       let failure = #expect(throws: ProjectionError.self) { try FolderHistory.open(folder) }
-      #expect(failure?.description.contains("is it a replica's folder?") == true)
+      #expect(failure?.description.contains("specify a replica's data directory") == true)
     }
   }
 }

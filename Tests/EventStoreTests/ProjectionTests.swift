@@ -12,7 +12,7 @@ import Testing
       do {
         let (projection, found) = try openProjection(folder)
         if case .rebuilt(let reason) = found {
-          #expect(reason.contains("was not there"))
+          #expect(reason.contains("was missing"))
         } else {
           Issue.record("\(found)")
         }

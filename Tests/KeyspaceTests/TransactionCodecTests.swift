@@ -129,10 +129,10 @@ import Testing
     }
     refuses(transaction([]), "needs a mutation")
     refuses(transaction([put("a", "1"), delete("a")]), "changes key a twice")
-    refuses(transaction([put("", "1")]), "never empty")
+    refuses(transaction([put("", "1")]), "must not be empty")
     refuses(transaction([put("a", "1", at: 2)]), "outside")
     refuses(transaction((0...10_000).map { delete("k\($0)") }), "10000 mutations")
-    refuses(transaction([delete(String(repeating: "k", count: 5000))]), "a key has at most")
+    refuses(transaction([delete(String(repeating: "k", count: 5000))]), "a key may have at most")
     let huge = [UInt8](repeating: 0, count: 4 << 20)
     refuses(transaction([.put(key: Key("k"), value: huge, revisionOffset: nil)]), "4194304 bytes")
     var wordy = transaction([delete("a")])

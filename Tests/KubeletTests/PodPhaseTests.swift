@@ -140,7 +140,7 @@ import Testing
       steps(observed) == [
         .kill(
           id: "b-0", container: "b", graceSeconds: 30,
-          message: "All containers of the pod are restarted")
+          message: "Restarting all containers in the pod")
       ])
     // Its end by the agent's hand asks for nothing, though a rule matches it.
     observed.containers[2] = Sample.exited("b", 137, created: 3, finished: 6)

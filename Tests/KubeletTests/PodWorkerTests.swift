@@ -52,7 +52,7 @@ private func container(
     #expect(
       steps(plain, observed) == [
         .kill(
-          id: "main-0", container: "main", graceSeconds: 0, message: "The pod's sandbox has ended")
+          id: "main-0", container: "main", graceSeconds: 0, message: "Pod sandbox has stopped")
       ])
     let ended = ObservedPod(
       sandboxes: [sandbox(ready: false)], containers: [container(.exited, exit: 137, finished: 5)])

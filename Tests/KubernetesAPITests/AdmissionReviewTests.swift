@@ -68,7 +68,7 @@ import Testing
     ),
     (
       #"{"uid":"u","allowed":true,"patchType":"JSONPatch","patch":"!"}"#, true,
-      "received undecodable patch in webhook response: it is no JSON in base64"
+      "received undecodable patch in webhook response: not base64-encoded JSON"
     ),
     (
       #"{"uid":"u","allowed":true,"patchType":"JSONPatch","patch":"e30="}"#, true,

@@ -162,11 +162,11 @@ struct ProtobufTests {
   // MARK: What is wrong
 
   @Test(arguments: [
-    ("", "does not begin with the mark"),
-    ("6b387300 0a04 0a027631", "there is no kind \"\" in version \"v1\""),
-    ("6b387300 0aff", "cut short"),
-    ("6b387300 0a07 0a027631 1201 50", "there is no kind"),
-    ("6b387300 0a09 0a027631 1203506f64 1203 0a0508", "cut short"),
+    ("", "magic number is missing"),
+    ("6b387300 0a04 0a027631", "unknown kind \"\" in version \"v1\""),
+    ("6b387300 0aff", "truncated"),
+    ("6b387300 0a07 0a027631 1201 50", "unknown kind"),
+    ("6b387300 0a09 0a027631 1203506f64 1203 0a0508", "truncated"),
     ("6b387300 0a09 0a027631 1203506f64 1202 0801", "wrong wire type"),
   ])
   func malformedBytesAreRefused(hex: String, text: String) {

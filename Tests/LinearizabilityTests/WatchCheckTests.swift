@@ -71,16 +71,16 @@ import Testing
 
   @Test func reliable() {
     for position in [0, 1, 3, 4, 5] {
-      expect("was not given") { $0.streams[1].events.remove(at: position) }
+      expect("missed") { $0.streams[1].events.remove(at: position) }
     }
     // Nor may the end be missing, for a watch or for all.
-    expect("was not given") { $0.streams[3].events.removeLast() }
-    expect("ends as") { check in
+    expect("missed") { $0.streams[3].events.removeLast() }
+    expect("is listed as") { check in
       for stream in check.streams.indices {
         check.streams[stream].events.removeAll { $0.revision >= 9 }
       }
     }
-    expect("of which no watch tells") { check in
+    expect("for which no watch reported an event") { check in
       for stream in check.streams.indices {
         check.streams[stream].events.removeAll { $0.revision == 6 }
       }
@@ -93,7 +93,7 @@ import Testing
   }
 
   @Test func previousValues() {
-    expect("but before it there was 2") { check in
+    expect("but the previous value was 2") { check in
       for stream in 0...1 { check.streams[stream].events[4].value = 1 }
     }
     expect("instead of a deleted (1) at 6") { $0.streams[3].events[1].value = 4 }
@@ -101,15 +101,15 @@ import Testing
 
   @Test func streamsAgree() {
     expect("elsewhere") { $0.streams[1].events[3].value = 6 }
-    expect("which nobody else saw") {
+    expect("which no other watch saw") {
       $0.streams[2].events.append(.init(kind: .added, key: "c", value: 6, revision: 11))
     }
   }
 
   @Test func writesAreWhatWasSaid() {
     expect("was acknowledged as revision 6, which is") { $0.acknowledged[0].value = 5 }
-    expect("which was refused") { $0.refused = [4] }
-    expect("ends as") { $0.final["a"] = (4, 7) }
-    expect("ends as") { $0.final["a"] = nil }
+    expect("but that write was rejected") { $0.refused = [4] }
+    expect("is listed as") { $0.final["a"] = (4, 7) }
+    expect("is listed as") { $0.final["a"] = nil }
   }
 }

@@ -36,7 +36,7 @@ struct ConfigurationTests {
     (
       "overlapping ranges", "10.96.0.0/16", "10.244.128.0/20",
       [
-        "FILE:14: serviceRange: 10.244.128.0/20 overlaps podRange 10.244.0.0/16; give each its own"
+        "FILE:14: serviceRange: 10.244.128.0/20 overlaps podRange 10.244.0.0/16; use disjoint ranges"
       ]
     ),
     (
@@ -45,10 +45,10 @@ struct ConfigurationTests {
         "FILE:7: servers[1].peerAddress: \"127.0.0.1\" is not allowed; expected HOST:PORT, such as"
       ]
     ),
-    ("bad YAML", "name: test", "name: [test", ["FILE:", "not readable as YAML"]),
+    ("bad YAML", "name: test", "name: [test", ["FILE:", "invalid YAML"]),
     (
       "a key twice", "name: test", "name: test\nname: again",
-      ["FILE:1: the key name stands here more than once"]
+      ["FILE:1: duplicate key name; keep only one"]
     ),
   ]
 
@@ -99,8 +99,8 @@ struct ConfigurationTests {
       Standalone.arguments(folder.path + "/data", ["--controllers", "deployment,replicasets"])
     ).ended()
     end.expect(
-      "there is no controller \"replicasets\", did you mean replicaset?",
-      "write all, none, or some of deployment, replicaset, ", "scheduler", status: 64)
+      "unknown controller \"replicasets\", did you mean replicaset?",
+      "use all, none, or a list of deployment, replicaset, ", "scheduler", status: 64)
     #expect(!FileManager.default.fileExists(atPath: folder.path + "/data"))
   }
 

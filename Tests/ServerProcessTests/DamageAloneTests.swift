@@ -36,7 +36,7 @@ struct DamageAloneTests {
     let end = try await ServerProcess(Standalone.arguments(data)).ended()
     end.expect(
       "the log in \(log) has lost entries", "Nothing was changed",
-      "This replica has no peers that could give it back: restore it from a backup")
+      "This replica has no peers to recover from. Restore it from a backup")
     for reason in reasons {
       #expect(end.output.contains(reason), "no “\(reason)” from what \(end)")
     }
@@ -56,7 +56,7 @@ struct DamageAloneTests {
     try files.removeDatabase()
     try files.cutLastRecord()
     try await expectWhole(
-      data, written, says: "an unsynced write that a crash interrupted was cut from the log")
+      data, written, says: "truncated an unsynced write left in the log by a crash")
     withExtendedLifetime(folder) {}
   }
 
@@ -68,8 +68,8 @@ struct DamageAloneTests {
     let whole = try Data(contentsOf: URL(fileURLWithPath: segment))
     try files.cutLastRecord()
     try await expectRefusal(
-      data, URL(fileURLWithPath: segment).lastPathComponent + " is damaged at byte ",
-      "a block ends early")
+      data, URL(fileURLWithPath: segment).lastPathComponent + " is corrupt at byte ",
+      "truncated block")
     try whole.write(to: URL(fileURLWithPath: segment))
     try await expectWhole(data, written)
     withExtendedLifetime(folder) {}
@@ -80,9 +80,9 @@ struct DamageAloneTests {
     let files = DamagedFiles(folder: data + "/store")
     let segment = URL(fileURLWithPath: try files.segment()).lastPathComponent
     try files.flipBit()
-    try await expectRefusal(data, "\(segment) is damaged at byte ", "checksum is wrong")
+    try await expectRefusal(data, "\(segment) is corrupt at byte ", "checksum mismatch")
     let verified = try await ServerProcess(["log", "verify", "--data", files.folder]).ended()
-    verified.expect("\(segment), byte ", "checksum is wrong", "damaged")
+    verified.expect("\(segment), byte ", "checksum mismatch", "damaged")
     try files.flipBit()
     try await expectWhole(data, written)
     withExtendedLifetime(folder) {}
@@ -103,7 +103,7 @@ struct DamageAloneTests {
   @Test func aDeletedDatabaseIsMadeAgain() async throws {
     let (folder, data, written) = try await stopped()
     try DamagedFiles(folder: data + "/store").removeDatabase()
-    try await expectWhole(data, written, says: "the projection is made again, from the log")
+    try await expectWhole(data, written, says: "rebuilding the projection from the log")
     withExtendedLifetime(folder) {}
   }
 
@@ -111,7 +111,7 @@ struct DamageAloneTests {
     let (folder, data, written) = try await stopped()
     try DamagedFiles(folder: data + "/store").cutDatabase()
     try await expectWhole(
-      data, written, says: "was moved to \(data)/store/projection.sqlite.damaged")
+      data, written, says: "was quarantined as \(data)/store/projection.sqlite.damaged")
     #expect(
       FileManager.default.fileExists(atPath: data + "/store/projection.sqlite.damaged-1"))
     withExtendedLifetime(folder) {}

@@ -11,11 +11,11 @@ import Testing
   @Test func aMissingSegment() async throws { try await damaged { try $0.removeSegment() } }
 
   @Test func aDeletedDatabase() async throws {
-    try await damaged(says: "the projection is made again") { try $0.removeDatabase() }
+    try await damaged(says: "rebuilding the projection") { try $0.removeDatabase() }
   }
 
   @Test func aCutDatabase() async throws {
-    try await damaged(says: "was moved to") { try $0.cutDatabase() }
+    try await damaged(says: "was quarantined as") { try $0.cutDatabase() }
   }
 
   @Test func bothLogAndDatabase() async throws {

@@ -61,11 +61,11 @@ struct FullDiskTests {
     }
     let refused = try #require(refusal, "the disk did not fill up")
     refused.expectStatus(
-      507, "InsufficientStorage", "the disk of replica 1, which leads, is full",
-      "nothing was written; free some space there, or delete objects")
+      507, "InsufficientStorage", "the disk of the leader (replica 1) is full",
+      "nothing was written; free disk space or delete objects")
     #expect(
       server.process.output.contains("folder=\(data)/store")
-        && server.process.output.contains("full: no writes until there is space"),
+        && server.process.output.contains("full; rejecting writes until space is freed"),
       "\(server.process.output)")
     // Reads go on, and nothing that was acknowledged is lost.
     try await written.expectAll(from: server.client)

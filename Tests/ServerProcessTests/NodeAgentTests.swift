@@ -9,7 +9,7 @@ struct NodeAgentTests {
     let agent = try ServerProcess([
       "kubelet", "--hollow", "2", "--kubeconfig", folder.path + "/data/kubeconfig",
     ])
-    try await agent.printed("2 hollow nodes are registered")
+    try await agent.printed("registered 2 hollow nodes")
     try await agent.stop().expect(status: 0)
     try await server.stop().expect(status: 0)
   }

@@ -26,7 +26,7 @@ extension RunningClusterTests {
         "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nZZ\r\n",
       ] {
         try await client.exchange(Array(text.utf8)).expectStatus(
-          400, "BadRequest", "is not an HTTP request")
+          400, "BadRequest", "malformed HTTP request")
       }
     }
   }
@@ -261,7 +261,7 @@ extension RunningClusterTests {
           _ = try await connection.untilClosed()
         }
         try await cluster.processes[id - 1].printed(
-          "it does not speak TLS, or shows no certificate that this cluster's peer authority has "
+          "does not use TLS or has no certificate "
             + "signed")
       }
     }
@@ -276,7 +276,7 @@ extension RunningClusterTests {
         connection.send(frame)
         _ = try await connection.untilClosed()
       }
-      try await cluster.processes[0].printed("this is no replica's protocol")
+      try await cluster.processes[0].printed("the sender is not using the peer protocol")
     }
   }
 }

@@ -52,7 +52,7 @@ struct StartTests {
       ["server", "--config", other.configuration, "--id", "1"], environment: home.environment)
     try await second.ended().expect(
       "\(home.serverFolder(1)) is in use by another replica; stop it first, or give this one its "
-        + "own folder")
+        + "own directory")
     #expect(process.isRunning)
     try await written.write(1, to: client)
     try await written.expectAll(from: client)
@@ -60,7 +60,7 @@ struct StartTests {
   }
 
   @Test func aFolderOfAnotherClusterIsRefused() async throws {
-    try await refused("belongs to cluster", "use the folder of this replica, or an empty one") {
+    try await refused("belongs to cluster", "use this replica's data directory or an empty one") {
       original in
       let other = try ServerHome(ids: [1])
       let files = FileManager.default
@@ -73,7 +73,7 @@ struct StartTests {
   }
 
   @Test func aFolderOfAnotherIDIsRefused() async throws {
-    try await refused("replica 1, but this is cluster", "replica 2; use the folder") { original in
+    try await refused("replica 1, but this is cluster", "replica 2; use this replica's data directory") { original in
       let other = try ServerHome(ids: [2])
       try FileManager.default.createDirectory(
         atPath: other.home, withIntermediateDirectories: true)

@@ -127,7 +127,7 @@ extension Registry {
     _ changed: JSONValue, like object: JSONValue, _ info: ResourceInfo, isStrict: Bool = false
   ) -> Result<JSONValue, MutationProblem> {
     guard changed.objectValue != nil else {
-      return .failure(MutationProblem("the mutation does not leave an object"))
+      return .failure(MutationProblem("the mutation result is not an object"))
     }
     if let mismatch = mismatch(of: changed, like: object, info) {
       return .failure(MutationProblem(mismatch.reason, isMalformed: true))

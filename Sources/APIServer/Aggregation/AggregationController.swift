@@ -88,7 +88,7 @@ final class AggregationController: Sendable {
       try await write(availability, api, since: before)
       return availability.isAvailable
     } catch {
-      logger.debug("the availability of \(api.name) waits: \(error)")
+      logger.debug("cannot update the availability of APIService \(api.name): \(error)")
       return false
     }
   }

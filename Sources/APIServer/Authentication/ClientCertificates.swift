@@ -91,7 +91,7 @@ struct ClientCertificates: Sendable {
     if let usage = try? certificate.extensions.extendedKeyUsage, !usage.contains(.clientAuth),
       !usage.contains(.any)
     {
-      return .rejected("the certificate is not for client authentication")
+      return .rejected("the certificate is not valid for client authentication")
     }
     var name = ""
     var groups: [String] = []

@@ -69,7 +69,7 @@ struct ServiceAccountTokens: Sendable {
   /// Signs claims with the newest key.
   func token(of claims: JSONValue) async throws(APIStatus) -> String {
     guard let key = await keys.signing else {
-      throw .internalError("there is no key to sign tokens with")
+      throw .internalError("no token signing key is configured")
     }
     let header: JSONValue = ["alg": .string(key.algorithm), "kid": .string(key.id)]
     let signed =

@@ -59,7 +59,7 @@ struct TokenKey: Sendable {
       return try key.signature(for: bytes, padding: .insecurePKCS1v1_5).rawRepresentation
     case .ecdsa(_, let key?): return try key.signature(for: bytes).rawRepresentation
     case .rsa(_, nil), .ecdsa(_, nil):
-      throw APIServerError.configuration("a public key signs nothing")
+      throw APIServerError.configuration("signing requires a private key")
     }
   }
 

@@ -46,13 +46,13 @@ final class TokenKeys: Sendable {
         keys.append(try TokenKey(pem: block[..<stop.upperBound] + "\n"))
       } catch {
         throw APIServerError.configuration(
-          "the service account signing keys must be RSA keys of 2048 bits and more, or EC P-256 "
+          "the service account signing keys must be RSA keys of at least 2048 bits, or EC P-256 "
             + "keys, in PEM: \(error)")
       }
     }
     guard keys.contains(where: \.isPrivate) else {
       throw APIServerError.configuration(
-        "the service account signing keys must have a private one among them, in PEM")
+        "the service account signing keys must include a private key, in PEM")
     }
     return keys
   }

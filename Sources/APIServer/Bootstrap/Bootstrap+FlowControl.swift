@@ -81,7 +81,7 @@ extension Bootstrap {
       }
     } catch {
       // Another server may have been quicker, of which there is news; else the next look helps.
-      logger.debug("the conditions of flow schemas: \(error)")
+      logger.debug("cannot update FlowSchema conditions: \(error)")
     }
     return isComplete
   }

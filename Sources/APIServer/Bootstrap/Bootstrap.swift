@@ -22,7 +22,7 @@ struct Bootstrap: Sendable {
         try await makeAll()
         return true
       } catch {
-        logger.debug("making the objects of every cluster: \(error); trying again")
+        logger.debug("cannot create the bootstrap objects: \(error); retrying")
         try? await Task.sleep(nanoseconds: pause)
         pause = min(pause * 2, 1_000_000_000)
       }
@@ -43,25 +43,25 @@ struct Bootstrap: Sendable {
         try await makeOwnService()
         try await reconcileEndpoints()
       } catch {
-        logger.debug("the kubernetes Service: \(error)")
+        logger.debug("cannot reconcile the kubernetes Service: \(error)")
       }
       round += 1
       if round % Self.roundsBetweenLooks == 0 {
         do throws(APIStatus) {
           try await makeNamespaces()
         } catch {
-          logger.debug("the namespaces of every cluster: \(error)")
+          logger.debug("cannot reconcile the system namespaces: \(error)")
         }
         await tellDanglingSchemas()
         do throws(APIStatus) {
           try await keepFlowControl()
         } catch {
-          logger.debug("the priority levels and flow schemas: \(error)")
+          logger.debug("cannot reconcile priority levels and flow schemas: \(error)")
         }
         do throws(APIStatus) {
           try await keepAuthenticationConfiguration()
         } catch {
-          logger.debug("the configuration of aggregated APIs' authentication: \(error)")
+          logger.debug("cannot reconcile the authentication configuration for aggregated APIs: \(error)")
         }
       }
       try? await Task.sleep(nanoseconds: 10_000_000_000)

@@ -69,7 +69,7 @@ final class CustomResources: Sendable {
     var definitions: [(object: JSONValue, revision: UInt64)] = []
     for entry in store.current().entries(prefix: Self.prefix) {
       guard let object = try? JSONValue(parsing: entry.value) else {
-        logger.warning("the definition \(entry.key) can't be read, its objects are not served")
+        logger.warning("cannot parse CRD \(entry.key); its custom resources are not served")
         continue
       }
       definitions.append((object, entry.modRevision))

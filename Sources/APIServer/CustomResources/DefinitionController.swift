@@ -55,14 +55,14 @@ final class DefinitionController: Sendable {
           isWaiting = try await !accept(object, entry) || isWaiting
         }
       } catch {
-        logger.debug("the definition \(object.name) waits: \(error)")
+        logger.debug("cannot reconcile CRD \(object.name): \(error)")
         isWaiting = true
       }
     }
     do throws(APIStatus) {
       try await keepAPIServices(of: definitions)
     } catch {
-      logger.debug("the APIServices of definitions wait: \(error)")
+      logger.debug("cannot reconcile the APIServices of CRDs: \(error)")
       isWaiting = true
     }
     return isWaiting

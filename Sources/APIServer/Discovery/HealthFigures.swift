@@ -37,7 +37,7 @@ final class HealthFigures: Sendable {
 
   var results: MetricFamily {
     var family = MetricFamily(
-      "kubernetes_healthcheck", .gauge, "1 where the check succeeded the last time, else 0.")
+      "kubernetes_healthcheck", .gauge, "1 if the latest health check succeeded, otherwise 0.")
     for (check, result) in sorted {
       family.add(result.isHealthy ? 1 : 0, ["name": check.name, "type": check.kind])
     }
@@ -46,7 +46,7 @@ final class HealthFigures: Sendable {
 
   var counts: MetricFamily {
     var family = MetricFamily(
-      "kubernetes_healthchecks_total", .counter, "How often checks were made, by what came of them."
+      "kubernetes_healthchecks_total", .counter, "Health checks by result."
     )
     for (check, result) in sorted {
       for (status, count) in [("error", result.errors), ("success", result.successes)]

@@ -18,7 +18,7 @@ extension RequestDispatcher {
 
   private static let build: MetricFamily = {
     func text(_ name: String) -> String { Discovery.version[name]?.stringValue ?? "" }
-    var family = MetricFamily("kubernetes_build_info", .gauge, "1, for the version of the server.")
+    var family = MetricFamily("kubernetes_build_info", .gauge, "Server version; the value is always 1.")
     family.add(
       1,
       [

@@ -21,7 +21,7 @@ final class GzipStream: Sendable {
     let result = deflateInit2_(
       stream, Z_BEST_SPEED, Z_DEFLATED, Self.windowBits + Self.gzip, Self.memoryLevel,
       Z_DEFAULT_STRATEGY, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size))
-    precondition(result == Z_OK, "zlib has no memory, or is another one than was built for")
+    precondition(result == Z_OK, "zlib is out of memory or has an incompatible version")
     state = Mutex(stream)
   }
 

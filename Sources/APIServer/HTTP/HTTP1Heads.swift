@@ -19,20 +19,20 @@ enum HTTP1Heads {
         guard value.lowercased() == "100-continue" else {
           throw APIStatus(
             code: 417, reason: "ExpectationFailed",
-            message: "the only expectation that can be met is 100-continue")
+            message: "unsupported Expect header; only 100-continue is supported")
         }
       case 17 where name.lowercased() == "transfer-encoding":
         guard value.lowercased() == "chunked" else {
           throw APIStatus(
             code: 501, reason: "NotImplemented",
-            message: "the only transfer encoding that is read is chunked")
+            message: "unsupported transfer encoding; only chunked is supported")
         }
       default: break
       }
     }
     guard hosts == 1 || hosts == 0 && head.version == .http1_0 else {
       throw .badRequest(
-        hosts == 0 ? "missing required Host header" : "a request has one Host header")
+        hosts == 0 ? "missing required Host header" : "too many Host headers")
     }
     if head.uri.utf8.first != UInt8(ascii: "/") { dropOrigin(&head) }
   }

@@ -174,7 +174,7 @@ extension HTTP2Stream: RequestTransport {
       case .data(var data):
         data.endStream = true
         end.payload = .data(data)
-      default: preconditionFailure("only heads and data are held back")
+      default: preconditionFailure("only headers and data are buffered")
       }
       end.promise.setOrCascade(to: promise)
       if !isReceived {

@@ -35,7 +35,7 @@ extension APIStatus {
 
   static let notHTTP = APIStatus(
     code: 400, reason: "BadRequest",
-    message: "what was sent is not an HTTP request: send GET, POST, PUT, PATCH or DELETE with a "
+    message: "malformed HTTP request: send GET, POST, PUT, PATCH or DELETE with a "
       + "path over HTTP/1.1 or HTTP/2, as kubectl does")
 }
 

@@ -103,7 +103,7 @@ final class Metrics: Sendable {
     let snapshot = state.withLock { $0 }
     var requests = MetricFamily(
       "apiserver_request_total", .counter,
-      "Requests answered, by verb, resource and HTTP status.")
+      "Completed requests, by verb, resource and HTTP status.")
     for (label, count) in snapshot.requests.sorted(by: { $0.key < $1.key }) {
       requests.add(
         count,
@@ -115,22 +115,22 @@ final class Metrics: Sendable {
     }
     var durations = MetricFamily(
       "apiserver_request_duration_seconds", .histogram,
-      "Time until an answer began, by verb and resource; watches are left out.")
+      "Time to the start of the response, by verb and resource; excludes watches.")
     // Upstream leaves out what webhooks and priority levels take of it.
     var indicators = MetricFamily(
       "apiserver_request_sli_duration_seconds", .histogram,
-      "The same, by which service levels are measured.")
+      "Request latency for service level indicators; excludes watches.")
     for (label, histogram) in snapshot.durations.sorted(by: { $0.key < $1.key }) {
       durations.add(histogram, label.prometheus)
       indicators.add(histogram, label.prometheus)
     }
     let current = limiter.current
     var inFlight = MetricFamily(
-      "apiserver_current_inflight_requests", .gauge, "Requests that are worked on.")
+      "apiserver_current_inflight_requests", .gauge, "Requests in flight.")
     inFlight.add(current.readOnly, ["request_kind": "readOnly"])
     inFlight.add(current.mutating, ["request_kind": "mutating"])
     var watches = MetricFamily(
-      "apiserver_longrunning_requests", .gauge, "Watches that are open.")
+      "apiserver_longrunning_requests", .gauge, "Open watches.")
     if snapshot.watches.isEmpty { watches.add(0, ["verb": "WATCH"]) }
     for (label, count) in snapshot.watches.sorted(by: { $0.key < $1.key }) {
       watches.add(count, label.prometheus)
@@ -138,7 +138,7 @@ final class Metrics: Sendable {
     return [
       requests, durations, indicators, inFlight, watches,
       MetricFamily(
-        "taffrail_watches_started_total", .counter, "Watches that were ever started.",
+        "taffrail_watches_started_total", .counter, "Watches started.",
         value: snapshot.watchesStarted),
     ]
   }

@@ -57,7 +57,7 @@ extension RequestDispatcher {
       throw APIStatus(
         code: Int(exchange.head.status.code), reason: "InternalError",
         message: reason.isEmpty
-          ? "the kubelet of node \(nodeName) answered \(exchange.head.status.code)"
+          ? "the kubelet of node \(nodeName) returned \(exchange.head.status.code)"
           : reason.trimmedLine)
     }
     if let socket {

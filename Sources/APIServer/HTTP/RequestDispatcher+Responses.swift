@@ -94,7 +94,7 @@ extension RequestDispatcher {
     do throws(ProtobufError) {
       bytes = try ProtobufEncoder().encode(value)
     } catch {
-      throw .internalError("the object can't be written as protobuf: \(error)")
+      throw .internalError("the object cannot be written as protobuf: \(error)")
     }
     guard let bytes else { throw .notAcceptable }
     return bytes
@@ -149,7 +149,7 @@ extension RequestDispatcher {
       do throws(JSONError) {
         value = try JSONValue(parsing: bytes)
       } catch {
-        throw .internalError("the list can't be read: \(error)")
+        throw .internalError("the list cannot be read: \(error)")
       }
       return try encode(value, call.representation)
     }

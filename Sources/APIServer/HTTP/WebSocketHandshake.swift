@@ -25,7 +25,7 @@ struct WebSocketHandshake: Sendable {
     guard let key = headers.first(name: "sec-websocket-key"), !key.isEmpty,
       headers.first(name: "sec-websocket-version") == "13"
     else {
-      throw .badRequest("a WebSocket takes Sec-WebSocket-Key and Sec-WebSocket-Version: 13")
+      throw .badRequest("a WebSocket upgrade requires Sec-WebSocket-Key and Sec-WebSocket-Version: 13")
     }
     self.key = key
     subprotocols = headers[canonicalForm: "sec-websocket-protocol"].map(String.init)

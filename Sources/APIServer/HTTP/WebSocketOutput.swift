@@ -27,7 +27,7 @@ struct WebSocketOutput: Sendable {
     subprotocol = asked.first { [Self.plain, Self.base64, ""].contains($0) }
     guard asked.isEmpty || subprotocol != nil else {
       throw .badRequest(
-        "none of the subprotocols \(asked.joined(separator: ", ")) is known: use \(Self.plain) "
+        "none of the subprotocols \(asked.joined(separator: ", ")) is supported; use \(Self.plain) "
           + "or \(Self.base64)")
     }
     form = subprotocol == Self.base64 ? .base64 : .binary

@@ -11,7 +11,7 @@ enum YAMLScalar {
       return .bool(false)
     case ".nan", ".NaN", ".NAN", ".inf", ".Inf", ".INF", "+.inf", "+.Inf", "+.INF", "-.inf",
       "-.Inf", "-.INF":
-      throw YAMLReader.Failure(message: "\(text) has no form in JSON")
+      throw YAMLReader.Failure(message: "\(text) cannot be represented in JSON")
     default: return number(text) ?? .string(text)
     }
   }

@@ -107,7 +107,7 @@ struct BodyRooms: Sendable {
   /// To be called on `loop`, which is one of the group's.
   func room(of loop: any EventLoop) -> BodyRoom {
     guard let room = all.first(where: { $0.eventLoop === loop }) else {
-      preconditionFailure("a connection of another group")
+      preconditionFailure("the connection belongs to another event loop group")
     }
     return room.value
   }

@@ -83,7 +83,7 @@ struct FairQueues: Sendable {
 
   /// A request that was started has ended; returns those that start now.
   mutating func end(user: String) -> [Int] {
-    precondition(working > 0 && flows[user]?.working ?? 0 > 0, "a request ended that never began")
+    precondition(working > 0 && flows[user]?.working ?? 0 > 0, "a request ended without having started")
     working -= 1
     flows[user]?.working -= 1
     forgetIfIdle(user)

@@ -168,13 +168,13 @@ final class FlowControl: Sendable {
     let levels = state.withLock { $0.levels }.sorted { $0.key < $1.key }
     var seats = MetricFamily(
       "apiserver_flowcontrol_nominal_limit_seats", .gauge,
-      "Requests of a priority level that may be worked on at one time.")
+      "Concurrency limit of a priority level, in seats.")
     var executing = MetricFamily(
       "apiserver_flowcontrol_current_executing_requests", .gauge,
-      "Requests of a priority level that are worked on.")
+      "Requests executing at a priority level.")
     var waiting = MetricFamily(
       "apiserver_flowcontrol_current_inqueue_requests", .gauge,
-      "Requests of a priority level that wait for their turn.")
+      "Requests queued at a priority level.")
     for (name, level) in levels {
       guard let queue = level.queue, let limits = level.limits else { continue }
       let labels: KeyValuePairs = ["priority_level": name]

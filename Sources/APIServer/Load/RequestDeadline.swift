@@ -12,7 +12,7 @@ enum RequestDeadline {
     guard let parameter, !parameter.isEmpty else { return defaultMilliseconds }
     guard let milliseconds = goDuration(parameter) else {
       throw .badRequest(
-        "invalid timeout specified in the request URL: \"\(parameter)\" is no duration such as 30s "
+        "invalid timeout specified in the request URL: \"\(parameter)\" is not a duration such as 30s "
           + "or 1m30s")
     }
     return milliseconds > 0 ? min(milliseconds, defaultMilliseconds) : defaultMilliseconds

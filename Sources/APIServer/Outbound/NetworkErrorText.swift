@@ -18,7 +18,7 @@ enum NetworkErrorText {
       return "dial tcp \(backend.authority): connect: \(reason)"
     case ChannelError.connectTimeout, BackendError.timeout: return "context deadline exceeded"
     case ChannelError.eof, BackendError.broken: return "EOF"
-    case BackendError.tooLarge: return "the answer is too large"
+    case BackendError.tooLarge: return "the response is too large"
     case let refused as RefusedCertificate:
       let problem = CertificateProblem.describe(
         refused.certificate, host: backend.tls.map { $0.serverName ?? backend.host },

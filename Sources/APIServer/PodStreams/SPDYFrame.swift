@@ -76,7 +76,7 @@ enum SPDYFrame: Hashable {
 
   /// - Parameter isLast: the stream carries no more in this direction.
   static func dataFrame(stream: UInt32, _ bytes: ByteBuffer, isLast: Bool = false) -> ByteBuffer {
-    precondition(bytes.readableBytes < 1 << 24, "a frame's length has three bytes")
+    precondition(bytes.readableBytes < 1 << 24, "a frame length must fit in three bytes")
     var frame = ByteBuffer(integer: stream)
     frame.writeInteger((isLast ? 1 << 24 : 0) | UInt32(bytes.readableBytes))
     frame.writeImmutableBuffer(bytes)

@@ -83,7 +83,7 @@ extension APIStatus {
     case .unavailable(let message):
       self.init(
         code: 503, reason: "ServiceUnavailable",
-        message: message.isEmpty ? "the store has no leader" : "the store: \(message)",
+        message: message.isEmpty ? "the store has no leader" : "storage is unavailable: \(message)",
         retryAfterSeconds: 1)
     case .compacted(let oldest):
       self = .expired("The requested resource version is too old, the oldest is \(oldest)")
@@ -91,10 +91,10 @@ extension APIStatus {
       self = .tooLarge(0, current: current)
     case .noSpace(let message):
       self.init(
-        code: 507, reason: "InsufficientStorage", message: "the store has no space: \(message)")
+        code: 507, reason: "InsufficientStorage", message: "the store is out of space: \(message)")
     case .invalid(let message):
       self.init(
-        code: 413, reason: "RequestEntityTooLarge", message: "the store refuses this: \(message)")
+        code: 413, reason: "RequestEntityTooLarge", message: "the store rejected the request: \(message)")
     case .stopped(let message):
       self.init(
         code: 503, reason: "ServiceUnavailable", message: "the store has stopped: \(message)",

@@ -28,9 +28,9 @@ enum ComponentStatuses {
   static func problem(of lease: JSONValue?, now: Timestamp) -> String? {
     guard let spec = lease?["spec"], !(spec["holderIdentity"]?.stringValue ?? "").isEmpty,
       let renewed = spec["renewTime"]?.stringValue.flatMap({ Timestamp(parsing: $0) })
-    else { return "no server runs it" }
+    else { return "not running on any server" }
     let end = renewed.adding(seconds: spec["leaseDurationSeconds"]?.intValue ?? 0)
-    return now <= end ? nil : "its leader was last heard of at \(renewed.rfc3339())"
+    return now <= end ? nil : "its leader last renewed the lease at \(renewed.rfc3339())"
   }
 }
 

@@ -25,7 +25,7 @@ struct ContinueToken: Hashable {
   init(parsing text: String) throws(APIStatus) {
     guard let bytes = Base64URL.decode(text), let value = try? JSONValue(parsing: bytes),
       value.objectValue != nil
-    else { throw Self.invalid("it was not made by this server") }
+    else { throw Self.invalid("it was not issued by this server") }
     let version = value["v"]?.stringValue ?? ""
     guard version == Self.version else {
       throw Self.invalid("server does not recognize this encoded version \(version)")

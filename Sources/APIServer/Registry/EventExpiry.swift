@@ -99,7 +99,7 @@ final class EventExpiry: WatchSink {
             continue
           }
         } catch {
-          registry.logger.debug("deleting old events: \(error)")
+          registry.logger.debug("cannot delete expired events: \(error)")
           return
         }
       }

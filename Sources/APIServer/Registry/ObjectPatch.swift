@@ -50,7 +50,7 @@ public enum ObjectPatch: Sendable {
       throw APIStatus(error, kind: info.kind, group: info.group, name: object.name)
     }
     guard object.objectValue != nil else {
-      throw .badRequest("the patch does not leave an object")
+      throw .badRequest("the patch result is not an object")
     }
     let patched = object
     do throws(APIStatus) {

@@ -19,7 +19,7 @@ extension Registry {
     guard let manager else {
       throw APIStatus(
         code: 415, reason: "UnsupportedMediaType",
-        message: "\(info.gvr) has no schema that a configuration could be applied by")
+        message: "\(info.gvr) has no schema for server-side apply")
     }
     let type = "\(info.group)/\(info.version), Kind=\(info.kind)"
     try Self.check(
@@ -77,7 +77,7 @@ extension Registry {
       }
       return (object, false)
     }
-    throw .internalError("the object came and went too often")
+    throw .internalError("the object was repeatedly created and deleted during the apply; try again")
   }
 
   /// - Parameter shown: what is configured, and its type, as upstream names them.

@@ -98,7 +98,7 @@ extension Registry {
         GroupVersionResource(resource: "resourcequotas"), name: plan.object.namespace,
         APIStatus.modified)
     }
-    throw .internalError("no free address was found, others were always faster")
+    throw .internalError("cannot allocate an address because of concurrent allocations; try again")
   }
 
   private static func withoutRevision(_ encoded: ObjectCodec.Encoded) -> [UInt8] {

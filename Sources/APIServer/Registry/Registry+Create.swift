@@ -42,7 +42,7 @@ extension Registry {
         guard attempt < 7, isOvertaken || isCollision && !prefix.isEmpty else { throw error }
       }
     }
-    throw .internalError("no free name was found")
+    throw .internalError("cannot generate a unique name; try again")
   }
 
   private func store(

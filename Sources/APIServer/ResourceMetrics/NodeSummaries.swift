@@ -39,7 +39,7 @@ actor NodeSummaries {
       to: kubelet, on: registry.loops.next(), timeout: .seconds(5))
     let body = try await exchange.collect(limit: maximumBytes)
     guard exchange.head.status == .ok else {
-      throw APIStatus.internalError("\(kubelet.authority) answered \(exchange.head.status.code)")
+      throw APIStatus.internalError("\(kubelet.authority) returned \(exchange.head.status.code)")
     }
     return try JSONValue(parsing: Array(body.readableBytesView))
   }

@@ -255,7 +255,7 @@ final class WatchSession: Sendable {
     }
     guard let bytes = encoded(value) else {
       // An event that can't be told must not be skipped in silence.
-      receive(.failure(.internalError("an object can't be written in the form asked for")))
+      receive(.failure(.internalError("an object cannot be encoded in the requested format")))
       return nil
     }
     return frame(change.kind, bytes: bytes)

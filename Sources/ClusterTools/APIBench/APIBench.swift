@@ -101,7 +101,7 @@ public struct APIBench: Sendable {
         method: "POST", path: "/api/v1/namespaces", contentType: "application/json",
         body: .init(string: body)))
     guard answer.status == 201 else {
-      throw LoadGenerator.Failure(description: "no namespace could be made: \(answer)")
+      throw LoadGenerator.Failure(description: "cannot create a namespace: \(answer)")
     }
     // Where a cluster's admission is on, pods need the namespace's service account, which a
     // controller makes elsewhere.
@@ -113,7 +113,7 @@ public struct APIBench: Sendable {
         body: .init(
           string: #"{"apiVersion":"v1","kind":"ServiceAccount","metadata":{"name":"default"}}"#)))
     guard account.status == 201 else {
-      throw LoadGenerator.Failure(description: "no service account could be made: \(account)")
+      throw LoadGenerator.Failure(description: "cannot create a service account: \(account)")
     }
   }
 
@@ -149,7 +149,7 @@ public struct APIBench: Sendable {
           .get("\(objects.podsPath)?limit=500" + (token.isEmpty ? "" : "&continue=\(token)")),
           keptBytes: 2048)
         guard answer.status == 200 else {
-          throw LoadGenerator.Failure(description: "a page was answered with \(answer)")
+          throw LoadGenerator.Failure(description: "a page request returned \(answer)")
         }
         bytes += answer.bytes
         pages += 1

@@ -23,7 +23,7 @@ final class BenchedServer {
     // The file is written once the server is ready, and says on which port.
     while !FileManager.default.fileExists(atPath: path) {
       guard process.isRunning else {
-        throw LoadGenerator.Failure(description: "the server that was to be measured has ended")
+        throw LoadGenerator.Failure(description: "the server under test has exited")
       }
       try await Task.sleep(for: .milliseconds(2))
     }

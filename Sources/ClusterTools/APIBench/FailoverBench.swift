@@ -23,7 +23,7 @@ public struct FailoverBench: Sendable {
   ) async throws {
     var milliseconds: [Double] = []
     for round in 1...failovers {
-      progress("\(signal) to the leader, \(round) of \(failovers)")
+      progress("sending \(signal) to the leader, round \(round) of \(failovers)")
       let result = try await FailoverDrill(clients: clients, fault: fault).run { _ in }
       guard result.violations.isEmpty else {
         throw FailoverDrill.Failure(description: result.violations.joined(separator: "; "))

@@ -64,7 +64,7 @@ public struct FuzzRun: Sendable {
         let works = mayWork && (200..<300).contains(answer.status)
         if !isRefused, !works, outcome.violations.count < 10 {
           outcome.violations.append(
-            "request \(number) (\(request.method) \(request.path.prefix(120))) was answered with "
+            "request \(number) (\(request.method) \(request.path.prefix(120))) returned "
               + "\(answer.status): \(answer.beginning)")
         }
       case .bytes(let bytes, let isHTTP2):
@@ -72,13 +72,13 @@ public struct FuzzRun: Sendable {
         try await generator.throwBytes(bytes, isHTTP2: isHTTP2)
       }
       guard server.process.isRunning else {
-        outcome.violations.append("the server has ended at request \(number)")
+        outcome.violations.append("the server exited at request \(number)")
         return outcome
       }
     }
     let health = try await connections.one(.get("/readyz"))
     if health.status != 200 {
-      outcome.violations.append("at last /readyz was answered with \(health.status)")
+      outcome.violations.append("/readyz returned \(health.status) at the end of the run")
     }
     try await connections.close()
     await generator.shutDown()

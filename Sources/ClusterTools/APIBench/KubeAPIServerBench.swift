@@ -23,7 +23,7 @@ public struct KubeAPIServerBench: Sendable {
     async throws
   {
     let part = BenchReport.kubeAPIServerPart
-    progress("\(part): starting it")
+    progress("\(part): starting")
     let server = try await KubeAPIServer.start(folder: folder)
     defer { server.stop() }
     report.add(part, "start to ready, empty", server.readyMilliseconds, "ms")
@@ -50,7 +50,7 @@ final class KubeAPIServer {
 
   static func start(folder: String) async throws -> KubeAPIServer {
     guard let binary = EtcdCluster.program("kube-apiserver") else {
-      throw EtcdCluster.Failure(description: "there is no kube-apiserver in PATH")
+      throw EtcdCluster.Failure(description: "kube-apiserver is not in PATH; install it, or omit --kube-apiserver")
     }
     let keys = try StandalonePKI.ensure(directory: folder + "/pki", hosts: [])
     try keys.serviceAccountKeys.complete()
@@ -74,7 +74,7 @@ final class KubeAPIServer {
   /// a controller would have to make.
   private init(binary: String, keys: StandalonePKI, folder: String, etcd: EtcdCluster) throws {
     guard let port = try EtcdCluster.freePorts(1).first, let storage = etcd.clients.first else {
-      throw EtcdCluster.Failure(description: "there is no free port on 127.0.0.1")
+      throw EtcdCluster.Failure(description: "no free port on 127.0.0.1")
     }
     self.port = port
     self.etcd = etcd

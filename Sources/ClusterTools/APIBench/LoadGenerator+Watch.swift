@@ -110,7 +110,7 @@ private final class WatchRun {
       [self] answer in
       guard answer.status == status else {
         return fail(
-          "a write was answered with \(answer.status): \(String(buffer: answer.beginning))")
+          "a write returned \(answer.status): \(String(buffer: answer.beginning))")
       }
       answered += 1
       next(on: connection)

@@ -173,7 +173,7 @@ private final class LoadRun {
         hasFailed = true
         done.fail(
           LoadGenerator.Failure(
-            description: "request \(number) was answered with \(answer.status), not \(status): "
+            description: "request \(number) returned \(answer.status), expected \(status): "
               + String(buffer: answer.beginning)))
         return
       }

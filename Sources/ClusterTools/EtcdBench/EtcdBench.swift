@@ -22,7 +22,7 @@ public struct EtcdBench: Sendable {
 
   public func run(into report: inout BenchReport, progress: (String) -> Void) async throws {
     let binary = try EtcdCluster.binary()
-    progress("starting three servers of \(EtcdCluster.version(binary))")
+    progress("starting three members of \(EtcdCluster.version(binary))")
     let cluster = try EtcdCluster(binary: binary, folder: folder)
     defer { cluster.stop() }
     let leader = try await leader(of: cluster)
@@ -122,7 +122,7 @@ public struct EtcdBench: Sendable {
       }
       try await Task.sleep(for: .milliseconds(100))
     }
-    throw EtcdCluster.Failure(description: "etcd did not come to have a leader")
+    throw EtcdCluster.Failure(description: "etcd did not elect a leader")
   }
 
   private static func leads(_ generator: LoadGenerator) async throws -> Bool {

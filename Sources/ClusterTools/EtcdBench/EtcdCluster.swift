@@ -14,7 +14,7 @@ final class EtcdCluster {
   /// Where etcd is; Debian's package etcd-server has it.
   static func binary() throws -> String {
     guard let found = program("etcd") else {
-      throw Failure(description: "there is no etcd on this machine: apt-get install etcd-server")
+      throw Failure(description: "etcd is not installed; run apt-get install etcd-server")
     }
     return found
   }
@@ -50,7 +50,7 @@ final class EtcdCluster {
       ]
       do { servers.append(try ChildProcess.start(command)) } catch {
         stop()
-        throw Failure(description: "can't start etcd: \(error)")
+        throw Failure(description: "cannot start etcd: \(error)")
       }
     }
   }
@@ -77,7 +77,7 @@ final class EtcdCluster {
           bind(descriptor, $0, length) == 0 && getsockname(descriptor, $0, &length) == 0
         }
       }
-      guard isBound else { throw Failure(description: "there is no free port on 127.0.0.1") }
+      guard isBound else { throw Failure(description: "no free port on 127.0.0.1") }
       return Int(UInt16(bigEndian: address.sin_port))
     }
   }

@@ -20,7 +20,7 @@ extension LoadGenerator.Connections {
         bound[number % bound.count].value.send(request) {
           watches.take($0, from: number)
         } onEnd: { _ in
-          watches.fail("a watch of etcd ended early")
+          watches.fail("an etcd watch ended early")
         }
       }
       return watches.created.futureResult.map { watches }
@@ -52,7 +52,7 @@ final class EtcdWatches: @unchecked Sendable {
     let (before, stood) = (counters[watcher].events, counters[watcher].isCreated)
     counters[watcher].take(part)
     events += counters[watcher].events - before
-    if counters[watcher].isBroken { fail("a watch of etcd was canceled") }
+    if counters[watcher].isBroken { fail("an etcd watch was canceled") }
     if !stood, counters[watcher].isCreated {
       standing += 1
       if standing == counters.count { created.succeed() }

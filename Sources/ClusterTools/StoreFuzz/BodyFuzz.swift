@@ -44,7 +44,7 @@ struct BodyFuzz: FuzzTarget {
       guard let value = try? JSONValue(parsing: bytes) else { return }
       let again = value.serialized()
       guard (try? JSONValue(parsing: again))?.serialized() == again else {
-        throw StoreFuzz.Wrong(description: "JSON that was read is not read again: \(value.text)")
+        throw StoreFuzz.Wrong(description: "serialized JSON does not parse again: \(value.text)")
       }
       check(value)
     case 1:

@@ -7,7 +7,7 @@ final class MemoryDisk: Disk {
   init(files: [String: [UInt8]] = [:]) { self.files = files }
 
   private func missing(_ operation: String, _ name: String) -> DiskError {
-    DiskError(kind: .missing, operation: operation, file: name, message: "there is no such file")
+    DiskError(kind: .missing, operation: operation, file: name, message: "no such file")
   }
 
   func list() throws(DiskError) -> [String] { Array(files.keys) }

@@ -40,7 +40,7 @@ public struct StoreFuzz: Sendable {
   public func run(progress: (String) -> Void = { _ in }) throws -> Outcome {
     CrashReport.install(
       CrashReport.Wording(
-        before: "\nan assertion failed; again with: tools/fuzz-store --count 1 --seed ",
+        before: "\nan assertion failed; reproduce with: tools/fuzz-store --count 1 --seed ",
         between: " --from "))
     let memory: [any FuzzTarget] = [PeerFuzz(), try LogFuzz(), RowFuzz(), try BodyFuzz()]
     let files = try FileFuzz(folder: folder)

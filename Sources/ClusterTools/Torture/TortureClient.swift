@@ -107,7 +107,7 @@ struct TortureClient: Sendable {
       case .get:
         let object = try await client.get(.configMaps, namespace: namespace, name: key)
         guard let (value, revision) = content(of: object) else {
-          return .wrong("\(object.text) is not what was written")
+          return .wrong("\(object.text) differs from the written object")
         }
         return .answered(.found(value: value, revision: revision))
       case .create(let value):
@@ -142,7 +142,7 @@ struct TortureClient: Sendable {
 
   private static func done(_ object: JSONValue, _ value: Int) -> Outcome {
     guard let (written, revision) = content(of: object), written == value else {
-      return .wrong("the answer to a write of \(value) is \(object.text)")
+      return .wrong("a write of \(value) returned \(object.text)")
     }
     return .answered(.done(revision: revision))
   }

@@ -34,7 +34,7 @@ struct TortureNetwork: Sendable {
           output: .descriptor(output.fileHandleForWriting.fileDescriptor), errors: .inherited))
       try output.fileHandleForWriting.close()
       guard try output.fileHandleForReading.read(upToCount: 1)?.isEmpty == false else {
-        throw Failure(description: "no network namespace can be made")
+        throw Failure(description: "cannot create a network namespace")
       }
       let pid = holder.pid
       holders[id] = pid

@@ -89,7 +89,7 @@ public struct TortureRun: Sendable {
       random: SplitMix64(seed: seed, stream: 0))
     let silences = try await faults.run(until: end)
     for task in work { await task.value }
-    progress("everything is put right; reading what is left")
+    progress("all faults are healed; reading the final state")
     let final = try await settle(clients, servers, watchers)
     for watch in watches { watch.cancel() }
     for watch in watches { await watch.value }
@@ -158,7 +158,7 @@ public struct TortureRun: Sendable {
       do { return try await body() } catch {
         guard ContinuousClock.now < deadline, servers.ended.isEmpty else {
           throw Failure(
-            description: (["a server does not serve: \(error)"] + servers.ended).joined(
+            description: (["a server is not serving: \(error)"] + servers.ended).joined(
               separator: "\n"))
         }
         try await Task.sleep(for: .milliseconds(50))
@@ -179,7 +179,7 @@ public struct TortureRun: Sendable {
     for (number, parity) in [nil, "even", "odd"].enumerated() {
       watchers.append(
         TortureWatcher(
-          name: "the wandering watch of \(parity ?? "all")", after: revision,
+          name: "the roaming watch of \(parity ?? "all")", after: revision,
           clients: Array(all[number...] + all[..<number]), parity: parity,
           breaksAfter: 1_100 + 300 * number, record: record))
     }
@@ -247,12 +247,12 @@ public struct TortureRun: Sendable {
         before = list
         lists.append(list)
       }
-      guard let first = lists.first else { throw Failure(description: "nothing can be listed") }
+      guard let first = lists.first else { throw Failure(description: "cannot list the objects") }
       let differences = lists.dropFirst().flatMap { $0.differences(from: first) }
       if differences.isEmpty { return first.values }
       guard ContinuousClock.now < deadline else {
         throw Failure(
-          description: "the servers list different things at the end: "
+          description: "the servers' final lists differ: "
             + differences.prefix(10).joined(separator: "; "))
       }
       try await Task.sleep(for: .milliseconds(100))
@@ -313,8 +313,8 @@ public struct TortureRun: Sendable {
         let operation = entries[unexplained]
         outcome.violations.append(
           "\(key) is not linearizable: after \(explained.count) of \(history.count) operations no "
-            + "order explains that client \(operation.operation.client) was answered "
-            + "\(operation.operation.output.map { "\($0)" } ?? "nothing") to "
+            + "order explains why client \(operation.operation.client) received "
+            + "\(operation.operation.output.map { "\($0)" } ?? "nothing") for "
             + "\(operation.operation.input) at server \(operation.server), called at "
             + "\(operation.operation.called) ns")
       }
@@ -370,7 +370,7 @@ public struct TortureRun: Sendable {
       }
       if isFree { ports.insert(port) }
     }
-    guard ports.count == count else { throw Failure(description: "no ports are free") }
+    guard ports.count == count else { throw Failure(description: "no free ports") }
     return ports.sorted()
   }
 }

@@ -95,7 +95,7 @@ final class TortureServers: Sendable {
         state.running[id] = nil
         let log = FileManager.default.contents(atPath: "\(logFolder)/server-\(id).log") ?? Data()
         state.ended.append(
-          "server \(id) \(process.wait()) by itself: "
+          "server \(id) unexpectedly \(process.wait()): "
             + String(decoding: log.suffix(2_000), as: UTF8.self))
       }
     }

@@ -71,7 +71,7 @@ final class TortureWatcher: Sendable {
         ) { [self] in receive($0) }
       } catch let status as APIStatus where status.code < 500 && status.code != 429 {
         record.problem(
-          "\(stream.name), resumed from \(from), is refused: \(status.code) \(status.message)")
+          "\(stream.name), resumed from \(from), was rejected: \(status.code) \(status.message)")
       } catch {}
     }
     await withTaskCancellationHandler {
@@ -95,7 +95,7 @@ final class TortureWatcher: Sendable {
       for event in events {
         let text = event.object.at("metadata", "resourceVersion")?.stringValue ?? ""
         guard let revision = UInt64(text) else {
-          record.problem("\(state.stream.name) was given an event without a revision")
+          record.problem("\(state.stream.name) received an event without a revision")
           continue
         }
         state.position = max(state.position, revision)

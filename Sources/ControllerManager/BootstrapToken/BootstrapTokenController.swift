@@ -27,7 +27,7 @@ enum BootstrapTokenController {
         }
       }
     } catch {
-      context.logger.debug("removing expired bootstrap tokens: \(error)")
+      context.logger.debug("cannot remove expired bootstrap tokens: \(error)")
     }
   }
 

@@ -37,7 +37,7 @@ struct CertificateController: Sendable {
         try CertificateIssuer(certificatePEM: $0.certificatePEM, keyPEM: $0.keyPEM)
       }
     } catch {
-      context.logger.error("the authority can't sign certificates: \(error)")
+      context.logger.error("the CA cannot sign certificates: \(error)")
       issuer = nil
     }
     objects = context.informers.informer(Self.requests)
@@ -95,7 +95,7 @@ struct CertificateController: Sendable {
         subresource: "status")
     }
     guard let request = CertificateIssuer.request(pem: request(of: object)) else {
-      return try await fail("SignerValidationFailure", "the request can't be read")
+      return try await fail("SignerValidationFailure", "cannot parse the certificate request")
     }
     let subject = CertificateIssuer.subject(of: request)
     if let problem = SignerPolicy.problem(signer, subject, usages: usages) {
@@ -139,7 +139,7 @@ struct CertificateController: Sendable {
               options: DeleteOptions(preconditionUID: object.meta.uid))
           }
         } catch {
-          context.logger.debug("removing the request \(object.meta.name): \(error)")
+          context.logger.debug("cannot delete CertificateSigningRequest \(object.meta.name): \(error)")
         }
       }
     }

@@ -16,7 +16,7 @@ extension GarbageCollector {
         lostNodes.add(name, cause: 0)
       }
     } catch {
-      context.logger.warning("the nodes' leases can't be listed: \(error)")
+      context.logger.warning("cannot list node leases: \(error)")
     }
   }
 

@@ -90,7 +90,7 @@ struct LocalPathController: Sendable {
     case .forgetNode(let name):
       record(
         claim, .warning, "ProvisioningFailed",
-        "node \"\(name)\" is gone: the scheduler chooses another one")
+        "node \"\(name)\" no longer exists; the scheduler will select another")
       var claim = claim
       claim.set(nil, at: "metadata", "annotations", VolumeAnnotation.selectedNode)
       _ = try await context.client.update(

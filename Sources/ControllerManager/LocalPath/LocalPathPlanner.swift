@@ -36,25 +36,25 @@ enum LocalPathPlanner {
     let facts = ClaimFacts(claim)
     guard let name = facts.selectedNode else {
       return .refuse(
-        "a local folder belongs to a node, and none was chosen: give StorageClass "
-          + "\"\(facts.className)\" the volumeBindingMode WaitForFirstConsumer")
+        "a local-path volume needs a selected node; on StorageClass "
+          + "\"\(facts.className)\", set volumeBindingMode to WaitForFirstConsumer")
     }
     guard let node else { return .forgetNode(name) }
     guard facts.mode == "Filesystem" else {
-      return .refuse("a local folder is no block device: use the volumeMode Filesystem")
+      return .refuse("local-path volumes do not support block mode; use volumeMode Filesystem")
     }
     guard facts.accessModes.isSubset(of: ["ReadWriteOnce", "ReadWriteOncePod"]) else {
       return .refuse(
-        "a local folder is on one node: use the access mode ReadWriteOnce or ReadWriteOncePod")
+        "a local-path volume exists on one node; use access mode ReadWriteOnce or ReadWriteOncePod")
     }
     for source in ["dataSource", "dataSourceRef"] where claim.at("spec", source) != nil {
-      return .refuse("a local folder begins empty: leave out \(source)")
+      return .refuse("local-path volumes start empty; remove \(source)")
     }
     let isHollow = node.meta.label(LocalPath.hollowLabel) == "true"
     guard
       let directory = node.meta.annotation(LocalPath.directoryAnnotation)
         ?? (isHollow ? "/hollow/\(name)" : nil)
-    else { return .refuse("the agent of node \"\(name)\" makes no local folders") }
+    else { return .refuse("the kubelet on node \"\(name)\" does not provision local-path volumes") }
     return .create(volume(for: claim, storageClass, node: node, directory: directory))
   }
 

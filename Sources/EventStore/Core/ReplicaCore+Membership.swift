@@ -63,7 +63,7 @@ extension ReplicaCore {
     guard raft.role == .leader else {
       let leader = raft.leader
       return refuse(
-        .unavailable(leader == 0 ? "no leader is known; try again" : "replica \(leader) leads"))
+        .unavailable(leader == 0 ? "no known leader; try again" : "replica \(leader) is the leader; send the request there"))
     }
     let next: Membership
     do { next = try raft.membership.applying(change) } catch {
@@ -73,7 +73,7 @@ extension ReplicaCore {
     // Who can be reached changes from one moment to the next: the same request may do later.
     if let reason = loss(next) { return refuse(.unavailable(reason)) }
     guard raft.canChangeMembership, let position = raft.propose(next) else {
-      return refuse(.unavailable("another change of the members is under way; try again"))
+      return refuse(.unavailable("another membership change is in progress; try again"))
     }
     changes.append(PendingChange(id: id, index: position.index, term: position.term))
   }
@@ -85,8 +85,8 @@ extension ReplicaCore {
       raft.status.peers.filter { $0.recentlyActive || $0.id == configuration.raft.id }.map(\.id))
     let count = next.voters.count(where: active.contains)
     guard count <= next.voters.count / 2 else { return nil }
-    return "of the \(next.voters.count) voters that would be left only \(count) can be reached, "
-      + "which is no majority; bring the others back first"
+    return "only \(count) of the \(next.voters.count) remaining voters are reachable, "
+      + "which is not a quorum; restore the others first"
   }
 
   mutating func completeChanges(_ entry: LogEntry, _ membership: Membership) {
@@ -97,7 +97,7 @@ extension ReplicaCore {
           id: change.id,
           result: isItself
             ? .success(membership)
-            : .failure(.unavailable("a new leader took over; whether it is changed, status tells"))
+            : .failure(.unavailable("the leader changed; run `taffrail cluster status` to see if the change applied"))
         ))
     }
     changes.removeAll { $0.index <= entry.index }
@@ -113,7 +113,7 @@ extension ReplicaCore {
   /// A leader that has lost its office does not know what becomes of its changes.
   mutating func showMembership() {
     if raft.role != .leader, !changes.isEmpty {
-      failChanges(.unavailable("a new leader took over; whether it is changed, status tells"))
+      failChanges(.unavailable("the leader changed; run `taffrail cluster status` to see if the change applied"))
     }
     guard raft.membership != shownMembership else { return }
     shownMembership = raft.membership

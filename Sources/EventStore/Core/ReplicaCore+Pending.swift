@@ -35,7 +35,7 @@ extension ReplicaCore {
         .init(
           id: id,
           result: .failure(
-            .unavailable("\(proposals.count) writes already wait on this replica; try again"))))
+            .unavailable("\(proposals.count) writes are already pending on this replica; try again"))))
       return
     }
     proposals.insert(
@@ -80,7 +80,7 @@ extension ReplicaCore {
         .init(
           id: id,
           result: .failure(
-            .unavailable("\(barriers.count) reads already wait on this replica; try again"))))
+            .unavailable("\(barriers.count) reads are already pending on this replica; try again"))))
       return
     }
     barriers.insert(.init(id: id, deadline: now + configuration.deadlineTicks))
@@ -231,26 +231,26 @@ extension ReplicaCore {
 
   private var unavailableReason: String {
     if refusesProposals, raft.role == .leader {
-      return "\(fullDisk) is full, and it waits for space"
+      return "\(fullDisk) is full; writes resume when space is freed"
     }
     return raft.status.leader == 0
-      ? "no leader: a majority of the replicas is not reachable"
-      : "replica \(raft.status.leader) leads, but did not answer in time"
+      ? "no leader: a quorum of replicas is unreachable"
+      : "the leader, replica \(raft.status.leader), did not respond in time"
   }
 
   /// The last attempt was refused, but an earlier one may have been appended.
   private var unknown: StoreError {
-    .unavailable("\(fullDisk) is full; whether this was written before is not known")
+    .unavailable("\(fullDisk) is full; the outcome of this write is unknown")
   }
 
   private var noSpace: StoreError {
     .noSpace(
-      "\(fullDisk) is full, and nothing was written; free some space there, or delete objects: "
-        + "its log names the folder and the reason")
+      "\(fullDisk) is full, so nothing was written; free disk space or delete objects; "
+        + "that server's log names the directory and the cause")
   }
 
   private var fullDisk: String {
     let leader = raft.status.leader
-    return leader == 0 ? "the leader's disk" : "the disk of replica \(leader), which leads,"
+    return leader == 0 ? "the leader's disk" : "the disk of the leader (replica \(leader))"
   }
 }

@@ -59,7 +59,7 @@ public struct ReplicaCore: Sendable {
     snapshotTerm: Term, entries: [LogEntry], applied: LogIndex, appliedTerm: Term,
     keyspace: KeyspaceState, membership: Membership? = nil
   ) {
-    precondition(applied >= snapshotIndex, "the state must reach to where the log begins")
+    precondition(applied >= snapshotIndex, "the applied index must reach the start of the log")
     self.configuration = configuration
     self.keyspace = keyspace
     self.applied = applied
@@ -186,7 +186,7 @@ public struct ReplicaCore: Sendable {
   public mutating func snapshotInstalled(
     index: LogIndex, term: Term, keyspace: KeyspaceState, membership: Membership? = nil
   ) {
-    precondition(index >= applied, "a snapshot never takes the state back")
+    precondition(index >= applied, "a snapshot must not be older than the applied index")
     raft.restore(snapshotIndex: index, snapshotTerm: term, membership: membership)
     self.keyspace = keyspace
     applied = index

@@ -48,7 +48,7 @@ final class HistoryService: Sendable {
       return true
     }
     guard isAllowed else {
-      throw .unavailable("\(Self.maximumReads) reads of the past are under way; try again")
+      throw .unavailable("\(Self.maximumReads) historical reads are in flight; try again")
     }
     let result: Result<HistoryReader, StoreError> = await withUnsafeContinuation { continuation in
       _ = WorkerThread(name: "read") { [self] in
@@ -139,7 +139,7 @@ extension StoreError {
     case .compacted(let oldest): self = .compacted(oldest: oldest)
     case .future(let current): self = .future(current: current)
     case .noSpace(let reason): self = .noSpace(reason)
-    default: self = .unavailable("the past can't be read: \(error)")
+    default: self = .unavailable("cannot read history: \(error)")
     }
   }
 }

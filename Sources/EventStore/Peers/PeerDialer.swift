@@ -57,7 +57,7 @@ struct PeerDialer: Sendable {
       .connect(host: host, port: port)
       .cascadeFailure(to: welcomed)
     eventLoop.scheduleTask(in: .seconds(5)) {
-      welcomed.fail(PeerRefusal(description: "peer \(peer) did not answer the greeting"))
+      welcomed.fail(PeerRefusal(description: "peer \(peer) did not respond to the handshake"))
     }
     return welcomed.futureResult
   }
@@ -103,9 +103,9 @@ final class PeerClientHandler: ChannelInboundHandler {
     case .welcome where !isWelcome:
       isWelcome = true
       welcomed.succeed(context.channel)
-    case .refusal(let reason): fail(context, "it refuses this replica: \(reason)")
+    case .refusal(let reason): fail(context, "it rejected this replica: \(reason)")
     case let frame where isWelcome && frames != nil: frames?(frame)
-    default: fail(context, "it answers what was not asked")
+    default: fail(context, "it sent an unexpected frame")
     }
   }
 

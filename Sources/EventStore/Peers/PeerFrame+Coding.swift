@@ -55,11 +55,11 @@ extension PeerFrame {
   static func decode(_ buffer: inout ByteBuffer) throws(PeerFrameError) -> PeerFrame {
     let raw: UInt8 = try buffer.take()
     guard let kind = Kind(rawValue: raw) else {
-      throw PeerFrameError("\(raw) is not a kind of frame")
+      throw PeerFrameError("unknown frame type \(raw)")
     }
     let frame = try body(kind, &buffer)
     guard buffer.readableBytes == 0 else {
-      throw PeerFrameError("\(buffer.readableBytes) bytes follow a complete frame")
+      throw PeerFrameError("\(buffer.readableBytes) trailing bytes after a complete frame")
     }
     return frame
   }
@@ -74,7 +74,7 @@ extension PeerFrame {
     case .messages:
       let count: UInt32 = try buffer.take()
       guard count <= UInt32(clamping: buffer.readableBytes) else {
-        throw PeerFrameError("\(count) messages don't fit into the frame")
+        throw PeerFrameError("\(count) messages do not fit in the frame")
       }
       var messages: [PeerMessage] = []
       messages.reserveCapacity(Int(count))
@@ -106,7 +106,7 @@ extension PeerFrame {
   private static func hello(_ buffer: inout ByteBuffer) throws(PeerFrameError) -> PeerHello {
     let magic: UInt64 = try buffer.take()
     guard magic == PeerFrame.magic else {
-      throw PeerFrameError("what connects is not a taffrail replica")
+      throw PeerFrameError("the client is not a taffrail replica")
     }
     let version: UInt16 = try buffer.take()
     let clusterID: UInt64 = try buffer.take()
@@ -114,7 +114,7 @@ extension PeerFrame {
     let to: UInt64 = try buffer.take()
     let rawPurpose: UInt8 = try buffer.take()
     guard let purpose = PeerHello.Purpose(rawValue: rawPurpose) else {
-      throw PeerFrameError("\(rawPurpose) is not a purpose of a connection")
+      throw PeerFrameError("unknown connection purpose \(rawPurpose)")
     }
     return PeerHello(
       version: version, clusterID: clusterID, from: from, to: to, purpose: purpose)
@@ -131,7 +131,7 @@ extension ByteBuffer {
 
   mutating func take<Value: FixedWidthInteger>() throws(PeerFrameError) -> Value {
     guard let value = readInteger(as: Value.self) else {
-      throw PeerFrameError("the frame ends too soon")
+      throw PeerFrameError("truncated frame")
     }
     return value
   }
@@ -139,7 +139,7 @@ extension ByteBuffer {
   mutating func takeBlock() throws(PeerFrameError) -> [UInt8] {
     let count: UInt32 = try take()
     guard count <= UInt32(clamping: readableBytes), let bytes = readBytes(length: Int(count))
-    else { throw PeerFrameError("the frame ends too soon") }
+    else { throw PeerFrameError("truncated frame") }
     return bytes
   }
 }

@@ -25,7 +25,7 @@ struct PeerFrameDecoder {
     let limit = isGreeted ? PeerFrame.maximumBytes : PeerFrame.maximumHandshakeBytes
     guard length >= 1, Int(length) <= limit else {
       throw PeerFrameError(
-        "a frame of \(length) bytes is not within 1 and \(limit): this is no replica's protocol")
+        "frame length \(length) is outside 1 to \(limit); the sender is not using the peer protocol")
     }
     return Self.lengthBytes + Int(length)
   }

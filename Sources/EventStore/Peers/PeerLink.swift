@@ -114,11 +114,11 @@ final class PeerLink: @unchecked Sendable {
     guard case .connecting = state else { return }
     if let refusal = error as? PeerRefusal {
       logger.warning(
-        "a peer and this replica can't work together",
+        "incompatible peer",
         metadata: ["peer": "\(peer)", "reason": "\(refusal)"])
       delayMilliseconds = Self.refusedDelayMilliseconds
     } else {
-      logger.debug("can't reach a peer", metadata: ["peer": "\(peer)", "error": "\(error)"])
+      logger.debug("cannot reach a peer", metadata: ["peer": "\(peer)", "error": "\(error)"])
     }
     retry()
   }

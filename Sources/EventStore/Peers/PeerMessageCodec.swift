@@ -92,7 +92,7 @@ enum PeerMessageCodec {
   static func decode(_ buffer: inout ByteBuffer) throws(PeerFrameError) -> PeerMessage {
     let raw: UInt8 = try buffer.take()
     guard let kind = Kind(rawValue: raw) else {
-      throw PeerFrameError("\(raw) is not a kind of message")
+      throw PeerFrameError("unknown message type \(raw)")
     }
     switch kind {
     case .propose:
@@ -104,7 +104,7 @@ enum PeerMessageCodec {
     case .refuse:
       let rawReason: UInt8 = try buffer.take()
       guard let reason = RefusalReason(rawValue: rawReason) else {
-        throw PeerFrameError("\(rawReason) is not a reason to refuse")
+        throw PeerFrameError("unknown rejection reason \(rawReason)")
       }
       let count = try buffer.takeCount(elementBytes: 8)
       var ids: [UInt64] = []
@@ -131,7 +131,7 @@ enum PeerMessageCodec {
     let nonce: UInt64 = try buffer.take()
     let raw: UInt8 = try buffer.take()
     guard let standing = RecoveryAnswer.Standing(rawValue: raw) else {
-      throw PeerFrameError("\(raw) is not a standing of a replica")
+      throw PeerFrameError("unknown replica standing \(raw)")
     }
     var answer = RecoveryAnswer(
       nonce: nonce, standing: standing, term: try buffer.takeNumber(),
@@ -139,7 +139,7 @@ enum PeerMessageCodec {
     let membership = try buffer.takeBlock()
     if !membership.isEmpty {
       guard let decoded = Membership(encoded: membership) else {
-        throw PeerFrameError("an answer holds \(membership.count) bytes that are no membership")
+        throw PeerFrameError("a response contains an invalid membership of \(membership.count) bytes")
       }
       answer.membership = decoded
     }
@@ -172,7 +172,7 @@ enum PeerMessageCodec {
       return .readIndexResponse(context: try buffer.take(), index: try buffer.takeNumber())
     case .timeoutNow: return .timeoutNow
     case .propose, .refuse, .recoveryQuery, .recoveryAnswer, .stateRequest, .stateHash:
-      throw PeerFrameError("not a message of the consensus")
+      throw PeerFrameError("not a Raft message")
     }
   }
 
@@ -190,7 +190,7 @@ enum PeerMessageCodec {
       let index = try buffer.takeNumber()
       let rawKind: UInt8 = try buffer.take()
       guard let kind = LogEntry.Kind(rawValue: rawKind) else {
-        throw PeerFrameError("\(rawKind) is not a kind of log entry")
+        throw PeerFrameError("unknown log entry type \(rawKind)")
       }
       entries.append(
         LogEntry(term: term, index: index, kind: kind, payload: try buffer.takeBlock()))
@@ -205,14 +205,14 @@ extension ByteBuffer {
 
   fileprivate mutating func takeFlag() throws(PeerFrameError) -> Bool {
     let raw: UInt8 = try take()
-    guard raw <= 1 else { throw PeerFrameError("\(raw) is neither yes nor no") }
+    guard raw <= 1 else { throw PeerFrameError("invalid boolean \(raw)") }
     return raw == 1
   }
 
   /// A term or an index: so far from the end of the range that counting on never overflows.
   fileprivate mutating func takeNumber() throws(PeerFrameError) -> UInt64 {
     let number: UInt64 = try take()
-    guard number < 1 << 62 else { throw PeerFrameError("\(number) can't be a term or an index") }
+    guard number < 1 << 62 else { throw PeerFrameError("invalid term or index \(number)") }
     return number
   }
 
@@ -220,7 +220,7 @@ extension ByteBuffer {
   fileprivate mutating func takeCount(elementBytes: Int) throws(PeerFrameError) -> Int {
     let count: UInt32 = try take()
     guard Int(count) <= readableBytes / elementBytes else {
-      throw PeerFrameError("\(count) elements don't fit into the frame")
+      throw PeerFrameError("\(count) elements do not fit in the frame")
     }
     return Int(count)
   }

@@ -47,7 +47,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     case (.closed, _): break
     default:
       logger.warning(
-        "a connection is closed: the peer sends what does not belong here",
+        "closed a peer connection after an unexpected frame",
         metadata: ["address": "\(context.remoteAddress?.description ?? "?")"])
       close(context)
     }
@@ -57,7 +57,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     let certificate = try? context.channel.pipeline.syncOperations.nioSSL_peerCertificate()
     if let reason = transport.refusal(of: hello, certificate: certificate) {
       logger.warning(
-        "a connection is refused",
+        "rejected a peer connection",
         metadata: [
           "reason": "\(reason)", "address": "\(context.remoteAddress?.description ?? "?")",
         ])
@@ -107,18 +107,18 @@ final class PeerServerHandler: ChannelInboundHandler {
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
     // A peer that dies is no surprise; one that sends garbage, or has no certificate, is.
     if error is IOError || error as? NIOSSLError == .uncleanShutdown {
-      logger.debug("a connection broke", metadata: ["error": "\(error)"])
+      logger.debug("peer connection failed", metadata: ["error": "\(error)"])
     } else {
       var metadata: Logger.Metadata = [
         "error": "\(error)", "address": "\(context.remoteAddress?.description ?? "?")",
       ]
       if case .handshakeFailed? = error as? NIOSSLError {
         metadata["reason"] = """
-          it does not speak TLS, or shows no certificate that this cluster's peer authority has \
-          signed; only replicas belong here
+          the client does not use TLS or has no certificate signed by this cluster's peer CA; only \
+          replicas may use this port
           """
       }
-      logger.warning("a connection to the peer port is closed", metadata: metadata)
+      logger.warning("closed a connection to the peer port", metadata: metadata)
     }
     context.close(promise: nil)
   }

@@ -29,7 +29,7 @@ struct PeerTLS: Sendable {
     }
     let key: NIOSSLPrivateKey
     do { key = try NIOSSLPrivateKey(file: files.key, format: .pem) } catch {
-      throw ReplicaStartError("can't read the private key \(files.key): \(error)")
+      throw ReplicaStartError("cannot read the private key \(files.key): \(error)")
     }
     var server = TLSConfiguration.makeServerConfiguration(
       certificateChain: chain, privateKey: .privateKey(key))
@@ -47,7 +47,7 @@ struct PeerTLS: Sendable {
       return (try NIOSSLContext(configuration: server), try NIOSSLContext(configuration: client))
     } catch {
       throw ReplicaStartError(
-        "the certificate \(files.certificate) and its key \(files.key) can't be used: \(error)")
+        "the certificate \(files.certificate) and its key \(files.key) cannot be used: \(error)")
     }
   }
 
@@ -56,12 +56,12 @@ struct PeerTLS: Sendable {
   ) throws(ReplicaStartError) -> [NIOSSLCertificate] {
     do {
       let found = try NIOSSLCertificate.fromPEMFile(path)
-      guard !found.isEmpty else { throw ReplicaStartError("\(path) holds no certificate") }
+      guard !found.isEmpty else { throw ReplicaStartError("\(path) contains no certificate") }
       return found
     } catch let error as ReplicaStartError {
       throw error
     } catch {
-      throw ReplicaStartError("can't read the certificate \(path): \(error)")
+      throw ReplicaStartError("cannot read the certificate \(path): \(error)")
     }
   }
 

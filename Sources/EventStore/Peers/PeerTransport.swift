@@ -114,7 +114,7 @@ final class PeerTransport: @unchecked Sendable {
       let code = (error as? IOError)?.errnoCode
       let reason = code.map { String(cString: strerror($0)) } ?? "\(error)"
       throw ReplicaStartError(
-        "can't listen for peers on \(host):\(port): \(reason)", isAddressInUse: code == EADDRINUSE)
+        "cannot listen for peers on \(host):\(port): \(reason)", isAddressInUse: code == EADDRINUSE)
     }
   }
 

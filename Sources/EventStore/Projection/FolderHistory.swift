@@ -54,7 +54,7 @@ final class TemporaryFolder: Sendable {
     do {
       try FileManager.default.createDirectory(
         atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    } catch { throw .failed("make \(path): \(error.localizedDescription)") }
+    } catch { throw .failed("create \(path): \(error.localizedDescription)") }
   }
 
   deinit { try? FileManager.default.removeItem(atPath: path) }

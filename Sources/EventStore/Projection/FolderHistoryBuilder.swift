@@ -19,15 +19,15 @@ struct FolderHistoryBuilder {
     let (connection, tables, isEmpty) = try openProjection()
     let log = try openLog(isNeeded: isEmpty)
     if log == nil, isEmpty {
-      throw .missing("\(path) holds neither a log nor a projection: is it a replica's folder?")
+      throw .missing("\(path) contains neither a log nor a projection; specify a replica's data directory")
     }
     var meta = try ProjectionMeta.read(connection)
     if isEmpty, let log {
       (meta.clusterID, meta.replicaID) = (log.clusterID, log.replicaID)
       if log.base.index > 0 {
         throw .missing(
-          "\(projectionPath) can't be used, and the log in \(path) begins only after entry "
-            + "\(log.base.index): what was before it is at the replica's peers. "
+          "\(projectionPath) is unusable, and the log in \(path) starts after entry "
+            + "\(log.base.index); use another replica for earlier entries. "
             + notes.joined(separator: "; "))
       }
     }
@@ -52,12 +52,12 @@ struct FolderHistoryBuilder {
         _ = try Projection.loadCurrent(connection, tables).restored()
         return (connection, tables, false)
       } catch .damaged(let reason) {
-        notes.append("\(projectionPath) is damaged (\(reason)): the log is replayed instead")
+        notes.append("\(projectionPath) is corrupt (\(reason)); replaying the log instead")
       } catch {
         throw error
       }
     } else {
-      notes.append("\(projectionPath) is not there: the log is replayed instead")
+      notes.append("\(projectionPath) is missing; replaying the log instead")
     }
     let folder = try TemporaryFolder()
     temporary = folder
@@ -91,7 +91,7 @@ struct FolderHistoryBuilder {
   private mutating func openLog(isNeeded: Bool) throws(ProjectionError) -> LogReader<FileDisk>? {
     let folder = "\(path)/log"
     guard FileManager.default.fileExists(atPath: folder) else {
-      notes.append("\(folder) is not there: only the projection is read")
+      notes.append("\(folder) is missing; reading only the projection")
       return nil
     }
     do {
@@ -103,13 +103,13 @@ struct FolderHistoryBuilder {
       if let torn = log?.tornTail {
         notes.append(
           "\(torn.segment) ends at byte \(torn.offset) with an incomplete write of "
-            + "\(torn.bytes) bytes, which is left out")
+            + "\(torn.bytes) bytes, which is ignored")
       }
       return log
     } catch let error as LogError {
       // What the projection has can be read all the same.
       if !isNeeded {
-        notes.append("the log can't be read, only the projection is: \(error)")
+        notes.append("cannot read the log; reading only the projection: \(error)")
         return nil
       }
       throw .failed(error.description)
@@ -126,8 +126,8 @@ struct FolderHistoryBuilder {
     guard let log, log.lastIndex > meta.appliedIndex else { return }
     guard log.base.index <= meta.appliedIndex else {
       notes.append(
-        "the log begins after entry \(log.base.index), the projection ends with "
-          + "\(meta.appliedIndex): what is between is missing, and the log is left out")
+        "the log starts after entry \(log.base.index), but the projection ends at "
+          + "\(meta.appliedIndex); ignoring the log because of the gap")
       return
     }
     var state = try Projection.loadCurrent(connection, source.tables[0]).restored()
@@ -158,7 +158,7 @@ struct FolderHistoryBuilder {
     }
     if uncommitted > 0 {
       notes.append(
-        "the last \(uncommitted) entries of the log are not known here to be committed")
+        "the last \(uncommitted) log entries are not known to be committed on this replica")
     }
     source.newestRevision = state.revision
   }

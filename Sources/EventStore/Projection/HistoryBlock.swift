@@ -37,10 +37,10 @@ struct HistoryBlock {
       revision &+= try reader.varint()
       let position = try reader.varint()
       guard revision < 1 << 48, position < 1 << ProjectionSchema.positionBits, flags < 4 else {
-        throw .damaged("a block of history holds what can't be")
+        throw .damaged("a history block contains an invalid value")
       }
       let id = ProjectionSchema.id(revision, position: Int(position))
-      guard id > last else { throw .damaged("a block of history is not in its order") }
+      guard id > last else { throw .damaged("a history block is out of order") }
       last = id
       let created = revision &- (try reader.varint())
       let replaced = try reader.varint()
@@ -54,7 +54,7 @@ struct HistoryBlock {
             user: try reader.text(), impersonator: try reader.text(), agent: try reader.text(),
             verb: try reader.text(), subresource: try reader.text()))
       }
-      guard !writers.isEmpty else { throw .damaged("a block of history does not say who wrote") }
+      guard !writers.isEmpty else { throw .damaged("a history block has no writer information") }
       let key = try reader.range()
       rows.append(
         Row(
@@ -64,7 +64,7 @@ struct HistoryBlock {
           cause: cause, timeMilliseconds: time, requestID: requestID, key: key,
           value: try reader.range(), writer: writers.count - 1))
     }
-    guard !rows.isEmpty else { throw .damaged("a block of history is empty") }
+    guard !rows.isEmpty else { throw .damaged("a history block is empty") }
     self.bytes = bytes
     self.rows = rows
     self.writers = writers

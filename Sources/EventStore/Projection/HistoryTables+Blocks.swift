@@ -102,14 +102,14 @@ extension HistoryTables {
   /// The first block that has `id` or a later event.
   func block(from id: Int64) throws(ProjectionError) -> HistoryBlock? {
     guard let block = try block(.blockFrom, id) else { return nil }
-    guard block.lastID >= id else { throw .damaged("a block of history ends too early") }
+    guard block.lastID >= id else { throw .damaged("a history block ends too early") }
     return block
   }
 
   /// The last block that has `id` or an earlier event.
   func block(upTo id: Int64) throws(ProjectionError) -> HistoryBlock? {
     guard let block = try block(.blockUpTo, id) else { return nil }
-    guard block.firstID <= id else { throw .damaged("a block of history begins too late") }
+    guard block.firstID <= id else { throw .damaged("a history block starts too late") }
     return block
   }
 

@@ -50,7 +50,7 @@ extension Projection {
     let isSparse = free > pages / 2 || Int(pages * pageBytes) > maximumBytes
     let byteCount = Int((isSparse ? pages - free : pages) * pageBytes)
     guard byteCount <= maximumBytes else {
-      throw .noSpace("a copy of the state takes \(byteCount) bytes, and \(maximumBytes) are left")
+      throw .noSpace("a snapshot needs \(byteCount) bytes, but only \(maximumBytes) are available")
     }
     if isSparse { return try connection.copyContent(to: target) }
     try connection.execute("BEGIN")
@@ -152,7 +152,7 @@ extension Projection {
 
   private static func quickCheck(_ connection: SQLiteConnection) throws(ProjectionError) {
     let statement = try connection.prepare("PRAGMA quick_check(1)")
-    guard try statement.step() else { throw .damaged("it can't be checked") }
+    guard try statement.step() else { throw .damaged("the integrity check returned no result") }
     let found = statement.text(0)
     if found != "ok" { throw .damaged(found) }
   }

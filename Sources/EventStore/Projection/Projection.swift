@@ -62,7 +62,7 @@ public final class Projection {
     path: String, clusterID: UInt64, replicaID: UInt64,
     writeAheadLogBytes: Int = writeAheadLogBytes
   ) throws(ProjectionError) -> (projection: Projection, found: ProjectionOpen) {
-    var reason = "\(path) was not there"
+    var reason = "\(path) was missing"
     if FileManager.default.fileExists(atPath: path) {
       func openWhole() throws(ProjectionError) -> Projection {
         try check(path)
@@ -78,7 +78,7 @@ public final class Projection {
         return (try openWhole(), .ready)
       } catch .damaged(let found) {
         let aside = try moveAside(path)
-        reason = "\(path) is damaged (\(found)) and was moved to \(aside)"
+        reason = "\(path) is corrupt (\(found)) and was quarantined as \(aside)"
       } catch {
         throw error
       }

@@ -22,20 +22,20 @@ public enum ProjectionError: Error, Sendable, Hashable, CustomStringConvertible 
 
   public var description: String {
     switch self {
-    case .damaged(let reason): "the projection is damaged: \(reason)"
-    case .noSpace(let reason): "no space is left for the projection: \(reason)"
-    case .syncFailed(let reason): "a sync of the projection failed: \(reason)"
+    case .damaged(let reason): "the projection is corrupt: \(reason)"
+    case .noSpace(let reason): "no disk space left for the projection: \(reason)"
+    case .syncFailed(let reason): "syncing the projection failed: \(reason)"
     case .otherCluster(let found, let expected):
       "the projection belongs to cluster \(String(found, radix: 16)), not to "
-        + "\(String(expected, radix: 16)); is the data folder the right one?"
+        + "\(String(expected, radix: 16)); check the data directory path"
     case .otherReplica(let found, let expected):
-      "the projection belongs to replica \(found), not to \(expected); is the data folder the "
-        + "right one?"
+      "the projection belongs to replica \(found), not to \(expected); check the data "
+        + "directory path"
     case .newerVersion(let version):
-      "the projection has version \(version), which this program does not know; was it written by "
-        + "a newer one?"
-    case .compacted(let oldest): "history before revision \(oldest) is no longer kept"
-    case .future(let current): "the newest revision is \(current)"
+      "the projection has unsupported version \(version); use the build that wrote it or "
+        + "a newer one"
+    case .compacted(let oldest): "history before revision \(oldest) has been compacted"
+    case .future(let current): "the latest revision is \(current)"
     case .missing(let reason), .failed(let reason): reason
     }
   }

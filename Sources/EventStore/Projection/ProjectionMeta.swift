@@ -41,7 +41,7 @@ public struct ProjectionCheckpoint: Sendable {
   public func restored() throws(ProjectionError) -> KeyspaceState {
     let state = KeyspaceState(restoring: entries, revision: revision, requests: requests)
     guard state.stateHash == stateHash else {
-      throw .damaged("the state at revision \(revision) does not have the hash it was written with")
+      throw .damaged("state hash mismatch at revision \(revision)")
     }
     return state
   }

@@ -27,7 +27,7 @@ extension RequestBlock {
     guard try last.step() else { return 1 }
     let (first, count) = (last.integer(0), last.integer(1))
     guard (0..<Int64.max / 4).contains(first), (0..<Int64.max / 4).contains(count) else {
-      throw .damaged("it remembers \(count) requests from number \(first) on")
+      throw .damaged("the request deduplication table has an invalid range: \(count) requests from number \(first)")
     }
     return first + count
   }

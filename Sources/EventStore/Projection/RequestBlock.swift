@@ -39,10 +39,10 @@ struct RequestBlock {
         requests.append((id, result))
       }
     } catch {
-      throw .damaged("its remembered requests can't be read: \(error)")
+      throw .damaged("cannot read the request deduplication table: \(error)")
     }
     guard Int64(requests.count - before) == count else {
-      throw .damaged("it remembers \(requests.count - before) requests where it says \(count)")
+      throw .damaged("a request deduplication block has \(requests.count - before) requests, expected \(count)")
     }
   }
 }

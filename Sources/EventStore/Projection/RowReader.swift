@@ -52,7 +52,7 @@ struct RowReader {
     String(decoding: bytes[try range()], as: UTF8.self)
   }
 
-  private static let cut = ProjectionError.damaged("a row ends early")
+  private static let cut = ProjectionError.damaged("a row is truncated")
 }
 
 extension [UInt8] {

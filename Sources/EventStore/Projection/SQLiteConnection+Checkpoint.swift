@@ -43,7 +43,7 @@ extension SQLiteConnection {
     // SQLITE_IOERR_TRUNCATE: it stays as long as it is, which does no harm.
     if code == SQLITE_OK || code == SQLITE_IOERR | (6 << 8) { return }
     if [SQLITE_BUSY, SQLITE_LOCKED].contains(code & 0xFF) { return }
-    let failure = error(code, "work the write-ahead log into the database")
+    let failure = error(code, "checkpoint the write-ahead log")
     if case .noSpace = failure { return }
     throw failure
   }

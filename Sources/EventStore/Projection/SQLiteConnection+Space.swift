@@ -21,7 +21,7 @@ extension SQLiteConnection {
     let code = sqlite3_file_control(handle, "main", SQLITE_FCNTL_SIZE_HINT, &bytes)
     // SQLite does not say why it fails. Whatever else it is, the writes to come tell.
     if code != SQLITE_OK, let free = DataDirectory.space(at: path)?.free, free < 2 * growthBytes {
-      throw .noSpace("\(free) bytes are free, and \(path) is to grow to \(bytes)")
+      throw .noSpace("\(free) bytes are free, but \(path) must grow to \(bytes)")
     }
   }
 

@@ -54,17 +54,17 @@ enum SealedRow {
   ///
   /// - Throws: `damaged` where it is not as it was written.
   static func open(_ row: UnsafeRawBufferPointer) throws(ProjectionError) -> [UInt8] {
-    guard row.count >= headerBytes else { throw .damaged("a row of \(row.count) bytes is cut") }
+    guard row.count >= headerBytes else { throw .damaged("a row of \(row.count) bytes is truncated") }
     let checksum = UInt32(littleEndian: row.loadUnaligned(as: UInt32.self))
     guard CRC32C.checksum(UnsafeRawBufferPointer(rebasing: row[4...])) == checksum else {
-      throw .damaged("a row of \(row.count) bytes does not have its checksum")
+      throw .damaged("checksum mismatch in a row of \(row.count) bytes")
     }
     let count = Int(UInt32(littleEndian: row.loadUnaligned(fromByteOffset: 4, as: UInt32.self)))
     let body = UnsafeRawBufferPointer(rebasing: row[headerBytes...])
     if count == body.count { return Array(body) }
     // No byte of LZ4 stands for more than 255.
     guard count > body.count, count / 255 <= body.count, count <= Int(Int32.max) else {
-      throw .damaged("a row of \(row.count) bytes can't hold \(count)")
+      throw .damaged("a row of \(row.count) bytes declares an invalid size of \(count)")
     }
     let content = [UInt8](unsafeUninitializedCapacity: count) { buffer, written in
       written = 0
@@ -77,7 +77,7 @@ enum SealedRow {
       written = max(0, Int(result))
     }
     guard content.count == count else {
-      throw .damaged("a row of \(row.count) bytes can't be decompressed")
+      throw .damaged("a row of \(row.count) bytes cannot be decompressed")
     }
     return content
   }

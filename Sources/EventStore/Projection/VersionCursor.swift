@@ -61,7 +61,7 @@ final class VersionCursor {
     // A number that was changed into a text sorts elsewhere than it reads: the same row would come
     // again and again.
     if query == .versionsAfter, let place, !Self.isBefore(place, found) {
-      throw .damaged("rows of versions are not in their order")
+      throw .damaged("version rows are out of order")
     }
     row = found
     version.read(try statement.opened(2))

@@ -75,7 +75,7 @@ struct VersionChunk {
     let shared = try reader.varint()
     let others = try reader.range()
     guard shared <= UInt64(key.bytes.count) else {
-      throw .damaged("a key begins like more than the one before has")
+      throw .damaged("a key's shared prefix is longer than the previous key")
     }
     if Int(shared) < key.bytes.count || !others.isEmpty {
       key.bytes.removeSubrange(Int(shared)...)
@@ -84,7 +84,7 @@ struct VersionChunk {
     let revision = try reader.varint()
     let position = try reader.varint()
     guard revision < 1 << 48, position >> 1 < 1 << ProjectionSchema.positionBits else {
-      throw .damaged("a version of a key is of an event that can't be")
+      throw .damaged("a key version refers to an invalid event")
     }
     id = ProjectionSchema.id(revision, position: Int(position >> 1))
     kind = position & 1 == 1 ? .delete : .put
@@ -102,7 +102,7 @@ struct VersionRunWriter {
   init(_ tables: HistoryTables) throws(ProjectionError) {
     self.tables = tables
     let last = try tables.runs().last?.run ?? 0
-    guard last < Int64.max else { throw .damaged("a run of versions has number \(last)") }
+    guard last < Int64.max else { throw .damaged("a version run has invalid number \(last)") }
     run = last + 1
   }
 

@@ -26,7 +26,7 @@ public enum FoundLog<D: Disk> {
       // Before a state is put in place, its term is in the log: without it, the log is another one.
       guard log.vote.term >= applied.term else {
         return .lost(
-          .log(vote: nil, seenTerm: applied.term), .missingSegment("the term of the state"))
+          .log(vote: nil, seenTerm: applied.term), .missingSegment("the term of the projection"))
       }
       return .whole(log, setAside: nil)
     } catch {

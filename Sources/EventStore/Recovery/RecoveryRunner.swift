@@ -51,7 +51,7 @@ struct RecoveryRunner {
       }
       if case .begin(let term) = recovery.decision { return try begin(term: term) }
       if now >= nextReport, case .wait(let what) = recovery.decision {
-        logger.notice("the replica does not take part yet", metadata: ["waits for": "\(what)"])
+        logger.notice("the replica is waiting to rejoin the cluster", metadata: ["waits for": "\(what)"])
         nextReport = now + Self.reportNanoseconds
       }
       guard let inputs = mailbox.takeAll(untilNanoseconds: nextTick) else {
@@ -87,7 +87,7 @@ struct RecoveryRunner {
       let disk = try FileDisk(path: directory.logPath)
       try EventLog.begin(disk: disk, options: options, term: term)
     } catch {
-      throw ReplicaStartError("the log in \(directory.logPath) can't be written: \(error)")
+      throw ReplicaStartError("the log in \(directory.logPath) cannot be written: \(error)")
     }
   }
 
@@ -108,7 +108,7 @@ struct RecoveryRunner {
         received: snapshot.path, clusterID: configuration.clusterID,
         replicaID: configuration.id)
     } catch {
-      logger.warning("a peer's state can't be used", metadata: ["reason": "\(error)"])
+      logger.warning("cannot use the snapshot from a peer", metadata: ["reason": "\(error)"])
       snapshot.answer("\(error)")
       return false
     }
@@ -127,12 +127,12 @@ struct RecoveryRunner {
       throw error
     } catch {
       snapshot.answer("\(error)")
-      throw ReplicaStartError("the state of a peer can't be put in place: \(error)")
+      throw ReplicaStartError("cannot install the snapshot from a peer: \(error)")
     }
     if directory.stateDistrust != nil { directory.trustState() }
     snapshot.answer(nil)
     logger.notice(
-      "the replica is restored from a peer, and takes part again",
+      "the replica was restored from a peer and has rejoined the cluster",
       metadata: ["peer": "\(snapshot.from)", "index": "\(snapshot.index)"])
     return true
   }
@@ -152,7 +152,7 @@ struct RecoveryRunner {
       }
       // The state may be of an entry that the log has not come to yet.
       guard directory.beginInstallation(index: position.index) else {
-        throw ReplicaStartError("can't write into \(directory.path): \(errnoText())")
+        throw ReplicaStartError("cannot write to \(directory.path): \(errnoText())")
       }
     case .log:
       let vote = LogVote(

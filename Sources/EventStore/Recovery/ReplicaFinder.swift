@@ -25,7 +25,7 @@ struct ReplicaFinder {
       return .lacking(
         ReplicaLoss(
           need: .state(atLeast: max(1, log.base.index)),
-          reason: "its state was found to differ from its peers' (\(distrust))"))
+          reason: "its state diverged from its peers' (\(distrust))"))
     }
     let asksPeers = !configuration.peers.isEmpty && configuration.emptyFolder == .asksPeers
     if let need = log.need(applied: applied.index, asksPeers: asksPeers) {
@@ -36,7 +36,7 @@ struct ReplicaFinder {
     do {
       loaded.membership = try projection.membership().flatMap(Membership.init(encoded:))
     } catch {
-      throw ReplicaStartError("the projection \(directory.projectionPath) can't be read: \(error)")
+      throw ReplicaStartError("the projection \(directory.projectionPath) cannot be read: \(error)")
     }
     // It was made up for, if it was interrupted.
     if directory.interruptedInstallation != nil { directory.endInstallation() }
@@ -46,11 +46,11 @@ struct ReplicaFinder {
   private func reason(
     _ need: ReplicaRecovery.Need, _ log: EventLog<FileDisk>, _ applied: LogPosition
   ) -> String {
-    if need == .everything { return "the data folder is empty" }
+    if need == .everything { return "the data directory is empty" }
     let missing =
       applied.index == 0
-      ? "there is no state" : "the state ends with entry \(applied.index)"
-    return "\(missing), but the log begins only with entry \(log.firstIndex)"
+      ? "there is no projection" : "the projection ends at entry \(applied.index)"
+    return "\(missing), but the log starts at entry \(log.firstIndex)"
   }
 
   // MARK: The log
@@ -72,7 +72,7 @@ struct ReplicaFinder {
       case .whole(let log, let setAside):
         if let setAside {
           logger.warning(
-            "a part of the log is damaged, but the state has all of it: it was set aside",
+            "quarantined a corrupt part of the log; the projection covers all its entries",
             metadata: [
               "damage": "\(setAside.damage)",
               "files": "\(setAside.files.joined(separator: ", "))",
@@ -84,14 +84,14 @@ struct ReplicaFinder {
         return .failure(Lost(loss: ReplicaLoss(need: need, reason: reason)))
       }
     } catch {
-      throw ReplicaStartError("the log in \(directory.logPath) can't be opened: \(error)")
+      throw ReplicaStartError("the log in \(directory.logPath) cannot be opened: \(error)")
     }
   }
 
   private func note(_ log: EventLog<FileDisk>) -> EventLog<FileDisk> {
     if let torn = log.recovery.tornTail {
       logger.notice(
-        "an unsynced write that a crash interrupted was cut from the log",
+        "truncated an unsynced write left in the log by a crash",
         metadata: [
           "segment": "\(torn.segment)", "offset": "\(torn.offset)", "bytes": "\(torn.bytes)",
           "reason": "\(torn.reason)",
@@ -112,7 +112,7 @@ struct ReplicaFinder {
         writeAheadLogBytes: configuration.writeAheadLogBytes)
       if case .rebuilt(let reason) = found, directory.hasLog {
         logger.warning(
-          "the projection is made again, from the log or a peer", metadata: ["reason": "\(reason)"])
+          "rebuilding the projection from the log or a peer", metadata: ["reason": "\(reason)"])
       }
       return projection
     }
@@ -124,14 +124,14 @@ struct ReplicaFinder {
         guard case .damaged = error else { throw error }
       }
     } catch {
-      throw ReplicaStartError("the projection \(path) can't be used: \(error)")
+      throw ReplicaStartError("the projection \(path) cannot be used: \(error)")
     }
     do {
       let aside = try Projection.moveAside(path)
-      logger.warning("the projection is damaged and was moved aside", metadata: ["to": "\(aside)"])
+      logger.warning("quarantined the corrupt projection", metadata: ["to": "\(aside)"])
       return (try open(), KeyspaceState())
     } catch {
-      throw ReplicaStartError("the projection \(path) can't be used: \(error)")
+      throw ReplicaStartError("the projection \(path) cannot be used: \(error)")
     }
   }
 }

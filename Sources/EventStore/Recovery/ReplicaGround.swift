@@ -74,7 +74,7 @@ struct ReplicaGround: Sendable {
   func recover(_ loss: ReplicaLoss) async throws(ReplicaStartError) {
     guard let transport else { throw loss.alone(directory.path) }
     logger.warning(
-      "the replica takes no part until its peers have restored it",
+      "the replica will rejoin the cluster once its peers have restored it",
       metadata: ["reason": "\(loss.reason)"])
     transport.connect()
     let (directory, configuration, mailbox, logger) = (directory, configuration, mailbox, logger)

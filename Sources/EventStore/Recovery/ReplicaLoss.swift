@@ -10,8 +10,8 @@ struct ReplicaLoss: Sendable {
   /// What to tell somebody whose replica has no peers to ask.
   func alone(_ folder: String) -> ReplicaStartError {
     ReplicaStartError(
-      "\(reason). Nothing was changed. This replica has no peers that could give it back: restore "
-        + "it from a backup, or from what this folder still has, into a new folder: taffrail "
+      "\(reason). Nothing was changed. This replica has no peers to recover from. Restore "
+        + "it from a backup or from the data left in this directory: taffrail "
         + "cluster restore --from BACKUP, or --from \(folder)")
   }
 }

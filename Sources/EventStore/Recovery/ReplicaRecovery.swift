@@ -147,7 +147,7 @@ public struct ReplicaRecovery: Sendable {
     let silent = peers.filter { answers[$0] == nil }
     if silent.isEmpty { return .begin(term: max(1, answers.values.map(\.term).max() ?? 0)) }
     return .wait(
-      "an answer from \(list(silent)): is this a new cluster, or was the folder lost?")
+      "a response from \(list(silent)), to tell a new cluster from a lost data directory")
   }
 
   private func decisionForState(_ atLeast: LogIndex) -> Decision {
@@ -155,14 +155,14 @@ public struct ReplicaRecovery: Sendable {
     let best =
       able.first { $0.value.standing == .leader }
       ?? able.max { ($0.value.applied, $1.key) < ($1.value.applied, $0.key) }
-    guard let best else { return .wait("a peer that has entry \(atLeast) applied") }
+    guard let best else { return .wait("a peer that has applied entry \(atLeast)") }
     return .fetch(from: best.key, term: best.value.term, atLeast: atLeast)
   }
 
   private var decisionForLog: Decision {
     if let proven { return .fetch(from: proven.leader, term: proven.term, atLeast: proven.end) }
     switch proof {
-    case .success(let found): return .wait("replica \(found.leader) to answer again")
+    case .success(let found): return .wait("replica \(found.leader) to respond again")
     case .failure(let missing): return .wait(missing.what)
     }
   }
@@ -185,11 +185,11 @@ public struct ReplicaRecovery: Sendable {
     guard case .log(let vote, _) = need else { return .failure(Missing(what: "nothing")) }
     let leaders = answers.filter { $0.value.standing == .leader }
     guard let (leader, answer) = leaders.max(by: { $0.value.term < $1.value.term }) else {
-      return .failure(Missing(what: "a leader that the others elect"))
+      return .failure(Missing(what: "the other replicas to elect a leader"))
     }
     let term = answer.term
     guard let membership = answer.membership else {
-      return .failure(Missing(what: "leader \(leader) to have its members committed"))
+      return .failure(Missing(what: "leader \(leader) to commit its membership"))
     }
     let voters = (membership.voters + membership.outgoing).filter { $0 != id }
     guard term >= knownTerm, voters.allSatisfy({ answers[$0]?.term ?? 0 <= term }) else {
@@ -198,12 +198,12 @@ public struct ReplicaRecovery: Sendable {
     let confirming = answers.filter { $0.value.standing.takesPart && $0.value.term == term }
     guard membership.hasMajority(Set(confirming.keys).subtracting([id])) else {
       return .failure(
-        Missing(what: "a majority of \(list(membership.voters)) that follows leader \(leader)"))
+        Missing(what: "a quorum of \(list(membership.voters)) to follow leader \(leader)"))
     }
     let silent = voters.filter { answers[$0] == nil }
     if vote == nil, membership.isVoter(id), !silent.isEmpty {
       return .failure(
-        Missing(what: "\(list(silent)) to answer: each must say that it knows no later term"))
+        Missing(what: "\(list(silent)) to confirm that there is no later term"))
     }
     return .success((leader, term, max(1, answer.lastIndex)))
   }

@@ -54,7 +54,7 @@ extension CoreRunner {
         maximumBytes: configuration.windowBytes))
     if let floor = Compaction.floor(in: keyspace.snapshot) { forget(before: floor) }
     logger.notice(
-      "the state of a peer is installed",
+      "installed a snapshot from a peer",
       metadata: [
         "peer": "\(snapshot.from)", "index": "\(snapshot.index)",
         "revision": "\(keyspace.revision)",
@@ -77,7 +77,7 @@ extension CoreRunner {
   }
 
   func sendSnapshot(to peer: ReplicaID) {
-    logger.notice("a peer lags too far behind and needs the state", metadata: ["peer": "\(peer)"])
+    logger.notice("a peer lags too far behind and needs a snapshot", metadata: ["peer": "\(peer)"])
     // What the peer gets must reach to where the log begins, which follows it.
     let (transport, term) = (surroundings.transport, core.raft.term)
     let firstIndex = surroundings.writer.firstIndex
@@ -94,9 +94,9 @@ extension CoreRunner {
   /// gets it from them.
   func quarantine(_ divergence: String) {
     if !surroundings.directory.distrustState(divergence) {
-      logger.error("can't note that the state is wrong", metadata: ["error": "\(errnoText())"])
+      logger.error("cannot record the state divergence", metadata: ["error": "\(errnoText())"])
     }
     fail(
-      "its state differs from that of its peers, and is made anew at the next start: \(divergence)")
+      "its state diverged from its peers' and will be rebuilt at the next start: \(divergence)")
   }
 }

@@ -181,7 +181,7 @@ final class CoreRunner: @unchecked Sendable {
     guard failure == nil, !isStopping else { return }
     failure = message
     surroundings.directory.noteFailure()
-    logger.critical("the replica stops", metadata: ["reason": "\(message)"])
+    logger.critical("the replica is stopping", metadata: ["reason": "\(message)"])
     stop()
   }
 

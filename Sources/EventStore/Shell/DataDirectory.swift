@@ -65,10 +65,10 @@ final class DataDirectory: Sendable {
       try FileManager.default.createDirectory(
         atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     } catch {
-      throw ReplicaStartError("can't make the data folder \(path): \(error.localizedDescription)")
+      throw ReplicaStartError("cannot create the data directory \(path): \(error.localizedDescription)")
     }
     guard access(path, R_OK | W_OK | X_OK) == 0 else {
-      throw ReplicaStartError("can't read and write the data folder \(path): \(errnoText())")
+      throw ReplicaStartError("cannot read and write the data directory \(path): \(errnoText())")
     }
   }
 
@@ -114,7 +114,7 @@ final class DataDirectory: Sendable {
 
   private func renameDurably(_ from: String, _ to: String) throws(ReplicaStartError) {
     guard rename(from, to) == 0, syncDirectory() else {
-      throw ReplicaStartError("can't rename \(from) to \(to): \(errnoText())")
+      throw ReplicaStartError("cannot rename \(from) to \(to): \(errnoText())")
     }
   }
 
@@ -170,7 +170,7 @@ final class DataDirectory: Sendable {
     let expected = "taffrail replica\ncluster \(clusterID)\nid \(id)\n"
     guard let found = try? String(contentsOfFile: file, encoding: .utf8) else {
       if FileManager.default.fileExists(atPath: file) {
-        throw ReplicaStartError("\(file) can't be read; it should hold:\n\(expected)")
+        throw ReplicaStartError("\(file) cannot be read; expected contents:\n\(expected)")
       }
       try writeDurably(expected, to: file)
       return
@@ -180,27 +180,27 @@ final class DataDirectory: Sendable {
     guard lines.count == 3, lines[0] == "taffrail replica", lines[1].hasPrefix("cluster "),
       lines[2].hasPrefix("id ")
     else {
-      throw ReplicaStartError("\(file) is damaged; it should hold:\n\(expected)")
+      throw ReplicaStartError("\(file) is corrupt; expected contents:\n\(expected)")
     }
     throw ReplicaStartError(
       "\(path) belongs to \(lines[1]), replica \(lines[2].dropFirst(3)), but this is "
-        + "cluster \(clusterID), replica \(id); use the folder of this replica, or an empty one")
+        + "cluster \(clusterID), replica \(id); use this replica's data directory or an empty one")
   }
 
   private func writeDurably(_ text: String, to file: String) throws(ReplicaStartError) {
     let temporary = file + ".new"
     let descriptor = Glibc.open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else {
-      throw ReplicaStartError("can't write \(temporary): \(errnoText())")
+      throw ReplicaStartError("cannot write \(temporary): \(errnoText())")
     }
     defer { close(descriptor) }
     var text = text
     let isWritten = text.withUTF8 { write(descriptor, $0.baseAddress, $0.count) == $0.count }
     guard isWritten, fsync(descriptor) == 0, rename(temporary, file) == 0 else {
-      throw ReplicaStartError("can't write \(file): \(errnoText())")
+      throw ReplicaStartError("cannot write \(file): \(errnoText())")
     }
     guard syncDirectory() else {
-      throw ReplicaStartError("can't sync \(path): \(errnoText())")
+      throw ReplicaStartError("cannot sync \(path): \(errnoText())")
     }
   }
 

@@ -10,7 +10,7 @@ final class DirectoryLock: @unchecked Sendable {
   init(folder: String) throws(ReplicaStartError) {
     let path = folder + "/lock"
     descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { throw ReplicaStartError("can't open \(path): \(errnoText())") }
+    guard descriptor >= 0 else { throw ReplicaStartError("cannot open \(path): \(errnoText())") }
     // flock belongs to the open file, so a second replica in this process is refused too. Whoever only
     // looks whether the folder is in use holds it for an instant.
     var attempts = 20
@@ -23,7 +23,7 @@ final class DirectoryLock: @unchecked Sendable {
       close(descriptor)
       descriptor = -1
       throw ReplicaStartError(
-        "\(folder) is in use by another replica; stop it first, or give this one its own folder")
+        "\(folder) is in use by another replica; stop it first, or give this one its own directory")
     }
   }
 

@@ -66,8 +66,8 @@ struct LoadedReplica {
           entry.kind != .membership || Membership(encoded: entry.payload) != nil
         else {
           throw ReplicaStartError(
-            "log entry \(record.index) is of kind \(record.kind), which this program does not "
-              + "know; was it written by a newer one?")
+            "log entry \(record.index) has unsupported type \(record.kind); use the build that "
+              + "wrote it or a newer one")
         }
         entries.append(entry)
       }
@@ -80,7 +80,7 @@ struct LoadedReplica {
     } catch let error as ReplicaStartError {
       throw error
     } catch {
-      throw ReplicaStartError("the log can't be read: \(error)")
+      throw ReplicaStartError("the log cannot be read: \(error)")
     }
   }
 

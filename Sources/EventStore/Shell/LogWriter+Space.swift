@@ -28,7 +28,7 @@ extension LogWriter {
     while true {
       do throws(LogError) {
         guard spaceGuard.admits(bytes, databaseLags: databaseLags()) else {
-          throw LogError.noSpace("what is left is for the database")
+          throw LogError.noSpace("the remaining space is reserved for the projection")
         }
         let begun = monotonicNanoseconds()
         try log?.append(records, vote: vote)
@@ -41,8 +41,8 @@ extension LogWriter {
         return true
       } catch {
         guard case .noSpace = error else {
-          logger.critical("the log can't be written", metadata: ["error": "\(error)"])
-          report(.failed("the log can't be written: \(error)"))
+          logger.critical("the log cannot be written", metadata: ["error": "\(error)"])
+          report(.failed("the log cannot be written: \(error)"))
           return false
         }
         if !isFull {
@@ -50,7 +50,7 @@ extension LogWriter {
           spaceGuard.ranFull()
           report(.diskIsFull(true))
           logger.error(
-            "the disk is full: no writes until there is space",
+            "the disk is full; rejecting writes until space is freed",
             metadata: ["folder": "\(spaceGuard.path)", "error": "\(error)"])
         }
         makeRoom()
@@ -67,10 +67,10 @@ extension LogWriter {
     guard look.hasChanged else { return }
     if look.isFull {
       logger.error(
-        "the disk is almost full: no writes until there is space",
+        "the disk is almost full; rejecting writes until space is freed",
         metadata: ["folder": "\(spaceGuard.path)", "reason": "\(look.reason)"])
     } else {
-      logger.notice("the disk has space again")
+      logger.notice("disk space is available again")
     }
     report(.diskIsFull(look.isFull))
   }
@@ -82,7 +82,7 @@ extension LogWriter {
     } catch .noSpace {
       // Said already; it is tried again with the next look.
     } catch {
-      logger.warning("the log stays as long as it is", metadata: ["error": "\(error)"])
+      logger.warning("cannot shrink the log", metadata: ["error": "\(error)"])
     }
     updateStatistics()
   }

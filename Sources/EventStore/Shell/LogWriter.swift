@@ -70,7 +70,7 @@ final class LogWriter: @unchecked Sendable {
   /// went wrong.
   func reset(toIndex index: LogIndex, term: Term) -> String? {
     let done = DispatchSemaphore(value: 0)
-    let problem = NIOLockedValueBox<String?>("the log's thread has stopped")
+    let problem = NIOLockedValueBox<String?>("the log writer thread has stopped")
     let isPosted = mailbox.post(
       .run { writer in
         if let writer {
@@ -105,7 +105,7 @@ final class LogWriter: @unchecked Sendable {
       updateStatistics()
       return isAside
     } catch {
-      logger.warning("a damaged segment can't be set aside", metadata: ["error": "\(error)"])
+      logger.warning("cannot quarantine a corrupt segment", metadata: ["error": "\(error)"])
       return false
     }
   }
@@ -168,7 +168,7 @@ final class LogWriter: @unchecked Sendable {
       updateStatistics()
       return nil
     } catch {
-      return "the log can't be begun anew: \(error)"
+      return "cannot reset the log: \(error)"
     }
   }
 
@@ -202,7 +202,7 @@ final class LogWriter: @unchecked Sendable {
   private func read(_ request: EntriesRequest) -> EntriesRead? {
     do { return try log?.read(request) } catch {
       logger.warning(
-        "the log can't be read for a follower, which gets the state instead",
+        "cannot read the log for a follower; sending a snapshot instead",
         metadata: ["peer": "\(request.peer)", "error": "\(error)"])
       return nil
     }
@@ -213,7 +213,7 @@ final class LogWriter: @unchecked Sendable {
       try log?.removeSegments(before: index)
       updateStatistics()
     } catch {
-      logger.warning("old log segments stay", metadata: ["error": "\(error)"])
+      logger.warning("cannot remove old log segments", metadata: ["error": "\(error)"])
     }
   }
 

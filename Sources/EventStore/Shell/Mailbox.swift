@@ -12,7 +12,7 @@ final class Mailbox<Element: Sendable>: @unchecked Sendable {
   private var isUrgent = false
 
   init(bound: Int) {
-    precondition(bound > 0, "a mailbox holds something")
+    precondition(bound > 0, "the mailbox bound must be positive")
     self.bound = bound
   }
 

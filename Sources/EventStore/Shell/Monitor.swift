@@ -23,16 +23,16 @@ final class Monitor: @unchecked Sendable {
       var kind = pthread_mutexattr_t()
       pthread_mutexattr_init(&kind)
       pthread_mutexattr_settype(&kind, adaptive)
-      precondition(pthread_mutex_init(mutex, &kind) == 0, "a mutex can be made")
+      precondition(pthread_mutex_init(mutex, &kind) == 0, "cannot initialize a mutex")
       pthread_mutexattr_destroy(&kind)
       var attributes = pthread_condattr_t()
       pthread_condattr_init(&attributes)
       pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
-      precondition(pthread_cond_init(condition, &attributes) == 0, "a condition can be made")
+      precondition(pthread_cond_init(condition, &attributes) == 0, "cannot initialize a condition variable")
       pthread_condattr_destroy(&attributes)
     #else
-      precondition(pthread_mutex_init(mutex, nil) == 0, "a mutex can be made")
-      precondition(pthread_cond_init(condition, nil) == 0, "a condition can be made")
+      precondition(pthread_mutex_init(mutex, nil) == 0, "cannot initialize a mutex")
+      precondition(pthread_cond_init(condition, nil) == 0, "cannot initialize a condition variable")
     #endif
   }
 

@@ -32,9 +32,9 @@ extension ProjectionWriter {
       }
       monitor.withLock { written = projection.meta }
     } catch .syncFailed(let reason) {
-      fail("the projection can't be synced: \(reason)")
+      fail("the projection cannot be synced: \(reason)")
     } catch {
-      logger.warning("old history stays", metadata: ["error": "\(error)"])
+      logger.warning("cannot compact old history", metadata: ["error": "\(error)"])
     }
   }
 

@@ -8,7 +8,7 @@ extension ProjectionWriter {
       didWrite(projection)
       try projection.emptyWriteAheadLog()
     } catch {
-      fail("the projection can't be synced: \(error)")
+      fail("the projection cannot be synced: \(error)")
     }
   }
 

@@ -251,7 +251,7 @@ final class ProjectionWriter: @unchecked Sendable {
         isShort = true
         makeRoom()
         if reserve.give() { continue }
-        logger.error("the projection waits for space", metadata: ["error": "\(reason)"])
+        logger.error("the projection is waiting for disk space", metadata: ["error": "\(reason)"])
         // The log has it all, so nothing is lost where the replica stops meanwhile; but what comes after
         // it must not be written without it.
         if isStopping.withLockedValue({ $0 }) {
@@ -260,7 +260,7 @@ final class ProjectionWriter: @unchecked Sendable {
         }
         Thread.sleep(forTimeInterval: 0.5)
       } catch {
-        fail("the projection can't be written: \(error)")
+        fail("the projection cannot be written: \(error)")
       }
     }
   }

@@ -68,14 +68,14 @@ final class SegmentScrubber: @unchecked Sendable {
           if let problem { guard repair(sequence, problem) else { return } }
         }
       } catch {
-        logger.warning("the log's old segments can't be read", metadata: ["error": "\(error)"])
+        logger.warning("cannot read old log segments", metadata: ["error": "\(error)"])
       }
     }
   }
 
   /// Waits until it is set aside; false once the replica stops.
   private func repair(_ sequence: UInt64, _ problem: LogVerification.Problem) -> Bool {
-    logger.error("a segment of the log is damaged", metadata: ["problem": "\(problem)"])
+    logger.error("a log segment is corrupt", metadata: ["problem": "\(problem)"])
     monitor.withLock { findings[sequence] = problem.description }
     while !writer.setAside(segment: sequence) {
       // Removed for its age meanwhile?
@@ -84,7 +84,7 @@ final class SegmentScrubber: @unchecked Sendable {
     }
     monitor.withLock { findings[sequence] = nil }
     logger.notice(
-      "the damaged segment was set aside; the state has all that it held",
+      "quarantined the corrupt segment; the projection covers all its entries",
       metadata: ["segment": "\(problem.segment)"])
     return true
   }

@@ -76,7 +76,7 @@ final class SpaceGuard {
       isFull: fill.isFull, hasChanged: fill != before, isShort: fill.isShort,
       reason: fill.isShort
         ? "\(space.free) bytes are free"
-        : "the objects take \(databaseBytes) bytes, \(stateBytes) at most: delete some")
+        : "objects use \(databaseBytes) bytes and the limit is \(stateBytes); delete some objects")
   }
 
   /// Whether the log may take so many bytes more.

@@ -14,7 +14,7 @@ struct OutgoingSnapshot {
     var description: String {
       switch self {
       case .interrupted(let reason): reason
-      case .refused(let reason): "the peer did not take it: \(reason)"
+      case .refused(let reason): "the peer rejected the snapshot: \(reason)"
       }
     }
   }
@@ -39,11 +39,11 @@ struct OutgoingSnapshot {
   func send(over transport: PeerTransport) throws -> OutgoingTransfer {
     let descriptor = open(file.path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
-      throw Problem.interrupted("can't open \(file.path): \(errnoText())")
+      throw Problem.interrupted("cannot open \(file.path): \(errnoText())")
     }
     defer { close(descriptor) }
     guard let address = try transport.address(of: peer).wait() else {
-      throw Problem.interrupted("\(peer) is no peer")
+      throw Problem.interrupted("\(peer) is not a peer")
     }
     let heard = Mailbox<Heard>(bound: 1 << 10)
     let channel = try transport.dialer.dial(
@@ -78,7 +78,7 @@ struct OutgoingSnapshot {
     let patience =
       transfer.awaitsResult ? Self.installationNanoseconds : Self.silenceNanoseconds
     let news = heard.takeAll(untilNanoseconds: monotonicNanoseconds() + patience) ?? []
-    guard !news.isEmpty else { throw Problem.interrupted("the peer has fallen silent") }
+    guard !news.isEmpty else { throw Problem.interrupted("the peer stopped responding") }
     for item in news {
       switch item {
       case .frame(.snapshotResume(let offset, let checksum)):
@@ -89,8 +89,8 @@ struct OutgoingSnapshot {
       case .frame(.snapshotResult(let problem)):
         transfer.answered(problem)
         return
-      case .frame: throw Problem.interrupted("the peer says what does not belong here")
-      case .closed: throw Problem.interrupted("the connection broke")
+      case .frame: throw Problem.interrupted("the peer sent an unexpected frame")
+      case .closed: throw Problem.interrupted("the connection was lost")
       }
     }
   }

@@ -19,7 +19,7 @@ struct SnapshotBlock: Sendable, Hashable {
   }
 
   init(_ bytes: [UInt8]) {
-    precondition(bytes.count <= Self.maximumBytes, "a block is cut to its size")
+    precondition(bytes.count <= Self.maximumBytes, "a block must not exceed the maximum size")
     originalCount = bytes.count
     let bound = Int(LZ4_compressBound(Int32(bytes.count)))
     compressed = [UInt8](unsafeUninitializedCapacity: bound) { buffer, count in

@@ -131,7 +131,7 @@ final class SnapshotExchange: Sendable {
         let transfer = try outgoing.send(over: transport)
         file.remove()
         logger.notice(
-          "a peer has received the state",
+          "a peer has received the snapshot",
           metadata: [
             "peer": "\(peer)", "index": "\(index)", "bytes": "\(transfer.byteCount)",
             "resumed at": "\(transfer.resumedAt)",
@@ -140,7 +140,7 @@ final class SnapshotExchange: Sendable {
       } catch {
         if case .refused? = error as? OutgoingSnapshot.Problem { file.remove() }
         logger.warning(
-          "the state could not be sent to a peer",
+          "cannot send a snapshot to a peer",
           metadata: ["peer": "\(peer)", "error": "\(error)"])
         // Not again at once: a copy of the whole state is not cheap.
         if !transport.isShuttingDown { Thread.sleep(forTimeInterval: 1) }

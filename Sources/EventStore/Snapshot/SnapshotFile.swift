@@ -25,7 +25,7 @@ struct SnapshotFile: Sendable {
   func setIdentity(_ identity: SnapshotIdentity) throws(Problem) {
     do {
       try identity.text.write(toFile: identityPath, atomically: true, encoding: .utf8)
-    } catch { throw Problem(description: "can't write \(identityPath): \(errnoText())") }
+    } catch { throw Problem(description: "cannot write \(identityPath): \(errnoText())") }
   }
 
   func remove() {
@@ -50,7 +50,7 @@ struct SnapshotFile: Sendable {
   func checksum(first count: UInt64) throws(Problem) -> UInt32 {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
-      throw Problem(description: "can't open \(path): \(errnoText())")
+      throw Problem(description: "cannot open \(path): \(errnoText())")
     }
     defer { close(descriptor) }
     var (offset, checksum) = (UInt64(0), UInt32(0))
@@ -78,7 +78,7 @@ struct SnapshotFile: Sendable {
       }
     }
     guard bytes.count == count else {
-      throw Problem(description: "can't read the state at byte \(offset): \(errnoText())")
+      throw Problem(description: "cannot read the snapshot at byte \(offset): \(errnoText())")
     }
     return bytes
   }

@@ -137,7 +137,7 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
             (error as? Problem)?.reason ?? (error as? IncomingTransfer.Problem)?.reason
             ?? "\(error)"
           logger.warning(
-            "a peer's state is not taken", metadata: ["peer": "\(peer)", "reason": "\(reason)"])
+            "rejected a snapshot from a peer", metadata: ["peer": "\(peer)", "reason": "\(reason)"])
           file.remove()
           say(.snapshotResult(reason))
           break receiving
@@ -189,7 +189,7 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
     let transfer = IncomingTransfer(identity: identity, present: present, checksum: checksum)
     self.transfer = transfer
     logger.notice(
-      "receiving the state from a peer",
+      "receiving a snapshot from a peer",
       metadata: [
         "peer": "\(peer)", "index": "\(identity.index)", "bytes": "\(identity.byteCount)",
         "present": "\(present)",

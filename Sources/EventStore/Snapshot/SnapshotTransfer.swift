@@ -73,7 +73,7 @@ struct OutgoingTransfer: Sendable, Hashable {
 
   /// The peer has the first `offset` bytes of a state of this identity.
   mutating func peerHas(_ offset: UInt64, checksum: UInt32) {
-    guard stage == .awaitsResume else { return fail("the peer asks twice where to begin") }
+    guard stage == .awaitsResume else { return fail("the peer sent a second resume offset") }
     stage =
       offset > 0 && offset <= byteCount
       ? .verifies(count: offset, checksum: checksum) : .begins
@@ -88,7 +88,7 @@ struct OutgoingTransfer: Sendable, Hashable {
   /// The peer has written the first `offset` bytes.
   mutating func peerTook(_ offset: UInt64) {
     guard offset >= taken, offset <= sent else {
-      return fail("the peer acknowledges \(offset) of \(sent) bytes that were sent")
+      return fail("the peer acknowledged \(offset) bytes, but only \(sent) were sent")
     }
     taken = offset
   }

@@ -239,7 +239,7 @@ final class WatchHub: @unchecked Sendable {
   /// Nothing was changed after `withdraw`.
   func restore(_ snapshot: KeyspaceSnapshot) {
     monitor.withLock {
-      precondition(snapshot.revision == revision, "a changed state is published with its events")
+      precondition(snapshot.revision == revision, "a state change must be published with its events")
       if self.snapshot == nil { present(snapshot) }
     }
   }

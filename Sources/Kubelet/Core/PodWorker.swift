@@ -89,7 +89,7 @@ struct PodWorker: Sendable {
       // seen once it has ended.
       plan.steps = observed.runningContainers.map {
         .kill(
-          id: $0.id, container: $0.name, graceSeconds: 0, message: "The pod's sandbox has ended")
+          id: $0.id, container: $0.name, graceSeconds: 0, message: "Pod sandbox has stopped")
       }
       if plan.steps.isEmpty {
         let attempt = (observed.sandboxes.map(\.attempt).max() ?? -1) + 1
@@ -136,7 +136,7 @@ struct PodWorker: Sendable {
       return begunAnew.map {
         .kill(
           id: $0.id, container: $0.name, graceSeconds: pod.view.terminationGracePeriodSeconds,
-          message: "All containers of the pod are restarted")
+          message: "Restarting all containers in the pod")
       }
     }
     var steps: [Step] = []
@@ -193,7 +193,7 @@ struct PodWorker: Sendable {
       plan.steps.append(.start(container: name, attempt: latest.attempt))
     case .unknown:
       plan.steps.append(
-        .kill(id: latest.id, container: name, graceSeconds: 0, message: "Its state is unknown"))
+        .kill(id: latest.id, container: name, graceSeconds: 0, message: "Container is in an unknown state"))
     case .exited:
       guard current.runsAgain(latest, container) else { return }
       restart(container, after: latest, current, run.now, &plan)

@@ -9,7 +9,7 @@ enum VariableExpansion {
     guard bytes > maximumBytes else { return }
     throw PodError(
       "CreateContainerConfigError",
-      "the container's variables or arguments come to more than \(maximumBytes) bytes")
+      "the container's expanded variables or arguments exceed \(maximumBytes) bytes")
   }
 
   static func expand(_ texts: [String], _ values: [String: String]) throws(PodError) -> [String] {

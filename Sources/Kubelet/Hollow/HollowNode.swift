@@ -44,7 +44,7 @@ enum HollowNode {
         condition(
           "PIDPressure", "False", "KubeletHasSufficientPID",
           "kubelet has sufficient PID available"),
-        condition("Ready", "True", "KubeletReady", "hollow: pods are played, not run"),
+        condition("Ready", "True", "KubeletReady", "hollow node: pods are simulated"),
       ],
       "nodeInfo": [
         "kubeletVersion": "v1.36.2+taffrail", "kubeProxyVersion": "", "operatingSystem": "linux",

@@ -107,7 +107,7 @@ public final class HollowNodes: Sendable {
   private func heartbeat() async {
     let names = nodes.sorted()
     await each(of: names) { await self.register($0) }
-    logger.info("\(names.count) hollow nodes are registered")
+    logger.info("registered \(names.count) hollow nodes")
     let pause = Duration.milliseconds(max(1, NodeLease.renewSeconds * 1_000 / Int64(names.count)))
     var heard: [String: ContinuousClock.Instant] = [:]
     while !Task.isCancelled {
@@ -167,7 +167,7 @@ public final class HollowNodes: Sendable {
       try await NodeLease(nodeName: name, client: client).renew(nodeUID: nodeUID)
       return true
     } catch {
-      logger.debug("the lease of \(name): \(error)")
+      logger.debug("cannot renew the lease of \(name): \(error)")
       return false
     }
   }

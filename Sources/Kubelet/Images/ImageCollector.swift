@@ -18,7 +18,7 @@ struct ImageCollector: Sendable {
         try await collect(
           &collection, seconds: (ContinuousClock.now - start).components.seconds + 1)
       } catch {
-        logger.debug("images: \(error)")
+        logger.debug("image garbage collection failed: \(error)")
       }
       try? await Task.sleep(for: .seconds(Self.periodSeconds))
     }
@@ -41,11 +41,11 @@ struct ImageCollector: Sendable {
       availableBytes: Int64(clamping: usage.availableBytes))
     for id in collection.surplus(images, disk: disk, seconds: seconds) {
       let names = images.first { $0.id == id }?.repoTags ?? []
-      logger.info("removing the unused image \(names.first ?? id): the disk is full")
+      logger.info("removing unused image \(names.first ?? id) to free disk space")
       do {
         try await runtime.removeImage(id)
       } catch {
-        logger.warning("\(names.first ?? id) can't be removed: \(error)")
+        logger.warning("cannot remove image \(names.first ?? id): \(error)")
       }
     }
   }

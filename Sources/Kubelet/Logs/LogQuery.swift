@@ -26,7 +26,7 @@ struct LogQuery: Sendable, Hashable {
     func number(_ name: String) throws(Invalid) -> Int? {
       guard let text = parameters[name], !text.isEmpty else { return nil }
       guard let value = Int(text), value >= 0 else {
-        throw Invalid(message: "\(name) must be a whole number from 0, not \"\(text)\"")
+        throw Invalid(message: "\(name) must be a non-negative integer, not \"\(text)\"")
       }
       return value
     }

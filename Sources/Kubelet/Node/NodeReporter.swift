@@ -28,7 +28,7 @@ struct NodeReporter: Sendable {
       node.problem = try await runtime.readiness()
       node.images = NodeImages.status(try await runtime.listImages())
     } catch {
-      node.problem = "the container runtime does not answer: \(error)"
+      node.problem = "the container runtime is not responding: \(error)"
     }
     return node
   }
@@ -41,7 +41,7 @@ struct NodeReporter: Sendable {
         try await registerOnce()
         return
       } catch {
-        logger.info("the node can't be registered yet: \(error)")
+        logger.info("cannot register the node yet: \(error)")
         try? await Task.sleep(for: .milliseconds(backoff.next(jitter: .random(in: 0..<1))))
       }
     }
@@ -94,7 +94,7 @@ struct NodeReporter: Sendable {
         }
         renewed = begun
       } catch {
-        logger.warning("the node's lease can't be renewed: \(error)")
+        logger.warning("cannot renew the node lease: \(error)")
       }
     }
   }
@@ -117,7 +117,7 @@ struct NodeReporter: Sendable {
       } catch let status as APIStatus where status.code == 404 {
         await register()
       } catch {
-        logger.warning("the node's status can't be written: \(error)")
+        logger.warning("cannot update the node status: \(error)")
       }
     }
   }

@@ -14,16 +14,16 @@ struct AgentMetrics {
   var text: String {
     var families: [MetricFamily] = []
     families.add(
-      "kubelet_node_name", .gauge, "The node's name; the value is always 1.",
+      "kubelet_node_name", .gauge, "Node name; the value is always 1.",
       [Sample([("node", report.nodeName)], 1)])
     families.add(
-      "kubelet_desired_pods", .gauge, "Pods that are bound to the node.",
+      "kubelet_desired_pods", .gauge, "Pods bound to the node.",
       [Sample([("static", "")], Double(desiredPods))])
     families.add(
-      "kubelet_running_pods", .gauge, "Pods with a container that runs.",
+      "kubelet_running_pods", .gauge, "Pods with a running container.",
       [Sample([], Double(report.pods.count))])
     families.add(
-      "kubelet_running_containers", .gauge, "Containers, by their state.",
+      "kubelet_running_containers", .gauge, "Containers by state.",
       [Sample([("container_state", "running")], Double(report.snapshot.containers.count))])
     addVolumes(to: &families)
     return MetricFamily.text(families + process)
@@ -46,7 +46,7 @@ struct AgentMetrics {
     ]
     for (name, path) in figures {
       families.add(
-        "kubelet_volume_stats_\(name)", .gauge, "Of the filesystem that a claim is on.",
+        "kubelet_volume_stats_\(name)", .gauge, "Usage of the filesystem that backs a PersistentVolumeClaim.",
         claims.map { Sample($0.labels, Double($0.usage[keyPath: path])) })
     }
   }

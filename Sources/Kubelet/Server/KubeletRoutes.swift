@@ -22,10 +22,10 @@ struct KubeletRoutes: Sendable {
     case "containerLogs":
       guard path.count == 4 else {
         return await responder.answer(
-          .badRequest, "the path is /containerLogs/NAMESPACE/POD/CONTAINER\n")
+          .badRequest, "expected the path /containerLogs/NAMESPACE/POD/CONTAINER\n")
       }
       guard request.head.method == .GET else {
-        return await responder.answer(.methodNotAllowed, "logs can only be read\n")
+        return await responder.answer(.methodNotAllowed, "logs are read-only\n")
       }
       await answerLog(
         namespace: path[1], pod: path[2], container: path[3], parameters: request.parameters)
@@ -44,7 +44,7 @@ struct KubeletRoutes: Sendable {
       await responder.answer(.ok, try await sources.page(page), contentType: page.contentType)
     } catch {
       await responder.answer(
-        .internalServerError, "the container runtime does not tell what runs: \(error)\n")
+        .internalServerError, "cannot list pods from the container runtime: \(error)\n")
     }
   }
 
@@ -115,7 +115,7 @@ struct KubeletRoutes: Sendable {
       let port = Int(url.port.isEmpty ? "80" : url.port)
     else {
       return await responder.answer(
-        .internalServerError, "the container runtime serves streams at \(address)\n")
+        .internalServerError, "the container runtime returned an unusable streaming address: \(address)\n")
     }
     let uri = url.query.isEmpty ? url.path : "\(url.path)?\(url.query)"
     await responder.pass(head, on: Backend(host: url.hostname, port: port), uri: uri)

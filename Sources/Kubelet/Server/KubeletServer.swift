@@ -177,7 +177,7 @@ struct KubeletResponder: Sendable {
       exchange = try await BackendExchange.begin(head, to: backend, on: channel.eventLoop)
     } catch {
       return await answer(
-        .internalServerError, "the container runtime's streams can't be reached: \(error)\n")
+        .internalServerError, "cannot reach the container runtime's streaming server: \(error)\n")
     }
     guard exchange.isUpgraded else {
       let reason = (try? await exchange.collect(limit: 64 * 1024)).map { String(buffer: $0) }

@@ -19,7 +19,7 @@ struct ProbeCount: Sendable, Hashable {
         < ($1.namespace, $1.pod, $1.container, $1.kind, $1.result)
     }
     let probes = MetricFamily(
-      "prober_probe_total", .counter, "How often a container was probed, by the result.",
+      "prober_probe_total", .counter, "Container probes by result.",
       sorted.map {
         MetricFamily.Sample(
           [

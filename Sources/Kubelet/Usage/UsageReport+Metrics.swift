@@ -15,7 +15,7 @@ extension UsageReport {
   private static func startTimes(_ containers: [(Labels, UsageSnapshot.Container)]) -> MetricFamily
   {
     MetricFamily(
-      "container_start_time_seconds", .gauge, "When a container was started, since 1970.",
+      "container_start_time_seconds", .gauge, "Container start time, in Unix seconds.",
       containers.compactMap { labels, container in
         container.startTime.map { Sample(labels, seconds($0)) }
       })
@@ -45,28 +45,28 @@ extension UsageReport {
     let node = snapshot.node
     let memory = { (usage: UsageSnapshot.Usage) in Double(usage.workingSetBytes) }
     families.add(
-      "container_cpu_usage_seconds_total", .counter, "CPU time that a container has taken.",
+      "container_cpu_usage_seconds_total", .counter, "Cumulative CPU time of a container, in seconds.",
       perContainer(Self.seconds))
     families.add(
-      "container_memory_working_set_bytes", .gauge, "Working set of a container.",
+      "container_memory_working_set_bytes", .gauge, "Memory working set of a container, in bytes.",
       perContainer(memory))
     families.append(Self.startTimes(containers))
     families.add(
-      "node_cpu_usage_seconds_total", .counter, "CPU time that the node has taken.",
+      "node_cpu_usage_seconds_total", .counter, "Cumulative CPU time of the node, in seconds.",
       [Sample([], Self.seconds(node), node.time)])
     families.add(
-      "node_memory_working_set_bytes", .gauge, "Working set of the node.",
+      "node_memory_working_set_bytes", .gauge, "Memory working set of the node, in bytes.",
       [Sample([], memory(node), node.time)])
     families.add(
-      "node_swap_usage_bytes", .gauge, "Swap space that the node uses.",
+      "node_swap_usage_bytes", .gauge, "Swap usage of the node, in bytes.",
       [Sample([], Double(snapshot.machine.swapUsedBytes), node.time)])
     families.add(
-      "pod_cpu_usage_seconds_total", .counter, "CPU time that the containers of a pod have taken.",
+      "pod_cpu_usage_seconds_total", .counter, "Cumulative CPU time of a pod's containers, in seconds.",
       perPod(Self.seconds))
     families.add(
-      "pod_memory_working_set_bytes", .gauge, "Working set of a pod.", perPod(memory))
+      "pod_memory_working_set_bytes", .gauge, "Memory working set of a pod, in bytes.", perPod(memory))
     families.add(
-      "resource_scrape_error", .gauge, "1 if nothing could be measured.", [Sample([], 0)])
+      "resource_scrape_error", .gauge, "1 if collecting resource metrics failed.", [Sample([], 0)])
     return MetricFamily.text(families)
   }
 
@@ -118,20 +118,20 @@ extension UsageReport {
         })
     }
     families.add(
-      "container_cpu_usage_seconds_total", .counter, "CPU time taken, in seconds.",
+      "container_cpu_usage_seconds_total", .counter, "Cumulative CPU time, in seconds.",
       groups.map { Sample([("cpu", "total")] + $0.labels, Self.seconds($0.usage), $0.usage.time) })
-    add("container_memory_usage_bytes", .gauge, "Memory in use, with what can be taken back.") {
+    add("container_memory_usage_bytes", .gauge, "Memory usage in bytes, including reclaimable memory.") {
       $0.memory.usageBytes
     }
-    add("container_memory_working_set_bytes", .gauge, "Memory that can't be taken back.") {
+    add("container_memory_working_set_bytes", .gauge, "Memory working set, in bytes.") {
       $0.workingSetBytes
     }
-    add("container_memory_rss", .gauge, "Memory that belongs to no file.") { $0.memory.rssBytes }
+    add("container_memory_rss", .gauge, "Anonymous memory (RSS), in bytes.") { $0.memory.rssBytes }
     let kinds: [(String, KeyPath<UsageSnapshot.Memory, UInt64?>)] = [
       ("pgfault", \.pageFaults), ("pgmajfault", \.majorPageFaults),
     ]
     families.add(
-      "container_memory_failures_total", .counter, "Pages that were not there when they were used.",
+      "container_memory_failures_total", .counter, "Cumulative page faults.",
       groups.flatMap { group in
         kinds.compactMap { type, path in
           group.usage.memory[keyPath: path].map { count in
@@ -154,7 +154,7 @@ extension UsageReport {
         ("packets_dropped", \.dropped),
       ] {
         families.add(
-          "container_network_\(verb)_\(what)_total", .counter, "What went through an interface.",
+          "container_network_\(verb)_\(what)_total", .counter, "Cumulative traffic counter of a network interface.",
           all.map { entry in
             Sample(
               [("interface", entry.usage.name)] + entry.labels,
@@ -168,16 +168,16 @@ extension UsageReport {
     _ containers: [(Labels, UsageSnapshot.Container)], to families: inout [MetricFamily]
   ) {
     families.add(
-      "container_fs_usage_bytes", .gauge, "What a container has written beside its volumes.",
+      "container_fs_usage_bytes", .gauge, "Bytes written by a container outside its volumes.",
       containers.compactMap { labels, container in
         container.written.map { Sample([("device", "")] + labels, Double($0.bytes), snapshot.time) }
       })
     families.append(Self.startTimes(containers))
     families.add(
-      "container_last_seen", .gauge, "When a container was last seen, since 1970.",
+      "container_last_seen", .gauge, "Time a container was last seen, in Unix seconds.",
       containers.map { Sample($0.0, Self.seconds(snapshot.time), snapshot.time) })
     families.add(
-      "container_scrape_error", .gauge, "1 if nothing could be measured.", [Sample([], 0)])
+      "container_scrape_error", .gauge, "1 if collecting resource metrics failed.", [Sample([], 0)])
   }
 
   private static func addMachine(_ facts: MachineFacts, to families: inout [MetricFamily]) {
@@ -186,10 +186,10 @@ extension UsageReport {
       ("system_uuid", facts.machineID),
     ]
     families.add(
-      "machine_cpu_cores", .gauge, "Cores of the machine.",
+      "machine_cpu_cores", .gauge, "Number of CPU cores on the machine.",
       [Sample(machine, Double(facts.cpuCount))])
     families.add(
-      "machine_memory_bytes", .gauge, "Memory of the machine.",
+      "machine_memory_bytes", .gauge, "Memory of the machine, in bytes.",
       [Sample(machine, Double(facts.memoryBytes))])
   }
 }

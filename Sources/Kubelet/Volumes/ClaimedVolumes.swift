@@ -112,7 +112,7 @@ struct ClaimedVolumes: Sendable {
     if let source = spec["hostPath"] {
       guard !isDevice else {
         throw PodError(
-          "FailedMount", "persistentvolume \"\(name)\": a hostPath has no volumeMode Block")
+          "FailedMount", "persistentvolume \"\(name)\": hostPath does not support volumeMode Block")
       }
       try HostPath.check(source)
       return Place(
@@ -126,7 +126,7 @@ struct ClaimedVolumes: Sendable {
       let kind = spec.objectValue?.keys.first { !known.contains($0) } ?? "?"
       throw PodError(
         "FailedMount",
-        "persistentvolume \"\(name)\": this node mounts no volumes of type \(kind), only local and "
+        "persistentvolume \"\(name)\": volume type \(kind) is not supported; use local or "
           + "hostPath")
     }
     if isDevice {
@@ -134,7 +134,7 @@ struct ClaimedVolumes: Sendable {
       guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFBLK else {
         throw PodError(
           "FailedMount",
-          "persistentvolume \"\(name)\": there is no block device \(path) on this node")
+          "persistentvolume \"\(name)\": block device \(path) does not exist on this node")
       }
       return Place(path: path, isReadOnly: false, takesGroup: false, isDevice: true)
     }
@@ -146,7 +146,7 @@ struct ClaimedVolumes: Sendable {
       isDirectory.boolValue
     else {
       throw PodError(
-        "FailedMount", "persistentvolume \"\(name)\": there is no folder \(path) on this node")
+        "FailedMount", "persistentvolume \"\(name)\": directory \(path) does not exist on this node")
     }
     return Place(path: path, isReadOnly: false, takesGroup: true)
   }

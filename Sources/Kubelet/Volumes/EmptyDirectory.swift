@@ -21,7 +21,7 @@ enum EmptyDirectory {
       case "Memory":
         try MemoryFolder.make(path, bytes: memoryBytes(source, pod: pod) ?? memory)
       default:
-        throw PodError("FailedMount", "this node has no emptyDir of the medium \(medium)")
+        throw PodError("FailedMount", "emptyDir medium \(medium) is not supported on this node")
       }
     } catch {
       // What is there counts as made.

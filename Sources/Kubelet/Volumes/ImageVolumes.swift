@@ -51,7 +51,7 @@ struct ImageVolumes: Sendable {
     }
     throw PodError(
       "CreateContainerError",
-      "image \(image.id) can't be mounted: \(failures.joined(separator: "; "))")
+      "image \(image.id) cannot be mounted: \(failures.joined(separator: "; "))")
   }
 
   /// Takes away what was mounted for a pod, with what containerd keeps of it.

@@ -35,7 +35,7 @@ struct LocalFolders: Sendable {
     do {
       try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     } catch {
-      throw PodError("FailedMount", "the folder \(path) can't be made: \(error)")
+      throw PodError("FailedMount", "cannot create directory \(path): \(error)")
     }
     // Whoever the pod runs as writes to it.
     chmod(path, 0o777)
@@ -50,10 +50,10 @@ struct LocalFolders: Sendable {
     guard LocalPath.isVolumeName(name) else { return nil }
     let path = "\(configuration.volumesDirectory)/\(name)"
     guard await OwnThread.value({ FolderRemoval.remove(path) }) else {
-      logger.warning("the folder \(path) can't be removed yet")
+      logger.warning("cannot remove directory \(path) yet")
       return .backingOff
     }
-    logger.info("removed the folder of volume \(name)")
+    logger.info("removed the directory of volume \(name)")
     _ = try await client.patch(
       .nodes, namespace: nil, name: configuration.nodeName,
       patch: ["metadata": ["annotations": ["\(LocalPath.removalPrefix)\(name)": .null]]],

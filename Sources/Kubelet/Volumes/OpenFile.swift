@@ -60,7 +60,7 @@ final class OpenFile: Sendable {
 
   /// The names in this folder.
   func names() throws(FileProblem) -> [String] {
-    guard let stream = opendir(path) else { throw FileProblem("an open folder") }
+    guard let stream = opendir(path) else { throw FileProblem("an open directory") }
     defer { closedir(stream) }
     var names: [String] = []
     while let entry = readdir(stream) {

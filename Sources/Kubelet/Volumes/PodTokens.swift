@@ -40,7 +40,7 @@ actor PodTokens {
         subresource: (name: request.account, subresource: "token"))
       guard let text = answer.at("status", "token")?.stringValue else {
         throw PodError(
-          "FailedMount", "the API gave no token for service account \"\(request.account)\"")
+          "FailedMount", "the API server returned no token for service account \"\(request.account)\"")
       }
       let expiry =
         answer.at("status", "expirationTimestamp")?.stringValue.flatMap { Timestamp(parsing: $0) }

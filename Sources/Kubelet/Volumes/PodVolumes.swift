@@ -98,7 +98,7 @@ struct PodVolumes: Sendable {
       try VolumeWriter.write(files, to: path, ownership: ownership)
     } else {
       let kind = volume.objectValue?.keys.first { $0 != "name" } ?? "?"
-      throw PodError("FailedMount", "this node has no volumes of type \(kind)")
+      throw PodError("FailedMount", "volume type \(kind) is not supported on this node")
     }
   }
 
@@ -124,7 +124,7 @@ struct PodVolumes: Sendable {
     for (index, item) in (container.json["volumeMounts"]?.arrayValue ?? []).enumerated() {
       let name = item["name"]?.stringValue ?? ""
       guard let volume = pod.view.volumes.first(where: { $0["name"]?.stringValue == name }) else {
-        throw PodError("CreateContainerConfigError", "there is no volume \"\(name)\"")
+        throw PodError("CreateContainerConfigError", "volume \"\(name)\" not found")
       }
       let place = places[name]
       var mount = Mount()

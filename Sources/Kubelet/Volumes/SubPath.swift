@@ -18,7 +18,7 @@ enum SubPath {
     } catch {
       let reason =
         error.code == EXDEV
-        ? "it leads out of the volume" : String(cString: strerror(error.code))
+        ? "it resolves outside the volume" : String(cString: strerror(error.code))
       throw PodError(
         "CreateContainerConfigError",
         "failed to prepare subPath \"\(path)\" for volumeMount: \(reason)")

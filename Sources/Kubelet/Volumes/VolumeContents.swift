@@ -50,7 +50,7 @@ struct VolumeContents: Sendable {
     case "downwardAPI": return try downwardFiles(source, pod.view, podAddress)
     case "serviceAccountToken": return [try await token(source, pod)]
     default:
-      throw PodError("FailedMount", "this node projects no sources of type \(kind)")
+      throw PodError("FailedMount", "projected volume source \(kind) is not supported on this node")
     }
   }
 

@@ -22,7 +22,7 @@ enum VolumeWriter {
     for file in files {
       let parts = file.path.split(separator: "/", omittingEmptySubsequences: false)
       guard !parts.isEmpty, !parts.contains(""), !parts.contains("..") else {
-        throw PodError("FailedMount", "the path \"\(file.path)\" leaves its volume")
+        throw PodError("FailedMount", "the path \"\(file.path)\" is outside its volume")
       }
     }
     if !manager.fileExists(atPath: directory) {

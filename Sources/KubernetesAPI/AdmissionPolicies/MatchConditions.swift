@@ -24,7 +24,7 @@ struct MatchConditions: Sendable {
     for expression in expressions {
       switch run.value(of: expression) {
       case .success(.bool(let holds)): if !holds { return .fails }
-      case .success: problems.append(expression.failed("it is no boolean"))
+      case .success: problems.append(expression.failed("the result is not a boolean"))
       case .failure(let error): problems.append(expression.failed(error.message))
       }
     }

@@ -87,7 +87,7 @@ public struct MutatingPolicy: Sendable {
     switch mutation.kind {
     case .applyConfiguration:
       guard case .object(var members)? = value.json else {
-        throw MutationProblem("type mismatch: the expression gives no Object")
+        throw MutationProblem("type mismatch: the expression does not evaluate to an Object")
       }
       for name in ["kind", "apiVersion"] { members[name] = object[name] }
       return try merged(object, .object(members), schema)

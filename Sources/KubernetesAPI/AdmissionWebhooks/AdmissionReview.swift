@@ -122,7 +122,7 @@ public enum AdmissionReview {
   private static func operations(_ patch: String, type: String?) throws(Malformed) -> JSONValue? {
     guard let bytes = Base64.decode(patch), let value = try? JSONValue(parsing: bytes) else {
       throw Malformed(
-        message: "received undecodable patch in webhook response: it is no JSON in base64")
+        message: "received undecodable patch in webhook response: not base64-encoded JSON")
     }
     guard let operations = value.arrayValue else {
       throw Malformed(

@@ -168,7 +168,7 @@ extension Catalogue {
     default:
       let name = expand(text)
       guard let id = ids[name] else {
-        preconditionFailure("the catalogue's tables name an unknown type \(name)")
+        preconditionFailure("the catalogue tables refer to unknown type \(name)")
       }
       return .type(id)
     }
@@ -184,7 +184,7 @@ extension Catalogue {
     case "s": field.patchStrategies = value.split(separator: ",").map(String.init)
     case "p": field.mergeKey = value
     case "d": field.defaultValue = try? JSONValue(parsing: value)
-    default: preconditionFailure("the catalogue's tables hold an unknown marker \(marker)")
+    default: preconditionFailure("the catalogue tables contain unknown marker \(marker)")
     }
   }
 }

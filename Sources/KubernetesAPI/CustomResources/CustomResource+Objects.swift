@@ -140,7 +140,7 @@ extension CustomResource {
 
   static let plainColumns: [Column] = [
     Column(
-      column: TableColumn(name: "Age", type: "date", description: "How long ago it was created."),
+      column: TableColumn(name: "Age", type: "date", description: "Time since the object was created."),
       path: FieldPathExpression(".metadata.creationTimestamp"))
   ]
 

@@ -121,9 +121,9 @@ extension OpenAPI {
   private static let typeMembers: JSONObject = [
     "apiVersion": [
       "type": "string",
-      "description": "APIVersion defines the version of the API that this object is written in.",
+      "description": "APIVersion defines the group and version of the object's schema.",
     ],
-    "kind": ["type": "string", "description": "The kind of object that this is."],
+    "kind": ["type": "string", "description": "Kind of this object."],
   ]
 
   private static func definition(of custom: CustomResource, dialect: Dialect) -> JSONValue {
@@ -160,11 +160,11 @@ extension OpenAPI {
   {
     var properties = typeMembers
     properties["items"] = [
-      "type": "array", "description": "The objects of the list.",
+      "type": "array", "description": "Objects in the list.",
       "items": ["$ref": .string(dialect.references + item)],
     ]
     properties["metadata"] = reference(
-      listMeta, dialect, "The state that the list is of, and where it goes on.")
+      listMeta, dialect, "List metadata: the resourceVersion and the continue token.")
     var schema: JSONValue = [
       "type": "object", "description": .string("A list of \(custom.kind) objects."),
       "required": ["items"], "properties": .object(properties),

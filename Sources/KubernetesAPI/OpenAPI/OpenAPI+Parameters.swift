@@ -4,63 +4,63 @@ extension OpenAPI.Paths {
   private typealias Parameter = (name: String, type: String, description: String)
 
   private static let dryRun: Parameter = (
-    "dryRun", "string", "`All` checks the request without keeping its result."
+    "dryRun", "string", "`All` validates the request without persisting the result."
   )
 
   private static let ofLists: [Parameter] = [
-    ("allowWatchBookmarks", "boolean", "Whether a watch may tell how far it is."),
-    ("continue", "string", "Where the page before ended."),
-    ("fieldSelector", "string", "Which objects, by their fields."),
-    ("labelSelector", "string", "Which objects, by their labels."),
-    ("limit", "integer", "The most objects that one page may hold."),
-    ("resourceVersion", "string", "The state to read."),
-    ("resourceVersionMatch", "string", "Whether that state is meant or one not older."),
-    ("sendInitialEvents", "boolean", "Whether a watch begins with what is there."),
-    ("timeoutSeconds", "integer", "How long a watch lasts."),
-    ("watch", "boolean", "Whether changes are to be streamed."),
+    ("allowWatchBookmarks", "boolean", "Allows BOOKMARK events, which report the watch's current resourceVersion."),
+    ("continue", "string", "Continue token from the previous page."),
+    ("fieldSelector", "string", "Selects objects by their fields."),
+    ("labelSelector", "string", "Selects objects by their labels."),
+    ("limit", "integer", "Maximum number of objects per page."),
+    ("resourceVersion", "string", "The resourceVersion to read at or to watch from."),
+    ("resourceVersionMatch", "string", "How resourceVersion is matched: Exact or NotOlderThan."),
+    ("sendInitialEvents", "boolean", "Starts the watch with events for the existing objects."),
+    ("timeoutSeconds", "integer", "Duration of the watch, in seconds."),
+    ("watch", "boolean", "Streams changes as watch events."),
   ]
 
   private static let ofWrites: [Parameter] = [
-    dryRun, ("fieldManager", "string", "Who makes the change."),
+    dryRun, ("fieldManager", "string", "Name of the field manager that makes the change."),
     (
       "fieldValidation", "string",
-      "What to do about unknown and repeated fields: Ignore, Warn or Strict."
+      "Handling of unknown and duplicate fields: Ignore, Warn or Strict."
     ),
   ]
 
   private static let ofDeletions: [Parameter] = [
-    dryRun, ("gracePeriodSeconds", "integer", "How long the object may take to end."),
-    ("orphanDependents", "boolean", "The older form of propagationPolicy."),
+    dryRun, ("gracePeriodSeconds", "integer", "Grace period before the object is deleted, in seconds."),
+    ("orphanDependents", "boolean", "Deprecated; use propagationPolicy."),
     (
       "propagationPolicy", "string",
-      "What becomes of dependents: Orphan, Background or Foreground."
+      "Garbage collection policy for dependents: Orphan, Background or Foreground."
     ),
   ]
 
   /// By subresource: what goes to whoever is behind it.
   private static let ofStreams: [String: [Parameter]] = [
-    "attach": streams, "portforward": [("ports", "integer", "The ports to reach.")],
-    "exec": [("command", "string", "The command, one parameter a word.")] + streams,
-    "proxy": [("path", "string", "The path to ask for.")],
+    "attach": streams, "portforward": [("ports", "integer", "Ports to forward.")],
+    "exec": [("command", "string", "Command to run; repeat the parameter for each argument.")] + streams,
+    "proxy": [("path", "string", "URL path to proxy.")],
     "log": [
-      container, ("follow", "boolean", "Whether to go on with what comes."),
-      ("limitBytes", "integer", "The most bytes to send."),
-      ("previous", "boolean", "Whether the container before this one is meant."),
-      ("sinceSeconds", "integer", "How old the oldest line may be."),
-      ("tailLines", "integer", "How many lines from the end."),
-      ("timestamps", "boolean", "Whether each line begins with its time."),
+      container, ("follow", "boolean", "Streams new log lines as they are written."),
+      ("limitBytes", "integer", "Maximum number of bytes to return."),
+      ("previous", "boolean", "Returns the log of the previous container instance."),
+      ("sinceSeconds", "integer", "Returns only lines newer than this many seconds."),
+      ("tailLines", "integer", "Number of lines to return from the end of the log."),
+      ("timestamps", "boolean", "Prefixes each line with its timestamp."),
     ],
   ]
 
   private static let container: Parameter = (
-    "container", "string", "Which container; needed where there are several."
+    "container", "string", "Container name; required if the pod has several containers."
   )
 
   private static let streams: [Parameter] = [
-    container, ("stderr", "boolean", "Whether errors are sent."),
-    ("stdin", "boolean", "Whether input is taken."),
-    ("stdout", "boolean", "Whether output is sent."),
-    ("tty", "boolean", "Whether there is a terminal."),
+    container, ("stderr", "boolean", "Streams stderr."),
+    ("stdin", "boolean", "Streams stdin."),
+    ("stdout", "boolean", "Streams stdout."),
+    ("tty", "boolean", "Allocates a TTY."),
   ]
 
   /// Those of an operation, by name.
@@ -74,7 +74,7 @@ extension OpenAPI.Paths {
     case "list": parameters = Self.ofLists
     case "post", "put": parameters = Self.ofWrites
     case "patch":
-      parameters = Self.ofWrites + [("force", "boolean", "Whether apply takes over fields.")]
+      parameters = Self.ofWrites + [("force", "boolean", "Takes ownership of conflicting fields in server-side apply.")]
     case "delete": parameters = Self.ofDeletions
     case "deletecollection":
       let selecting = Self.ofLists.filter { $0.name != "watch" && $0.name != "allowWatchBookmarks" }
@@ -96,13 +96,13 @@ extension OpenAPI.Paths {
         parameter(("namespace", "string", "Namespace of the \(kind)."), in: "path"))
     }
     if target.hasRest {
-      parameters.append(parameter(("path", "string", "The rest of the path."), in: "path"))
+      parameters.append(parameter(("path", "string", "Remainder of the URL path."), in: "path"))
     }
     let streamed = target.subresource.flatMap { Self.ofStreams[$0.name] } ?? []
     parameters += streamed.map { parameter($0, in: "query") }
     if !target.isConnect {
       parameters.append(
-        parameter(("pretty", "string", "Whether to indent the answer."), in: "query"))
+        parameter(("pretty", "string", "Pretty-prints the response."), in: "query"))
     }
     return parameters
   }

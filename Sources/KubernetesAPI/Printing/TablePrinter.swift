@@ -45,7 +45,7 @@ public enum TablePrinter {
   static func description(of column: TableColumn, kind: String) -> String {
     switch column.name {
     case "Name": "The name of the \(kind), unique within its namespace or the cluster."
-    case "Age": "How long ago the \(kind) was created."
+    case "Age": "Time since the \(kind) was created."
     case "Created At": "When the \(kind) was created."
     default: "\(column.name) of the \(kind)."
     }

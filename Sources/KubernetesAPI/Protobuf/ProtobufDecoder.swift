@@ -12,7 +12,7 @@ public struct ProtobufDecoder {
     -> JSONValue
   {
     guard bytes.starts(with: ProtobufFacts.magic) else {
-      throw ProtobufError("it does not begin with the mark of Kubernetes' protobuf encoding")
+      throw ProtobufError("the Kubernetes protobuf magic number is missing")
     }
     var reader = ProtobufReader(bytes.dropFirst(ProtobufFacts.magic.count))
     var apiVersion = ""
@@ -38,7 +38,7 @@ public struct ProtobufDecoder {
         ? catalogue.type("io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions")
         : catalogue.type(
           group: parts.count == 2 ? parts[0] : "", version: parts.last ?? "", kind: kind)
-    else { throw ProtobufError("there is no kind \"\(kind)\" in version \"\(apiVersion)\"") }
+    else { throw ProtobufError("unknown kind \"\(kind)\" in version \"\(apiVersion)\"") }
     var object: JSONObject = ["kind": .string(kind), "apiVersion": .string(apiVersion)]
     let decoder = ProtobufDecoder(catalogue: catalogue)
     try decoder.read(raw, type.protobuf, type, into: &object, depth: 0)
@@ -68,7 +68,7 @@ public struct ProtobufDecoder {
       case nil: continue
       case .embedded(let inner):
         guard case .bytes(let bytes) = value else {
-          throw ProtobufError("field \(number) of \(type.shortName) is no message")
+          throw ProtobufError("field \(number) of \(type.shortName) is not a message")
         }
         try read(bytes, inner, type, into: &object, depth: depth)
       case .field(let position):
@@ -95,7 +95,7 @@ public struct ProtobufDecoder {
       }
       object[field.name] = .array(list)
     case .map(let element):
-      guard case .bytes(let entry) = value else { throw ProtobufError("a map is no message") }
+      guard case .bytes(let entry) = value else { throw ProtobufError("a map entry is not a message") }
       var pair = ProtobufReader(entry)
       var key = ""
       var content: JSONValue?
@@ -207,7 +207,7 @@ public struct ProtobufDecoder {
     depth: Int
   ) throws(ProtobufError) -> JSONValue {
     guard let schema = ProtobufFacts.Union.schema(catalogue) else {
-      throw ProtobufError("schemas are not known")
+      throw ProtobufError("the schemas are unavailable")
     }
     let isBool = union == .orBool
     if let single = texts[isBool ? 2 : 1]?.last {

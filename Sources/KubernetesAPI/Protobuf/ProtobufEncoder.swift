@@ -98,7 +98,7 @@ public struct ProtobufEncoder: Sendable {
     }
     if let special = type.special { return try self.special(value, special, type, depth: depth) }
     guard case .object(let object) = value else {
-      throw ProtobufError("a \(type.shortName) is no object")
+      throw ProtobufError("a \(type.shortName) must be an object")
     }
     var writer = ProtobufWriter()
     var embedded: [Member] = []
@@ -151,7 +151,7 @@ public struct ProtobufEncoder: Sendable {
     switch (type, value) {
     case (.string, .string(let text)): writer.string(text, field: number)
     case (.bytes, .string(let text)):
-      guard let bytes = Base64.decode(text) else { throw ProtobufError("bytes are no base64") }
+      guard let bytes = Base64.decode(text) else { throw ProtobufError("a bytes field is not valid base64") }
       writer.data(bytes, field: number)
     case (.boolean, .bool(let flag)): writer.boolean(flag, field: number)
     case (.integer, .int(let value)): writer.integer(value, field: number)
@@ -180,7 +180,7 @@ public struct ProtobufEncoder: Sendable {
         writer.message(entry, field: number)
       }
     case (_, .null): break
-    default: throw ProtobufError("field \(number) does not take the value that it has")
+    default: throw ProtobufError("field \(number) has a value of the wrong type")
     }
   }
 
@@ -193,7 +193,7 @@ public struct ProtobufEncoder: Sendable {
     case .time, .microTime:
       guard let text = value.stringValue, let time = Timestamp(parsing: text) else {
         if value.isNull { return writer }
-        throw ProtobufError("\(value.text) is no time")
+        throw ProtobufError("\(value.text) is not a valid timestamp")
       }
       writer.integer(time.seconds, field: 1)
       writer.integer((time.microseconds - time.seconds * 1_000_000) * 1_000, field: 2)
@@ -222,7 +222,7 @@ public struct ProtobufEncoder: Sendable {
     throws(ProtobufError) -> ProtobufWriter
   {
     guard let schema = ProtobufFacts.Union.schema(catalogue) else {
-      throw ProtobufError("schemas are not known")
+      throw ProtobufError("the schemas are unavailable")
     }
     var writer = ProtobufWriter()
     switch value {

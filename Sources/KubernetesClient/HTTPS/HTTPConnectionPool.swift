@@ -83,7 +83,7 @@ final class HTTPConnectionPool: Sendable {
         return nil
       }
       guard state.waiters.count < Self.maximumWaiting else {
-        throw HTTPFailure.neverSent("\(Self.maximumWaiting) requests are waiting already")
+        throw HTTPFailure.neverSent("\(Self.maximumWaiting) requests are already pending")
       }
       state.nextWaiter += 1
       return state.nextWaiter

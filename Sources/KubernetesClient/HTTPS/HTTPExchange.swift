@@ -41,9 +41,9 @@ enum HTTPFailure: Error, Sendable, CustomStringConvertible {
   var description: String {
     switch self {
     case .neverSent(let why): "cannot reach the server: \(why)"
-    case .lost(let why): "the connection was lost before the answer: \(why)"
-    case .timedOut(let seconds): "no answer within \(seconds) s"
-    case .tooLarge(let limit): "the answer exceeds \(limit) bytes"
+    case .lost(let why): "the connection was lost before the response: \(why)"
+    case .timedOut(let seconds): "no response within \(seconds) s"
+    case .tooLarge(let limit): "the response exceeds \(limit) bytes"
     }
   }
 }

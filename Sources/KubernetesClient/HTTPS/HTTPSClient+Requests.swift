@@ -70,7 +70,7 @@ extension HTTPSClient {
     guard let parsed else {
       throw APIStatus(
         code: 500, reason: "InternalError",
-        message: "the server answered \(answer.status) with a body that is not JSON")
+        message: "the server returned \(answer.status) with a body that is not JSON")
     }
     return parsed
   }
@@ -93,7 +93,7 @@ extension HTTPSClient {
       }
     return APIStatus(
       code: answer.status, reason: reason,
-      message: text.isEmpty ? "the server answered \(answer.status)" : text)
+      message: text.isEmpty ? "the server returned \(answer.status)" : text)
   }
 }
 
@@ -114,7 +114,7 @@ extension HTTPSClient: KubernetesClient {
     let list = try await object("GET", path)
     guard let version = list.at("metadata", "resourceVersion")?.stringValue else {
       throw APIStatus(
-        code: 500, reason: "InternalError", message: "the list of \(resource) has no version")
+        code: 500, reason: "InternalError", message: "the list of \(resource) has no resourceVersion")
     }
     return ObjectList(items: list["items"]?.arrayValue ?? [], resourceVersion: version)
   }

@@ -54,9 +54,9 @@ public struct LeaderElector: Sendable {
         try? await pause()
         continue
       }
-      logger.info("\(identity) leads")
+      logger.info("\(identity) became the leader")
       let result = await whileLeading(election, lead: lead)
-      logger.info("\(identity) leads no more")
+      logger.info("\(identity) is no longer the leader")
       if election.withLockedValue({ $0.leads(now: MonotonicClock.nowNanoseconds) }) {
         // Cancelled tasks cannot call the API, and giving the Lease back saves others the wait.
         // Where no majority is left the write would wait in vain, and a stop with it.
@@ -129,7 +129,7 @@ public struct LeaderElector: Sendable {
       // Somebody else wrote; the next look tells who.
       logger.debug("\(status)")
     } catch {
-      if !Task.isCancelled { logger.warning("the lease \(name): \(error)") }
+      if !Task.isCancelled { logger.warning("cannot acquire or renew lease \(name): \(error)") }
     }
   }
 
@@ -164,7 +164,7 @@ public struct LeaderElector: Sendable {
       lease["spec"] = record.spec
       _ = try await client.update(.leases, namespace: namespace, name: name, object: lease)
     } catch {
-      logger.warning("the lease \(name) could not be given back: \(error)")
+      logger.warning("cannot release lease \(name): \(error)")
     }
   }
 }

@@ -17,7 +17,7 @@ public final class NetworkPolicies: Sendable {
     var changes = 0
     /// How many of them the rules in force know of.
     var enforced = 0
-    var problem = "pods and namespaces are not known yet"
+    var problem = "the pod and namespace caches have not synced yet"
 
     func isSelected(_ pod: PolicyPod) -> Bool { policies.values.contains { $0.selects(pod) } }
   }
@@ -87,7 +87,7 @@ public final class NetworkPolicies: Sendable {
       let (enforced, problem) = state.withLock { ($0.enforced, $0.problem) }
       if enforced >= wanted { return }
       if ContinuousClock.now > deadline {
-        throw Failure(description: "its network policies are not in force: \(problem)")
+        throw Failure(description: "its network policies are not enforced: \(problem)")
       }
       try await Task.sleep(for: .milliseconds(5))
     }
@@ -101,7 +101,7 @@ public final class NetworkPolicies: Sendable {
     let deadline = ContinuousClock.now + .seconds(Self.patienceSeconds)
     while !objects.isSynced, !Task.isCancelled {
       if ContinuousClock.now > deadline {
-        return logger.error("network policies can't be read: pods start without them")
+        return logger.error("cannot read network policies; pods start without them")
       }
       try? await Task.sleep(for: .milliseconds(5))
     }
@@ -161,7 +161,7 @@ public final class NetworkPolicies: Sendable {
       if !text.isEmpty { try await NFT.apply(text) }
       state.withLock { $0.enforced = count }
     } catch {
-      logger.error("the rules for network policies can't be written: \(error)")
+      logger.error("cannot apply network policy rules: \(error)")
       state.withLock { $0.problem = "\(error)" }
       // Perhaps others are in force than those that were written: then all are made anew.
       table = PolicyTable()

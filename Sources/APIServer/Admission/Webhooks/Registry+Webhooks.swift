@@ -144,7 +144,7 @@ extension Registry {
     } catch {
       let problem = "failed calling webhook \(GoFormat.quoted(webhook.name)): \(error.message)"
       if webhook.ignoresFailures {
-        logger.warning("\(problem); its failurePolicy lets the write pass")
+        logger.warning("\(problem); allowing the write because failurePolicy is Ignore")
         return nil
       }
       throw .internalError(problem)

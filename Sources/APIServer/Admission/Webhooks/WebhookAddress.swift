@@ -41,7 +41,7 @@ struct WebhookAddress: Sendable, Hashable {
       host = try Self.host(of: found, port: port, url: url)
     case .url(let text):
       guard let parsed = WebAddress(parsing: text), parsed.scheme == "https" else {
-        throw Problem(message: "\(text) is no URL of https", url: text)
+        throw Problem(message: "\(text) is not an https URL", url: text)
       }
       host = parsed.hostname
       port = Int(parsed.port) ?? 443
