@@ -39,12 +39,22 @@ public struct ProcessIdentity: Sendable, Hashable {
 
   // MARK: Files
 
-  /// What a pid file holds: number and start time.
-  public var text: String { "\(pid) \(startTime)\n" }
+  /// The boot and PID namespace of this process. Outside them, a pid and start time can match an
+  /// unrelated process.
+  static let localScope: String = {
+    let boot = (try? AtomicFile.read("/proc/sys/kernel/random/boot_id")) ?? ""
+    let namespace = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/pid")
+    return "\(boot.trimmingCharacters(in: .whitespacesAndNewlines))/\(namespace ?? "")"
+  }()
 
+  /// The contents of a pid file: pid, start time and scope.
+  public var text: String { "\(pid) \(startTime) \(Self.localScope)\n" }
+
+  /// Nil for a process of another host, boot or PID namespace. Older builds wrote no scope.
   public init?(text: String) {
     let fields = text.split { $0 == " " || $0 == "\n" }
-    guard fields.count == 2, let pid = Int32(fields[0]), pid > 0,
+    guard fields.count == 2 || (fields.count == 3 && fields[2] == Self.localScope),
+      let pid = Int32(fields[0]), pid > 0,
       let startTime = UInt64(fields[1])
     else { return nil }
     self.init(pid: pid, startTime: startTime)

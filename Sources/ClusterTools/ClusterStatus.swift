@@ -164,7 +164,7 @@ public struct ClusterStatus: Sendable {
 public struct ClusterClients: Sendable {
   public let endpoint: HTTPSClient
   public let servers: [(id: Int, address: String, client: HTTPSClient)]
-  private let home: TaffrailHome
+  let home: TaffrailHome
   private let certificates: CertificateSet
   private let peerAddresses: [Int: String]
 

@@ -54,10 +54,16 @@ public struct FailoverDrill: Sendable {
 
   public func run(report progress: @escaping @Sendable (String) -> Void) async throws -> Report {
     let status = await clients.status()
-    guard let leader = status.leader, let pid = leader.pid, pid > 1 else {
+    guard let leader = status.leader else {
       throw Failure(
         description: "no server says that it leads; see `taffrail cluster status`, and"
           + " `taffrail up` to start the cluster")
+    }
+    guard let process = leader.localProcess(home: clients.home) else {
+      throw Failure(
+        description: "the leader, replica \(leader.id) at \(leader.address), is not a process of "
+          + "this host, so no signal was sent; run this command on the leader's host, in its "
+          + "container if it has one")
     }
     let namespace = "failover-\(String(UInt32.random(in: 0 ... .max), radix: 36))"
     _ = try await clients.endpoint.create(
@@ -65,7 +71,7 @@ public struct FailoverDrill: Sendable {
       object: ["apiVersion": "v1", "kind": "Namespace", "metadata": ["name": .string(namespace)]])
     do {
       let report = try await drill(
-        leader: leader, pid: Int32(clamping: pid), namespace: namespace, progress: progress)
+        leader: leader, process: process, namespace: namespace, progress: progress)
       try? await clients.endpoint.delete(
         .namespaces, namespace: nil, name: namespace, options: DeleteOptions())
       return report
@@ -77,9 +83,10 @@ public struct FailoverDrill: Sendable {
   }
 
   private func drill(
-    leader: ClusterStatus.Replica, pid: Int32, namespace: String,
+    leader: ClusterStatus.Replica, process: ProcessIdentity, namespace: String,
     progress: @escaping @Sendable (String) -> Void
   ) async throws -> Report {
+    let pid = process.pid
     let record = DrillRecord()
     let start = try await clients.endpoint.list(
       .configMaps, namespace: namespace, options: ListOptions())
@@ -100,11 +107,12 @@ public struct FailoverDrill: Sendable {
 
     let killed = ContinuousClock.now
     record.state.withLock { $0.killed = killed }
-    guard Foundation.kill(pid, fault.signal) == 0 else {
+    guard process.signal(fault.signal) else {
+      let reason = process.isRunning ? "run this command as its owner or as root" : "it has exited"
       throw Failure(
-        description: "process \(pid) can't be \(fault.done): \(String(cString: strerror(errno)))")
+        description: "process \(pid) can't be \(fault.done): \(reason)")
     }
-    defer { if fault == .silence { _ = Foundation.kill(pid, SIGCONT) } }
+    defer { if fault == .silence { process.signal(SIGCONT) } }
     func since(_ moment: ContinuousClock.Instant) -> Double {
       Double((moment - killed).components.attoseconds) / 1e15
         + Double((moment - killed).components.seconds) * 1e3
@@ -132,7 +140,7 @@ public struct FailoverDrill: Sendable {
       report.failoverMilliseconds = since(first)
       report.timeline.append(("first write", since(first)))
     }
-    if fault == .silence { _ = Foundation.kill(pid, SIGCONT) }
+    if fault == .silence { process.signal(SIGCONT) }
     if awaitsReturn {
       let back = try await waitForReturn(of: leader, oldPid: Int64(pid))
       report.timeline.append(("\(fault.done) replica back, pid \(back.pid)", since(back.answered)))

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import EventStore
 import Foundation
 import JSONDocument
@@ -5,6 +6,10 @@ import Raft
 
 /// What a server says of its replica at `/taffrail/status`.
 public enum ServerStatus {
+  /// Lets a client verify that `pid` names this process on its own host before signalling it.
+  private static let process: String =
+    ProcessIdentity.running(pid: getpid())?.text.trimmingCharacters(in: .newlines) ?? ""
+
   public static func json(of replica: Replica) async -> JSONValue {
     guard let status = await replica.status() else {
       return ["pid": .int(Int64(getpid())), "role": "stopped"]
@@ -13,6 +18,7 @@ public enum ServerStatus {
     return .object([
       "id": number(status.id),
       "pid": .int(Int64(getpid())),
+      "process": .string(process),
       "role": .string(status.role.rawValue),
       "term": number(status.term),
       "leader": number(status.leader),
