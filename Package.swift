@@ -72,10 +72,14 @@ let package = Package(
     // TLS credentials that follow their files.
     .target(name: "TLSCredentials", dependencies: [nioSSL, logging]),
 
+    // The open file limit, and the log of saturated listeners.
+    .target(name: "ConnectionLimits", dependencies: [nio, nioPosix, logging]),
+
     // The store.
     .target(
       name: "EventStore",
       dependencies: [
+        "ConnectionLimits",
         "SeededRuns", "Raft", "Keyspace", "EventLog", "ChildProcesses", "MetricFamilies", "CSQLite",
         "CLZ4", "CMalloc", "TLSCredentials", nio, nioPosix, nioSSL, x509, logging, nioLocks, nioTLS,
       ]),
@@ -97,6 +101,7 @@ let package = Package(
     .target(
       name: "APIServer",
       dependencies: [
+        "ConnectionLimits",
         "HTTPRelay", "KubernetesAPI", "JSONDocument", "Keyspace", "MetricFamilies", "CZlib", nio,
         nioPosix, nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto,
         cryptoExtras, yams, logging, "TLSCredentials",
@@ -126,17 +131,20 @@ let package = Package(
     .target(
       name: "ServiceProxy",
       dependencies: [
+        "ConnectionLimits",
         "ChildProcesses", "PodNetwork", "KubernetesClient", "KubernetesAPI", "JSONDocument", nio,
         nioPosix, nioHTTP1, logging,
       ]),
     .target(
       name: "ClusterDNS",
       dependencies: [
+        "ConnectionLimits",
         "KubernetesClient", "KubernetesAPI", "JSONDocument", nio, nioPosix, logging,
       ]),
     .target(
       name: "Kubelet",
       dependencies: [
+        "ConnectionLimits",
         "ChildProcesses", "MetricFamilies", "ContainerRuntime", "HTTPRelay", "PodNetwork",
         "ServiceProxy", "ClusterDNS", "KubernetesClient", "KubernetesAPI", "JSONDocument", nio,
         nioPosix, nioSSL, nioHTTP1, x509, crypto, logging, "TLSCredentials",
@@ -158,6 +166,7 @@ let package = Package(
     .target(
       name: "LocalCluster",
       dependencies: [
+        "ClusterDNS", "ConnectionLimits",
         "ChildProcesses", "ClusterConfiguration", "HTTPRelay", "KubernetesClient", "KubernetesAPI",
         "JSONDocument", "PodNetwork", nio, nioPosix, nioSSL, nioHTTP1,
         nioLocks, logging,
@@ -177,6 +186,7 @@ let package = Package(
     .executableTarget(
       name: "taffrail",
       dependencies: [
+        "ConnectionLimits",
         "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane", "LocalCluster", "Kubelet",
         "EventStore", "EventLog", "StoreSimulation", "ClusterConfiguration", "KubernetesClient",
         "APIServer", "JSONDocument", "Keyspace", "KubernetesAPI", "Raft", logging,
@@ -236,7 +246,8 @@ let package = Package(
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
       ]),
-    .testTarget(name: "PodNetworkTests", dependencies: ["PodNetwork", "JSONDocument"]),
+    .testTarget(
+      name: "PodNetworkTests", dependencies: ["ChildProcesses", "PodNetwork", "JSONDocument"]),
     .testTarget(
       name: "ServiceProxyTests",
       dependencies: [
@@ -264,6 +275,7 @@ let package = Package(
     .testTarget(
       name: "LocalClusterTests",
       dependencies: [
+        "ChildProcesses",
         "LocalCluster", "ClusterConfiguration", "KubernetesClient", nio, nioPosix, nioSSL, nioHTTP1,
         nioLocks,
       ]),
@@ -273,10 +285,11 @@ let package = Package(
     // the executable's linker settings.
     .testTarget(
       name: "EndToEndTests", dependencies: ["ChildProcesses"],
-      exclude: ["Clients", "Registry"]),
+      exclude: ["Clients", "Host", "Registry"]),
     .testTarget(
       name: "ServerProcessTests",
       dependencies: [
+        "ConnectionLimits",
         "ChildProcesses", "JSONDocument", "KubernetesAPI", "KubernetesClient", nio, nioPosix,
         nioSSL, nioLocks,
       ], exclude: ["KubectlTour"]),

@@ -46,7 +46,6 @@ public final class APIServer: Sendable {
     clusterChange: ClusterChange? = nil, logger: Logger
   ) async throws -> APIServer {
     let settings = try RegistryConfiguration(configuration)
-    FileDescriptors.raiseLimit()
     let tls = try ServingTLS.reloading(configuration)
     let keyPath = configuration.serviceAccountKeyPath
     let tokens = ServiceAccountTokens(

@@ -1,3 +1,4 @@
+import ConnectionLimits
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -21,6 +22,7 @@ struct HealthServer: Sendable {
     -> HealthServer
   {
     let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+      .reportingSaturation(to: SaturationLog(listener: "the health check server"))
       .serverChannelOption(.backlog, value: 128)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelInitializer { channel in

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ConnectionLimits
 
 @main
 struct Taffrail: AsyncParsableCommand {
@@ -26,6 +27,7 @@ struct Taffrail: AsyncParsableCommand {
 
   static func main() async {
     MemoryAllocator.tune(CommandLine.arguments)
+    OpenFileLimit.raise()
     await main(nil)
   }
 }

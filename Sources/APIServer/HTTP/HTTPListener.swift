@@ -1,3 +1,4 @@
+import ConnectionLimits
 import HTTPRelay
 import Logging
 import NIOCore
@@ -31,6 +32,7 @@ final class HTTPListener: Sendable {
       timeouts: LoopTimeouts(group),
       rooms: BodyRooms(Array(group.makeIterator()), limits: limits, decide: decideEarly))
     let bootstrap = ServerBootstrap(group: group)
+      .reportingSaturation(to: connections.saturation)
       .serverChannelOption(.backlog, value: 1024)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelOption(.socketOption(.so_keepalive), value: 1)

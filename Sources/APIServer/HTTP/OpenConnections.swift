@@ -1,3 +1,4 @@
+import ConnectionLimits
 import NIOCore
 import Synchronization
 
@@ -30,6 +31,7 @@ final class OpenConnections: Sendable {
   let executors: LoopExecutors
   let timeouts: LoopTimeouts
   let rooms: BodyRooms
+  let saturation = SaturationLog(listener: "the API server")
 
   init(maximum: Int, executors: LoopExecutors, timeouts: LoopTimeouts, rooms: BodyRooms) {
     self.maximum = maximum
@@ -51,7 +53,12 @@ final class OpenConnections: Sendable {
       return (isTaken, isCrowded ? Array(state.channels.values) : [])
     }
     if !crowd.isEmpty { makeRoom(among: crowd) }
-    guard isTaken else { return false }
+    guard isTaken else {
+      if !state.withLock({ $0.isStopping }) {
+        saturation.rejected(maximum: maximum, isFileLimit: maximum < FileDescriptors.ceiling)
+      }
+      return false
+    }
     channel.closeFuture.whenComplete { _ in
       self.state.withLock { $0.channels[ObjectIdentifier(channel)] = nil }
     }

@@ -1,3 +1,4 @@
+import ConnectionLimits
 import Foundation
 
 /// Bounds on what one client may send, take and leave lying about.
@@ -53,24 +54,8 @@ public struct HTTPLimits: Sendable {
 enum FileDescriptors {
   /// Kept for files, peers and clients of this process's own.
   private static let reserved = 256
+  /// The maximum where descriptors are plentiful.
+  static let ceiling = 10_000
 
-  private static func limit() -> rlimit? {
-    var limit = rlimit()
-    let resource = __rlimit_resource_t(UInt32(RLIMIT_NOFILE.rawValue))
-    return getrlimit(resource, &limit) == 0 ? limit : nil
-  }
-
-  /// Shells give 1,024 though the system would allow more; a server may take what it may.
-  static func raiseLimit() {
-    guard var limit = limit(), limit.rlim_cur < limit.rlim_max else { return }
-    limit.rlim_cur = min(limit.rlim_max, 65_536)
-    _ = setrlimit(__rlimit_resource_t(UInt32(RLIMIT_NOFILE.rawValue)), &limit)
-  }
-
-  static var connections: Int {
-    guard let limit = limit() else { return 512 }
-    // As it will be once raised.
-    let most = Int(clamping: max(limit.rlim_cur, min(limit.rlim_max, 65_536)))
-    return max(64, min(10_000, most - reserved))
-  }
+  static var connections: Int { max(64, min(ceiling, OpenFileLimit.raise() - reserved)) }
 }

@@ -1,3 +1,4 @@
+import ConnectionLimits
 import Foundation
 import Logging
 import NIOConcurrencyHelpers
@@ -94,6 +95,7 @@ final class PeerTransport: @unchecked Sendable {
     let port = configuration.listenPort
     do {
       let channel = try await ServerBootstrap(group: group)
+        .reportingSaturation(to: SaturationLog(listener: "the peer listener"))
         .serverChannelOption(.backlog, value: 64)
         .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
         .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)

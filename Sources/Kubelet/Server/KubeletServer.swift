@@ -1,3 +1,4 @@
+import ConnectionLimits
 import HTTPRelay
 import NIOCore
 import NIOHTTP1
@@ -57,6 +58,7 @@ public final class KubeletServer: Sendable {
       ]
     ) { try tlsContext(configuration) }
     let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+      .reportingSaturation(to: SaturationLog(listener: "the kubelet"))
       .serverChannelOption(.backlog, value: 128)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelInitializer { channel in

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ConnectionLimits
 import HTTPRelay
 import NIOConcurrencyHelpers
 import NIOCore
@@ -14,6 +15,8 @@ import Synchronization
 public final class EndpointProxy: Sendable {
   /// Above this, new connections are closed at once.
   public static let maximumConnections = 8192
+  /// File descriptors kept for listeners, health checks and event loops.
+  private static let reservedDescriptors = 64 + 4 * System.coreCount
   static let patienceMilliseconds: Int64 = 1_000
   static let retryMilliseconds: Int64 = 25
   static let connectTimeoutMilliseconds: Int64 = 500
@@ -25,21 +28,30 @@ public final class EndpointProxy: Sendable {
   /// How often something came from each server.
   private let reads: [ReadCounter.Count]
   private let connectionCount = NIOLockedValueBox(0)
+  /// A relayed connection needs two file descriptors.
+  private let connectionLimit = max(
+    16,
+    min(
+      EndpointProxy.maximumConnections,
+      (OpenFileLimit.raise() - EndpointProxy.reservedDescriptors) / 2))
+  private let saturation: SaturationLog
   private let start = NIODeadline.now()
   private let checkTimeoutMilliseconds: Int64
 
   public convenience init(
-    backends: [HostPort], group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
+    backends: [HostPort], group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+    log: (@Sendable (String) -> Void)? = nil
   ) {
     self.init(
       backends: backends, group: group,
-      checkTimeoutMilliseconds: HealthCheck.timeoutMilliseconds)
+      checkTimeoutMilliseconds: HealthCheck.timeoutMilliseconds, log: log)
   }
 
   init(
     backends: [HostPort], group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
-    checkTimeoutMilliseconds: Int64
+    checkTimeoutMilliseconds: Int64, log: (@Sendable (String) -> Void)? = nil
   ) {
+    saturation = SaturationLog(listener: "the endpoint", write: log)
     self.checkTimeoutMilliseconds = checkTimeoutMilliseconds
     precondition(!backends.isEmpty)
     self.group = group
@@ -53,6 +65,7 @@ public final class EndpointProxy: Sendable {
   /// - Throws: `IOError` where the address can't be had.
   public func listen(on address: HostPort) async throws -> any Channel {
     try await ServerBootstrap(group: group)
+      .reportingSaturation(to: saturation)
       .serverChannelOption(.backlog, value: 1024)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelOption(.allowRemoteHalfClosure, value: true)
@@ -130,11 +143,13 @@ public final class EndpointProxy: Sendable {
 
   private func accept(_ client: any Channel) {
     let isAdmitted = connectionCount.withLockedValue { count in
-      guard count < Self.maximumConnections else { return false }
+      guard count < connectionLimit else { return false }
       count += 1
       return true
     }
     guard isAdmitted else {
+      saturation.rejected(
+        maximum: connectionLimit, isFileLimit: connectionLimit < Self.maximumConnections)
       client.close(promise: nil)
       return
     }

@@ -15,7 +15,7 @@ public enum EndpointRun {
     configuration: ClusterConfiguration, log: @escaping @Sendable (String) -> Void,
     waitForStop: @Sendable () async -> Void
   ) async throws {
-    let proxy = EndpointProxy(backends: configuration.servers.map(\.apiAddress))
+    let proxy = EndpointProxy(backends: configuration.servers.map(\.apiAddress), log: log)
     let address = configuration.endpointAddress
     let listener: any Channel
     do {

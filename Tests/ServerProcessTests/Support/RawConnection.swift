@@ -61,6 +61,18 @@ final class RawConnection: Sendable {
 
   func close() { channel.close(promise: nil) }
 
+  var isOpen: Bool { channel.isActive }
+
+  /// Waits for `text`; false if the connection closes first or a minute passes.
+  func receives(_ text: String) async throws -> Bool {
+    let deadline = ContinuousClock.now + .seconds(60)
+    while !state.withLockedValue({ String(decoding: $0.received, as: UTF8.self).contains(text) }) {
+      guard isOpen, ContinuousClock.now < deadline else { return false }
+      try await Task.sleep(for: .milliseconds(2))
+    }
+    return true
+  }
+
   /// Waits until the other side has closed, and returns what it had sent.
   func untilClosed() async throws -> [UInt8] {
     let limit = channel.eventLoop.scheduleTask(in: .seconds(60)) { [channel, state] in
