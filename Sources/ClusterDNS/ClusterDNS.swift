@@ -1,3 +1,4 @@
+import ConnectionLimits
 import KubernetesClient
 import NIOCore
 import NIOPosix
@@ -132,7 +133,9 @@ public final class ClusterDNS: Sendable {
     on group: MultiThreadedEventLoopGroup, idleTimeout: TimeAmount
   ) async throws -> any Channel {
     let connections = ConnectionCount(maximum: maximumConnections)
+    let saturation = SaturationLog(listener: "the DNS server")
     return try await ServerBootstrap(group: group)
+      .reportingSaturation(to: saturation)
       .serverChannelOption(.backlog, value: 128)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       // Above the largest answer, since a client that falls behind is cut off.
@@ -140,7 +143,10 @@ public final class ClusterDNS: Sendable {
         .writeBufferWaterMark, value: .init(low: 64 * 1024, high: 256 * 1024)
       )
       .childChannelInitializer { channel in
-        guard connections.add(channel) else { return channel.close() }
+        guard connections.add(channel) else {
+          saturation.rejected(maximum: maximumConnections)
+          return channel.close()
+        }
         return channel.eventLoop.makeCompletedFuture {
           let pipeline = channel.pipeline.syncOperations
           try pipeline.addHandler(IdleStateHandler(allTimeout: idleTimeout))
@@ -153,7 +159,10 @@ public final class ClusterDNS: Sendable {
 
   /// Those of the machine, apart from this server itself: it would ask itself for ever.
   private static func resolvers(_ configuration: Configuration) -> [SocketAddress] {
-    ResolverConfiguration.read(path: configuration.resolverPath).nameServers
+    let file = ResolverConfiguration.read(path: configuration.resolverPath)
+    // Where a loopback resolver was replaced, its address leads back to this server.
+    let isReplaced = configuration.resolverPath != ResolverConfiguration.path
+    return (isReplaced ? file.routableNameServers : file.nameServers)
       .filter { $0 != configuration.address && $0 != configuration.clusterIP }
       .compactMap { try? SocketAddress(ipAddress: $0, port: 53) }
   }

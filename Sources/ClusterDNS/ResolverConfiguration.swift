@@ -17,7 +17,8 @@ public struct ResolverConfiguration: Sendable, Hashable {
       switch words.first {
       case "nameserver": nameServers += words.dropFirst().prefix(1)
       // The last of these lines counts.
-      case "search", "domain": searchDomains = Array(words.dropFirst())
+      // `search .` means no search domain.
+      case "search", "domain": searchDomains = words.dropFirst().filter { $0 != "." }
       case "options": options += words.dropFirst()
       default: break
       }

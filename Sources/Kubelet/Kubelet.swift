@@ -19,8 +19,6 @@ public final class Kubelet: Sendable {
 
   /// - Throws: `KubeConfigurationError` or `ContainerRuntimeError` for what can't be used.
   public init(configuration: KubeletConfiguration) throws {
-    var configuration = configuration
-    configuration.resolver = .read()
     self.configuration = configuration
     client = try HTTPSClient(
       configuration: try KubeConfiguration.load(path: configuration.kubeconfig),
@@ -155,7 +153,8 @@ public final class Kubelet: Sendable {
       return try await ClusterDNS.start(
         ClusterDNS.Configuration(
           address: configuration.address, domain: configuration.clusterDomain,
-          clusterIP: configuration.clusterDNS, podRange: configuration.clusterPodRange),
+          clusterIP: configuration.clusterDNS, podRange: configuration.clusterPodRange,
+          resolverPath: configuration.resolverPath),
         services: proxy.services, slices: proxy.slices)
     } catch {
       logger.error(

@@ -26,8 +26,8 @@ public struct KubeletConfiguration: Sendable {
   public var clusterDomain: String
   /// Whether this node answers DNS queries for the cluster, see `ClusterDNS`.
   public var servesDNS: Bool
-  /// The machine's own, which pods get with the DNS policy `Default`.
-  var resolver = ResolverConfiguration()
+  /// The resolv.conf for pods with the DNS policy `Default` and for queries outside the cluster.
+  public var resolverPath: String
   var logs = PodLogs()
   /// The cgroup below which those of pods are made.
   public var cgroupRoot: String
@@ -40,7 +40,7 @@ public struct KubeletConfiguration: Sendable {
     labels: [String: String] = [:], clusterDNS: String = "",
     clusterDomain: String = "cluster.local", servesDNS: Bool = false,
     cgroupRoot: String = "/taffrail",
-    maximumPods: Int = 110
+    maximumPods: Int = 110, resolverPath: String? = nil
   ) {
     self.nodeName = nodeName
     self.address = address
@@ -59,6 +59,7 @@ public struct KubeletConfiguration: Sendable {
     self.servesDNS = servesDNS
     self.cgroupRoot = cgroupRoot
     self.maximumPods = maximumPods
+    self.resolverPath = resolverPath ?? HostResolver().path
   }
 
   /// Holds the folders that are persistent volumes.

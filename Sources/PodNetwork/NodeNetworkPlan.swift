@@ -4,7 +4,7 @@
 /// through the node that owns it; the host routes the service range through the first node, whose
 /// proxy translates it. What is not routed to a node falls into a blackhole, so no packet to a pod
 /// or service range ever leaves the machine. All else goes out through the host
-/// (`NodeNetworkPlan+Outbound.swift`).
+/// (`HostNetwork`).
 ///
 /// The names carry the cluster's id, so that clusters side by side do not meet. All commands may
 /// be run again.
@@ -31,6 +31,11 @@ public struct NodeNetworkPlan: Sendable, Hashable {
   public var podRange: IPv4Network
   public var serviceRange: IPv4Network
   public var nodes: [Node]
+  /// The API endpoint's port on `hostAddress`, which the host's firewall must accept from nodes.
+  public var endpointPort: Int?
+  /// Loopback nameservers of the host's resolv.conf. They do not exist in a node's namespace, so
+  /// queries to them, such as containerd's, are redirected to the node's own DNS server.
+  public var redirectedResolvers: [String] = []
 
   public init(
     cluster: String, hostAddress: String, nodeNetwork: IPv4Network, podRange: IPv4Network,
@@ -48,6 +53,10 @@ public struct NodeNetworkPlan: Sendable, Hashable {
 
   public var bridge: String { "tf\(cluster)" }
 
+  static func isBridgeName(_ name: String) -> Bool {
+    name.count == 8 && name.hasPrefix("tf") && name.dropFirst(2).allSatisfy(\.isHexDigit)
+  }
+
   public static func namespace(cluster: String, node: String) -> String {
     "taffrail-\(cluster)-\(node)"
   }
@@ -62,17 +71,18 @@ public struct NodeNetworkPlan: Sendable, Hashable {
   static let routeMetric = 100
   static let blackholeMetric = 4_000_000
 
-  /// Commands that make the network.
+  var createBridge: Command { .making("ip link add \(bridge) type bridge") }
+
+  /// Commands that make the network, without a way out of the host.
   public var up: [Command] {
     var commands: [Command] = [
-      .making("ip link add \(bridge) type bridge"),
+      createBridge,
       .making("ip address replace \(hostAddress)/\(nodeNetwork.prefixLength) dev \(bridge)"),
       .making("ip link set \(bridge) up"),
     ]
     for range in [podRange, serviceRange] {
       commands.append(.making("ip route replace blackhole \(range) metric \(Self.blackholeMetric)"))
     }
-    commands += outbound
     for index in nodes.indices { commands += up(node: index) }
     for node in nodes {
       commands.append(
@@ -118,8 +128,24 @@ public struct NodeNetworkPlan: Sendable, Hashable {
           + ["-q", "-w"] + settings))
     commands.append(
       Command(
-        ["ip", "netns", "exec", namespace, "nft", "-f", "-"], input: guardRules))
+        ["ip", "netns", "exec", namespace, "nft", "-f", "-"],
+        input: guardRules + resolverRules(node)))
     return commands
+  }
+
+  private func resolverRules(_ node: Node) -> String {
+    let reset = "table ip taffrail-resolver\ndelete table ip taffrail-resolver\n"
+    guard !redirectedResolvers.isEmpty else { return reset }
+    return reset + """
+      table ip taffrail-resolver {
+        chain output {
+          type nat hook output priority -101; policy accept;
+          ip daddr { \(redirectedResolvers.joined(separator: ", ")) } \
+      meta l4proto { tcp, udp } th dport 53 dnat to \(node.address)
+        }
+      }
+
+      """
   }
 
   /// What no service claimed would go round in circles: out through lo and in again.
@@ -153,14 +179,18 @@ public struct NodeNetworkPlan: Sendable, Hashable {
   }
 
   /// Commands that remove the network, nodes included.
-  public var down: [Command] {
+  public var down: [Command] { removeDevices + removeBlackholes }
+
+  var removeDevices: [Command] {
     var commands = nodes.indices.flatMap { down(node: $0) }
     commands.append(.removing("ip link delete \(bridge)"))
-    commands.append(.removing("nft delete table ip \(outboundTable)"))
-    for range in [podRange, serviceRange] {
-      commands.append(
-        .removing("ip route delete blackhole \(range) metric \(Self.blackholeMetric)"))
-    }
+    commands.append(.removing("nft delete table ip \(hostTable)"))
     return commands
+  }
+
+  var removeBlackholes: [Command] {
+    [podRange, serviceRange].map {
+      .removing("ip route delete blackhole \($0) metric \(Self.blackholeMetric)")
+    }
   }
 }

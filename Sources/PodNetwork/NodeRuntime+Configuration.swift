@@ -21,11 +21,16 @@ extension NodeRuntime {
   /// off need kernel parts that few machines have, and only log that they miss them. The network
   /// namespaces of pods are mounted below the state folder, where `destroy()` finds them. In them
   /// everybody may listen on ports below 1024 and send pings, as from containerd 2.0 on.
+  ///
+  /// containerd 1.6, 1.7 and 2.x all read version 2. Three settings are for 2.x, which otherwise
+  /// imports the host's drop-in files, takes over the host's NRI socket, and pulls through the
+  /// transfer service, which does not accept a list of registry directories.
   public var containerdConfiguration: String {
     let cri = "plugins.\"io.containerd.grpc.v1.cri\""
     let runc = "\(cri).containerd.runtimes.runc"
     return """
       version = 2
+      imports = []
       root = \(Self.quoted("\(directory)/containerd"))
       state = \(Self.quoted("\(runDirectory)/containerd"))
       disabled_plugins = [
@@ -40,6 +45,12 @@ extension NodeRuntime {
       [grpc]
         address = \(Self.quoted(socketPath))
 
+      [plugins."io.containerd.nri.v1.nri"]
+        disable = true
+
+      [plugins."io.containerd.cri.v1.images"]
+        use_local_image_pull = true
+
       [\(cri)]
         sandbox_image = \(Self.quoted(Self.sandboxImage))
         restrict_oom_score_adj = true
@@ -52,7 +63,7 @@ extension NodeRuntime {
         config_path = \(Self.quoted(registryFolders.joined(separator: ":")))
 
       [\(cri).cni]
-        bin_dir = "/usr/lib/cni"
+        bin_dir = \(Self.quoted(CNIPlugins.directory()))
         conf_dir = \(Self.quoted(cniDirectory))
 
       [\(runc)]

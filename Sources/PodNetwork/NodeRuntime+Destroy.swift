@@ -32,6 +32,8 @@ extension NodeRuntime {
     removeCgroups()
     removeNetworkRecords()
     try remove(runDirectory)
+    // Succeeds for the cluster's last node.
+    rmdir("/run/taffrail-\(cluster)")
     // What the containers were is gone with them; images would be kept, but containerd's
     // records of containers and snapshots would point to nothing that runs.
     if removingState {

@@ -35,6 +35,13 @@ struct KubeletCommand: AsyncParsableCommand {
   @Option(help: "Play this many nodes instead of running one.") var hollow: Int?
   @Option(help: "What the names of hollow nodes begin with.") var namePrefix: String = "hollow-"
 
+  @Option(
+    help: """
+      resolv.conf for pods and cluster DNS. Defaults to /etc/resolv.conf, or to the upstream list \
+      of its resolver if that is on loopback.
+      """)
+  var resolvConf: String?
+
   func validate() throws {
     if let hollow {
       guard (1...10_000).contains(hollow) else {
@@ -49,6 +56,9 @@ struct KubeletCommand: AsyncParsableCommand {
       throw ValidationError("\(option) is missing (only --hollow goes without it)")
     }
     guard (0...65535).contains(port) else { throw ValidationError("--port is 0 to 65535") }
+    if let resolvConf, !FileManager.default.isReadableFile(atPath: resolvConf) {
+      throw ValidationError("--resolv-conf: cannot read \(resolvConf); check the path")
+    }
     _ = try labels()
   }
 
@@ -84,7 +94,8 @@ struct KubeletCommand: AsyncParsableCommand {
         runtimeEndpoint: runtime, podRange: podRange, clusterPodRange: clusterPodRange,
         servingCertificate: servingCert, servingKey: servingKey, clientAuthority: clientCa,
         port: port, labels: try labels(), clusterDNS: clusterDNS, clusterDomain: clusterDomain,
-        servesDNS: serveDNS, cgroupRoot: cgroupRoot, maximumPods: maxPods))
+        servesDNS: serveDNS, cgroupRoot: cgroupRoot, maximumPods: maxPods,
+        resolverPath: resolvConf))
     try await Signals.untilStopped { try await kubelet.run() }
   }
 }

@@ -8,14 +8,14 @@ import Testing
 /// What a pod is called, and whom it asks for the names of others.
 struct PodNamesTests {
   static func configuration() -> KubeletConfiguration {
-    var configuration = KubeletConfiguration(
+    KubeletConfiguration(
       nodeName: "worker-1", address: "172.29.66.11", kubeconfig: "", rootDirectory: "/",
       runtimeEndpoint: "", podRange: "10.244.1.0/24", clusterPodRange: "10.244.0.0/16",
       servingCertificate: "", servingKey: "", clientAuthority: "", clusterDNS: "10.96.0.10")
-    configuration.resolver = ResolverConfiguration(
-      parsing: "nameserver 192.0.2.1\nsearch example.com\noptions edns0")
-    return configuration
   }
+
+  static let host = ResolverConfiguration(
+    parsing: "nameserver 127.0.0.1\nnameserver 192.0.2.1\nsearch example.com .\noptions edns0")
 
   func pod(_ spec: String, name: String = "web-0") throws -> PodView {
     PodView(
@@ -104,14 +104,15 @@ struct PodNamesTests {
     ),
   ])
   func choosesTheResolver(spec: String, servers: String, domains: String, options: String) throws {
-    let found = try #require(PodResolver.configuration(try pod(spec), Self.configuration()))
+    let found = PodResolver.configuration(try pod(spec), Self.configuration(), host: Self.host)
     #expect(found.nameServers.joined(separator: " ") == servers)
     #expect(found.searchDomains.joined(separator: " ") == domains)
     #expect(found.options.joined(separator: " ") == options)
   }
 
   @Test(arguments: [#""dnsPolicy":"Default""#, #""hostNetwork":true"#])
-  func leavesTheMachinesResolver(spec: String) throws {
-    #expect(PodResolver.configuration(try pod(spec), Self.configuration()) == nil)
+  func usesRoutableHostResolvers(spec: String) throws {
+    let found = PodResolver.configuration(try pod(spec), Self.configuration(), host: Self.host)
+    #expect(found.nameServers == ["192.0.2.1"] && found.searchDomains == ["example.com"])
   }
 }

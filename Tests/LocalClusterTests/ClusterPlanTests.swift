@@ -67,7 +67,7 @@ struct ClusterPlanTests {
       NodeRequirements.missing(capabilities: all) { !$0.hasSuffix("/runc") }
         == ["the program runc"])
     #expect(
-      NodeRequirements.missing(capabilities: all & ~(1 << 12)) { $0 != "/usr/lib/cni/ptp" } == [
+      NodeRequirements.missing(capabilities: all & ~(1 << 12)) { !$0.hasSuffix("/ptp") } == [
         "the capability CAP_NET_ADMIN", "the CNI plugin /usr/lib/cni/ptp",
       ])
     #expect(

@@ -49,10 +49,8 @@ private func plan() throws -> NodeNetworkPlan {
   @Test func commandsUp() throws {
     let plan = try plan()
     let text = plan.up.map(\.description)
-    let outbound = plan.outbound.map(\.description)
-    #expect(text.contains(outbound))
     #expect(
-      text.filter { !outbound.contains($0) } == [
+      text == [
         "ip link add tfa1b2c3 type bridge",
         "ip address replace 172.29.0.1/24 dev tfa1b2c3",
         "ip link set tfa1b2c3 up",
@@ -102,15 +100,6 @@ private func plan() throws -> NodeNetworkPlan {
         "ip route delete blackhole 10.244.0.0/16 metric 4000000",
         "ip route delete blackhole 10.96.0.0/16 metric 4000000",
       ])
-  }
-
-  @Test func onlyWhatLeavesTheClusterGetsTheAddressOfTheHost() throws {
-    let plan = try plan()
-    #expect(plan.outbound.last?.input == plan.outboundRules)
-    #expect(
-      plan.outboundRules.contains(
-        "ip saddr { 172.29.0.0/24, 10.244.0.0/16 } "
-          + "ip daddr != { 172.29.0.0/24, 10.244.0.0/16, 10.96.0.0/16 } masquerade"))
   }
 
   @Test func interfaceNamesFitTheKernel() throws {

@@ -4,10 +4,10 @@ import KubernetesAPI
 
 /// A pod's /etc/resolv.conf. Pure.
 enum PodResolver {
-  /// Nil where it is the machine's own.
-  static func configuration(_ pod: PodView, _ node: KubeletConfiguration)
-    -> ResolverConfiguration?
-  {
+  /// - Parameter host: The contents of the node's resolv.conf.
+  static func configuration(
+    _ pod: PodView, _ node: KubeletConfiguration, host: ResolverConfiguration
+  ) -> ResolverConfiguration {
     let spec = pod.object.spec
     var policy = spec["dnsPolicy"]?.stringValue ?? "ClusterFirst"
     if policy == "ClusterFirst", pod.hostNetwork { policy = "Default" }
@@ -16,13 +16,13 @@ enum PodResolver {
     switch policy {
     case "None": break
     case "Default":
-      guard spec["dnsConfig"]?.objectValue?.isEmpty == false else { return nil }
-      result = node.resolver
+      result = host
+      if !host.routableNameServers.isEmpty { result.nameServers = host.routableNameServers }
     default:
       let domain = node.clusterDomain
       result.nameServers = [node.clusterDNS]
       result.searchDomains = ["\(pod.namespace).svc.\(domain)", "svc.\(domain)", domain]
-      add(node.resolver.searchDomains, to: &result.searchDomains)
+      add(host.searchDomains, to: &result.searchDomains)
       // Names of services are tried with the search domains first, such as `web.demo.svc`.
       result.options = ["ndots:5"]
     }

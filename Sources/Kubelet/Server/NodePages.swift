@@ -83,7 +83,7 @@ extension KubeletConfiguration {
       "volumeStatsAggPeriod": "1m0s", "cgroupRoot": .string(cgroupRoot), "cgroupsPerQOS": false,
       "cgroupDriver": "cgroupfs", "cpuManagerPolicy": "none", "memoryManagerPolicy": "None",
       "topologyManagerPolicy": "none", "maxPods": JSONValue(maximumPods), "podPidsLimit": -1,
-      "podCIDR": .string(podRange), "resolvConf": .string(ResolverConfiguration.path),
+      "podCIDR": .string(podRange), "resolvConf": .string(resolverPath),
       "cpuCFSQuota": true, "cpuCFSQuotaPeriod": "100ms",
       "nodeStatusMaxImages": JSONValue(NodeImages.maximumImages), "serializeImagePulls": false,
       "maxParallelImagePulls": JSONValue(ImagePuller.maximumPulls), "failSwapOn": false,

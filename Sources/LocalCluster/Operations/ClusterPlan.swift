@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ClusterDNS
 import Foundation
 import PodNetwork
 
@@ -11,6 +12,8 @@ public struct ClusterPlan: Sendable {
   public let executable: String
   /// Whether nodes run containers; otherwise hollow nodes stand in for them.
   public let runsContainers: Bool
+  /// Chosen once, because the nodes' network and their kubelets must agree on it.
+  let resolver = HostResolver()
 
   public init(
     configuration: ClusterConfiguration, home: TaffrailHome, pki: ClusterPKI, executable: String,
@@ -68,13 +71,15 @@ public struct ClusterPlan: Sendable {
   // MARK: Nodes
 
   public var network: NodeNetworkPlan {
-    Self.network(configuration: configuration, home: home)
+    var network = Self.network(configuration: configuration, home: home)
+    network.redirectedResolvers = resolver.replacedServers
+    return network
   }
 
   public static func network(
     configuration: ClusterConfiguration, home: TaffrailHome
   ) -> NodeNetworkPlan {
-    NodeNetworkPlan(
+    var plan = NodeNetworkPlan(
       cluster: ClusterIdentifier.make(home: home.path),
       hostAddress: configuration.bridgeAddress.description,
       nodeNetwork: network(configuration.nodeNetwork), podRange: network(configuration.podRange),
@@ -83,6 +88,8 @@ public struct ClusterPlan: Sendable {
         NodeNetworkPlan.Node(
           name: node.name, address: node.address.description, podRange: network(node.podRange))
       })
+    plan.endpointPort = configuration.nodeEndpointAddress.port
+    return plan
   }
 
   public static func runtime(of node: ClusterConfiguration.Node, home: TaffrailHome) -> NodeRuntime
@@ -114,7 +121,7 @@ public struct ClusterPlan: Sendable {
         "--cgroup-root", runtime.cgroupParent, "--node-labels",
         node.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
           .joined(separator: ","),
-      ])
+      ] + (resolver.path == ResolverConfiguration.path ? [] : ["--resolv-conf", resolver.path]))
   }
 
   private static func network(_ range: IPv4Range) -> IPv4Network {

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ClusterDNS
 import Foundation
 import JSONDocument
 import KubernetesAPI
@@ -73,6 +74,7 @@ public struct ClusterStart: Sendable {
     try await progress.step("Waiting for the API at https://\(configuration.endpointAddress)") {
       try await waitForAPI(client)
     }
+    if missing.isEmpty, !configuration.nodes.isEmpty { try await reportHostWarnings() }
     let expected = configuration.nodes.count + configuration.hollowNodes
     if expected > 0 {
       let ready = try await progress.step("Waiting for the nodes") {
@@ -83,6 +85,14 @@ public struct ClusterStart: Sendable {
       }
     }
     await nameMissingServers(kubeConfiguration)
+  }
+
+  /// Prints the settings of the host that keep pods from reaching the network.
+  private func reportHostWarnings() async throws {
+    let started = try? ClusterConfiguration.load(path: home.runningConfiguration)
+    let network = ClusterPlan.network(configuration: started ?? configuration, home: home)
+    for warning in try await HostNetwork(plan: network).reconcile() { progress.note(warning) }
+    if let warning = HostResolver().warning { progress.note(warning) }
   }
 
   static func differs(

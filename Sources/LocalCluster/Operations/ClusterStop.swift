@@ -47,7 +47,8 @@ public struct ClusterStop: Sendable {
       }
     }
     if !configuration.nodes.isEmpty, NodeRequirements.missing().isEmpty {
-      let failures = await NodeSetup.tearDown(configuration: configuration, home: home)
+      let failures = await NodeSetup.tearDown(
+        configuration: configuration, home: home, removingState: wipe)
       guard failures.isEmpty else {
         throw OperationError(
           "not everything could be removed:\n\(failures.joined(separator: "\n"))")

@@ -1,4 +1,5 @@
 import Foundation
+import PodNetwork
 
 /// What this machine must offer for nodes that run containers.
 public enum NodeRequirements {
@@ -6,8 +7,6 @@ public enum NodeRequirements {
     "containerd", "containerd-shim-runc-v2", "ctr", "runc", "nft", "ip", "nsenter", "sysctl",
     "unshare",
   ]
-  static let pluginFolder = "/usr/lib/cni"
-  static let plugins = ["ptp", "host-local", "loopback"]
   static let searchPath =
     (ProcessInfo.processInfo.environment["PATH"] ?? "")
     + ":/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin"
@@ -34,7 +33,8 @@ public enum NodeRequirements {
     for program in programs where !folders.contains(where: { isExecutable("\($0)/\(program)") }) {
       missing.append("the program \(program)")
     }
-    for plugin in plugins where !isExecutable("\(pluginFolder)/\(plugin)") {
+    let pluginFolder = CNIPlugins.directory(isExecutable: isExecutable)
+    for plugin in CNIPlugins.names where !isExecutable("\(pluginFolder)/\(plugin)") {
       missing.append("the CNI plugin \(pluginFolder)/\(plugin)")
     }
     return missing

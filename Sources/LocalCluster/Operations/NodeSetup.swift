@@ -8,17 +8,35 @@ public struct NodeSetup: Sendable {
   let supervisor: Supervisor
 
   static let retrySeconds = 5
+  static let reconcileSeconds = 10
 
   /// Makes the network and starts each node's runtime and agent; tries again what fails, until the
   /// supervisor stops or the task is cancelled.
   public func run() async {
     await retrying("the network of the nodes") {
-      try await CommandRunner.check(plan.network.up)
+      try await HostNetwork(plan: plan.network).up()
     }
     await withTaskGroup(of: Void.self) { group in
       for node in plan.configuration.nodes {
         group.addTask { await start(node) }
       }
+      group.addTask { await reconcileHostNetwork() }
+    }
+  }
+
+  /// Follows firewall reloads and route changes until the cluster stops. Logs each warning once.
+  private func reconcileHostNetwork() async {
+    var reported: [String] = []
+    while !isOver {
+      var warnings: [String]
+      do {
+        warnings = try await HostNetwork(plan: plan.network).reconcile()
+      } catch {
+        warnings = ["cannot update the host's forwarding rules: \(error)"]
+      }
+      for warning in warnings where !reported.contains(warning) { supervisor.log(warning) }
+      reported = warnings
+      try? await Task.sleep(for: .seconds(Self.reconcileSeconds))
     }
   }
 
@@ -58,25 +76,20 @@ public struct NodeSetup: Sendable {
   /// Ends and removes all that nodes leave on the machine outside of the home folder; harmless when
   /// there is nothing.
   ///
+  /// - Parameter removingState: Whether the nodes' directories and their pods' logs go as well.
   /// - Returns: what could not be removed, one line each.
-  public static func tearDown(configuration: ClusterConfiguration, home: TaffrailHome) async
-    -> [String]
-  {
+  public static func tearDown(
+    configuration: ClusterConfiguration, home: TaffrailHome, removingState: Bool = false
+  ) async -> [String] {
     var failures: [String] = []
     for node in configuration.nodes {
       do {
-        try await ClusterPlan.runtime(of: node, home: home).destroy(removingState: false)
+        try await ClusterPlan.runtime(of: node, home: home).destroy(removingState: removingState)
       } catch {
         failures.append("\(node.name): \(error)")
       }
     }
-    for command in ClusterPlan.network(configuration: configuration, home: home).down {
-      do {
-        try await CommandRunner.check(command)
-      } catch {
-        failures.append("\(error)")
-      }
-    }
-    return failures
+    let network = ClusterPlan.network(configuration: configuration, home: home)
+    return await failures + HostNetwork(plan: network).down()
   }
 }

@@ -1,0 +1,68 @@
+import JSONDocument
+
+/// Reads and changes the host's network through `ip`, `nft` and `iptables`.
+struct HostInspector: Sendable {
+  /// A prefix for every command, such as `nsenter`, that selects the namespace acting as the host.
+  var launcher: [String]
+
+  @discardableResult
+  func run(_ command: Command) async throws -> String {
+    var command = command
+    command.arguments = launcher + command.arguments
+    return try await CommandRunner.check(command)
+  }
+
+  func run(_ commands: [Command]) async throws {
+    for command in commands { try await run(command) }
+  }
+
+  func interfaces() async throws -> HostInterfaces {
+    HostInterfaces(
+      links: try await json("ip", "-json", "link", "show"),
+      settings: try await json("ip", "-4", "-json", "netconf", "show"),
+      defaultRoutes: try await json("ip", "-4", "-json", "route", "show", "table", "all", "default")
+    )
+  }
+
+  func ruleset() async throws -> NFTRuleset {
+    NFTRuleset(try await json("nft", "--json", "--terse", "list", "ruleset"))
+  }
+
+  /// The base chains of nftables, iptables-nft and iptables-legacy, and a warning for each table
+  /// that cannot be read. Only existing tables are listed, because listing one can create it.
+  func firewall(_ ruleset: NFTRuleset) async -> (chains: [FirewallChain], warnings: [String]) {
+    var chains = FirewallChain.all(in: ruleset)
+    var warnings: [String] = []
+    let legacy = (try? await run(Command(["cat", "/proc/net/ip_tables_names"]))) ?? ""
+    for table in ["filter", "mangle", "security"] {
+      // iptables-nft cannot read its tables once nft has added a rule that it does not know.
+      func isOfIPTables(_ chain: FirewallChain) -> Bool {
+        chain.tool == .nft(family: "ip", table: table) && chain.name == chain.hook.uppercased()
+      }
+      if chains.contains(where: isOfIPTables), let listed = await list(table, "iptables-nft") {
+        chains = chains.filter { !isOfIPTables($0) } + listed
+      }
+      guard legacy.split(separator: "\n").contains(table[...]) else { continue }
+      if let listed = await list(table, "iptables-legacy") {
+        chains += listed
+      } else {
+        warnings.append(
+          "Cannot read the legacy iptables table \(table), which may drop the cluster's traffic. "
+            + "Install iptables-legacy.")
+      }
+    }
+    return (chains, warnings)
+  }
+
+  private func list(_ table: String, _ program: String) async -> [FirewallChain]? {
+    (try? await run(Command([program, "-w", "10", "-t", table, "-S"]))).map {
+      FirewallChain.parse(iptables: $0, program: program, table: table)
+    }
+  }
+
+  private func json(_ arguments: String...) async throws -> JSONValue {
+    let text = try await run(Command(arguments))
+    // Some versions of `ip` print nothing for an empty list.
+    return text.allSatisfy(\.isWhitespace) ? .array([]) : try JSONValue(parsing: text)
+  }
+}
