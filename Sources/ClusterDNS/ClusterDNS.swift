@@ -36,7 +36,7 @@ public final class ClusterDNS: Sendable {
   /// Why the server can't start.
   public struct InvalidDomain: Error, CustomStringConvertible {
     public var domain: String
-    public var description: String { "the cluster's domain \"\(domain)\" is no domain name" }
+    public var description: String { "the cluster domain \"\(domain)\" is not a valid domain name" }
   }
 
   /// Connections over TCP at one time; more wait to be accepted.

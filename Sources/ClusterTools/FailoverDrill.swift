@@ -56,7 +56,7 @@ public struct FailoverDrill: Sendable {
     let status = await clients.status()
     guard let leader = status.leader else {
       throw Failure(
-        description: "no server says that it leads; see `taffrail cluster status`, and"
+        description: "no leader found; check `taffrail cluster status`, or run"
           + " `taffrail up` to start the cluster")
     }
     guard let process = leader.localProcess(home: clients.home) else {
@@ -103,7 +103,7 @@ public struct FailoverDrill: Sendable {
     try await record.wait(timeoutSeconds: timeoutSeconds, for: "the writers to begin") {
       $0.acknowledged.count >= 20
     }
-    progress("replica \(leader.id) leads (pid \(pid)); writing and watching")
+    progress("replica \(leader.id) is the leader (pid \(pid)); writing and watching")
 
     let killed = ContinuousClock.now
     record.state.withLock { $0.killed = killed }
@@ -130,7 +130,7 @@ public struct FailoverDrill: Sendable {
     }
     let seen = await observation.value
     if let noticed = seen.noticed {
-      report.timeline.append(("noticed by replica \(noticed.id)", since(noticed.at)))
+      report.timeline.append(("detected by replica \(noticed.id)", since(noticed.at)))
     }
     if let elected = seen.elected {
       report.timeline.append(

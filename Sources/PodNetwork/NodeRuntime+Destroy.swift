@@ -147,7 +147,7 @@ extension NodeRuntime {
     if MountTable.unmount(below: [directory, runDirectory]) { return }
     throw CommandError(
       command: Command(["umount", directory]), status: 1,
-      output: "mounts below \(directory) stay busy; end what uses them and try again")
+      output: "mounts below \(directory) are still busy; stop the processes that use them and try again")
   }
 
   /// libcni keeps a result per pod and plugin chain in one folder of the machine. Ours carry the

@@ -7,33 +7,33 @@ import KubernetesClient
 struct KubeletCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "kubelet",
-    abstract: "Run the pods of a node; with --hollow, play the pods of many.")
+    abstract: "Run the kubelet for one node, or simulate many nodes with --hollow.")
 
   @OptionGroup var logFormat: LogFormatOptions
-  @Option(help: "The node's name.") var name: String?
-  @Option(help: "The node's address, where the API server reaches this agent.")
+  @Option(help: "Node name.") var name: String?
+  @Option(help: "Node IP address that the API server uses to reach this kubelet.")
   var address: String = "127.0.0.1"
-  @Option(help: "How to reach the API.") var kubeconfig: String
-  @Option(help: "The folder for volumes.") var root: String?
-  @Option(help: "The container runtime's socket: unix:///…") var runtime: String?
-  @Option(name: .customLong("pod-cidr"), help: "The addresses of this node's pods.")
+  @Option(help: "Kubeconfig for connecting to the API server.") var kubeconfig: String
+  @Option(help: "Directory for pod volumes.") var root: String?
+  @Option(help: "CRI socket of the container runtime: unix:///PATH.") var runtime: String?
+  @Option(name: .customLong("pod-cidr"), help: "CIDR range for this node's pods.")
   var podRange: String?
-  @Option(name: .customLong("cluster-cidr"), help: "The addresses of all pods.")
+  @Option(name: .customLong("cluster-cidr"), help: "CIDR range for all pods in the cluster.")
   var clusterPodRange: String = "10.244.0.0/16"
-  @Option(help: "The certificate that this agent serves with.") var servingCert: String?
-  @Option(help: "Its key.") var servingKey: String?
-  @Option(help: "Who signs the certificates of clients.") var clientCa: String?
-  @Option(help: "The agent's port.") var port: Int = 10250
-  @Option(help: "Labels of the node: a=b,c=d.") var nodeLabels: String = ""
-  @Option(name: .customLong("cluster-dns"), help: "The DNS server of pods.")
+  @Option(help: "TLS serving certificate file.") var servingCert: String?
+  @Option(help: "Private key file for --serving-cert.") var servingKey: String?
+  @Option(help: "CA bundle used to verify client certificates.") var clientCa: String?
+  @Option(help: "Port of the kubelet API.") var port: Int = 10250
+  @Option(help: "Node labels: a=b,c=d.") var nodeLabels: String = ""
+  @Option(name: .customLong("cluster-dns"), help: "DNS server address for pods.")
   var clusterDNS: String = ""
-  @Option(help: "The domain of services.") var clusterDomain: String = "cluster.local"
-  @Flag(help: "Answer the cluster's DNS queries on port 53 of the node's address.")
+  @Option(help: "DNS domain of the cluster.") var clusterDomain: String = "cluster.local"
+  @Flag(help: "Serve cluster DNS on port 53 of the node address.")
   var serveDNS: Bool = false
-  @Option(help: "The cgroup below which pods run.") var cgroupRoot: String = "/taffrail"
-  @Option(help: "How many pods the node takes.") var maxPods: Int = 110
-  @Option(help: "Play this many nodes instead of running one.") var hollow: Int?
-  @Option(help: "What the names of hollow nodes begin with.") var namePrefix: String = "hollow-"
+  @Option(help: "Parent cgroup for pods.") var cgroupRoot: String = "/taffrail"
+  @Option(help: "Maximum number of pods on the node.") var maxPods: Int = 110
+  @Option(help: "Simulate this many nodes, without running containers.") var hollow: Int?
+  @Option(help: "Name prefix for hollow nodes.") var namePrefix: String = "hollow-"
 
   @Option(
     help: """
@@ -45,7 +45,7 @@ struct KubeletCommand: AsyncParsableCommand {
   func validate() throws {
     if let hollow {
       guard (1...10_000).contains(hollow) else {
-        throw ValidationError("--hollow takes 1 to 10000 nodes")
+        throw ValidationError("--hollow must be 1 to 10000")
       }
       return
     }
@@ -53,9 +53,9 @@ struct KubeletCommand: AsyncParsableCommand {
       ("--name", name), ("--root", root), ("--runtime", runtime), ("--pod-cidr", podRange),
       ("--serving-cert", servingCert), ("--serving-key", servingKey), ("--client-ca", clientCa),
     ] where value == nil {
-      throw ValidationError("\(option) is missing (only --hollow goes without it)")
+      throw ValidationError("\(option) is required unless --hollow is set")
     }
-    guard (0...65535).contains(port) else { throw ValidationError("--port is 0 to 65535") }
+    guard (0...65535).contains(port) else { throw ValidationError("--port must be 0 to 65535") }
     if let resolvConf, !FileManager.default.isReadableFile(atPath: resolvConf) {
       throw ValidationError("--resolv-conf: cannot read \(resolvConf); check the path")
     }

@@ -81,7 +81,7 @@ final class OpenConnections: Sendable {
   func endTask() {
     let waiters = state.withLock { state in
       state.tasks -= 1
-      precondition(state.tasks >= 0, "a task ended that never began")
+      precondition(state.tasks >= 0, "a task ended without having started")
       guard state.tasks == 0 else { return [CheckedContinuation<Void, Never>]() }
       let waiters = state.waiters
       state.waiters = []

@@ -127,9 +127,9 @@ public final class EndpointProxy: Sendable {
     if last != result {
       switch result {
       case .ready: changed("\(address) is ready")
-      case .notReady: changed("\(address) is not ready: others come first")
-      case .refused: changed("\(address) refuses connections: others come first")
-      case .silent: changed("\(address) does not answer: others come first")
+      case .notReady: changed("\(address) is not ready; preferring other servers")
+      case .refused: changed("\(address) refuses connections; preferring other servers")
+      case .silent: changed("\(address) is not responding; preferring other servers")
       }
     }
     for index in hung {

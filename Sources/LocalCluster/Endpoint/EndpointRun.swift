@@ -21,7 +21,7 @@ public enum EndpointRun {
     do {
       listener = try await proxy.listen(on: address)
     } catch {
-      throw OperationError("can't listen on endpointAddress \(address): \(error)")
+      throw OperationError("cannot listen on endpointAddress \(address): \(error)")
     }
     log("listening on \(address)")
     let checks = Task { try await proxy.checkServers(changed: log) }

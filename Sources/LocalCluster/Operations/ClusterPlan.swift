@@ -126,7 +126,7 @@ public struct ClusterPlan: Sendable {
 
   private static func network(_ range: IPv4Range) -> IPv4Network {
     guard let network = IPv4Network(range.description) else {
-      preconditionFailure("\(range) is a range of addresses by its type")
+      preconditionFailure("\(range) must be a valid CIDR range")
     }
     return network
   }

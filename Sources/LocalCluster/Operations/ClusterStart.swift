@@ -44,18 +44,18 @@ public struct ClusterStart: Sendable {
     let missing = configuration.nodes.isEmpty ? [] : NodeRequirements.missing()
     if !missing.isEmpty {
       progress.note(
-        "No containers here: \(missing.joined(separator: ", ")) missing. "
-          + "\(configuration.nodes.count) hollow nodes stand in: pods go through their phases, "
-          + "and nothing runs.")
+        "Cannot run containers; missing: \(missing.joined(separator: ", ")). "
+          + "Using \(configuration.nodes.count) hollow nodes, which report pod status "
+          + "without running containers.")
     }
     if let running = ProcessIdentity.running(pidFile: home.pidFile("supervisor")) {
-      progress.note("The cluster is running already (supervisor \(running.pid)).")
+      progress.note("The cluster is already running (supervisor \(running.pid)).")
       if let started = try? ClusterConfiguration.load(path: home.runningConfiguration),
         Self.differs(configuration, from: started)
       {
         progress.note(
-          "It runs as \(configuration.path) was when it was started: tools/down and tools/up bring "
-            + "into effect what has changed since.")
+          "It uses \(configuration.path) as read at startup. Run tools/down and tools/up to apply "
+            + "later changes.")
       }
     } else {
       try await check(runsContainers: missing.isEmpty)
@@ -125,7 +125,7 @@ public struct ClusterStart: Sendable {
           let isStarted = FileManager.default.fileExists(atPath: home.logFile(name))
           progress.note(
             isStarted
-              ? failure("Server \(server.id) does not serve yet", log: name)
+              ? failure("Server \(server.id) is not serving yet", log: name)
               : "Server \(server.id) was not started.")
           break
         }
@@ -181,7 +181,7 @@ public struct ClusterStart: Sendable {
     let start = ContinuousClock.now
     let deadline = start + .seconds(Self.readySeconds)
     var firstSeen: [ProcessIdentity: ContinuousClock.Instant] = [:]
-    var last = "no answer"
+    var last = "no response"
     while true {
       do {
         let answer = try await client.raw(method: "GET", path: "/readyz")
@@ -202,13 +202,13 @@ public struct ClusterStart: Sendable {
       let id = configuration.servers.first?.id ?? 1
       if !isAnyStable, now - start > .seconds(Self.crashSeconds) {
         throw OperationError(
-          failure("the servers end again and again as soon as they start", log: "server-\(id)"))
+          failure("the servers keep exiting at startup", log: "server-\(id)"))
       }
       guard now < deadline else {
         throw OperationError(
           failure(
             "the API did not become ready in \(Self.readySeconds) s (\(last)); "
-              + "`taffrail cluster status` shows what is missing", log: "server-\(id)")
+              + "run `taffrail cluster status` to check the replicas", log: "server-\(id)")
         )
       }
       try await Task.sleep(for: .milliseconds(100))
@@ -247,6 +247,6 @@ public struct ClusterStart: Sendable {
     guard let tail = LogRotation.tail(path, lines: 8) else {
       return "\(what); see \(home.logFile("supervisor"))"
     }
-    return "\(what). The end of \(path):\n\(tail)"
+    return "\(what). Last lines of \(path):\n\(tail)"
   }
 }

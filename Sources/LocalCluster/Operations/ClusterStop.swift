@@ -51,7 +51,7 @@ public struct ClusterStop: Sendable {
         configuration: configuration, home: home, removingState: wipe)
       guard failures.isEmpty else {
         throw OperationError(
-          "not everything could be removed:\n\(failures.joined(separator: "\n"))")
+          "cleanup is incomplete:\n\(failures.joined(separator: "\n"))")
       }
     }
     for name in (try? FileManager.default.contentsOfDirectory(atPath: home.runFolder)) ?? [] {
@@ -77,7 +77,7 @@ public struct ClusterStop: Sendable {
       for process in members { process.signal(SIGKILL) }
       guard try await ended(members, withinSeconds: 5) else {
         let pids = members.filter(\.isRunning).map { String($0.pid) }
-        throw OperationError("could not end the processes \(pids.joined(separator: ", "))")
+        throw OperationError("cannot stop processes \(pids.joined(separator: ", "))")
       }
     }
   }

@@ -13,7 +13,7 @@ public enum NodeRequirements {
 
   /// What is missing, one phrase each; empty where nodes can run containers.
   public static func missing() -> [String] {
-    guard geteuid() == 0 else { return ["root rights"] }
+    guard geteuid() == 0 else { return ["root privileges"] }
     let status = FileManager.default.contents(atPath: "/proc/self/status") ?? Data()
     return missing(
       capabilities: capabilities(status: String(decoding: status, as: UTF8.self)),

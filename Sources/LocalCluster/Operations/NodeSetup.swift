@@ -13,7 +13,7 @@ public struct NodeSetup: Sendable {
   /// Makes the network and starts each node's runtime and agent; tries again what fails, until the
   /// supervisor stops or the task is cancelled.
   public func run() async {
-    await retrying("the network of the nodes") {
+    await retrying("node network setup") {
       try await HostNetwork(plan: plan.network).up()
     }
     await withTaskGroup(of: Void.self) { group in
@@ -42,10 +42,10 @@ public struct NodeSetup: Sendable {
 
   private func start(_ node: ClusterConfiguration.Node) async {
     let runtime = ClusterPlan.runtime(of: node, home: plan.home)
-    await retrying("the folders of \(node.name)") { try runtime.prepare() }
+    await retrying("directory setup for \(node.name)") { try runtime.prepare() }
     guard !isOver else { return }
     supervisor.add(plan.containerRuntime(of: node))
-    await retrying("the images of \(node.name)") {
+    await retrying("image import for \(node.name)") {
       try await runtime.waitUntilServing()
       try await runtime.importImages(images())
     }
@@ -67,7 +67,7 @@ public struct NodeSetup: Sendable {
         try await body()
         return
       } catch {
-        supervisor.log("\(what): \(error); trying again in \(Self.retrySeconds) s")
+        supervisor.log("\(what) failed: \(error); retrying in \(Self.retrySeconds) s")
         try? await Task.sleep(for: .seconds(Self.retrySeconds))
       }
     }
