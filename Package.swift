@@ -107,6 +107,14 @@ let package = Package(
         cryptoExtras, yams, logging, "TLSCredentials",
       ]),
 
+    // Encryption of Secrets at rest, between the API and the store.
+    .target(
+      name: "SecretEncryption",
+      dependencies: [
+        "ChildProcesses", "ClusterConfiguration", "JSONDocument", "Keyspace", crypto, cryptoExtras,
+        logging,
+      ]),
+
     // Reconcilers.
     .target(
       name: "ControllerManager",
@@ -159,6 +167,7 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
+        "SecretEncryption",
         "ChildProcesses", "MetricFamilies", "EventStore", "APIServer", "ControllerManager",
         "Scheduler", "KubernetesClient", "ClusterConfiguration", "JSONDocument", "Keyspace",
         "KubernetesAPI", "Raft", "TLSCredentials", logging,
@@ -174,10 +183,13 @@ let package = Package(
     // What people look at a cluster with.
     .target(
       name: "LogTools",
-      dependencies: ["EventStore", "EventLog", "Keyspace", "KubernetesAPI", "JSONDocument"]),
+      dependencies: [
+        "SecretEncryption", "EventStore", "EventLog", "Keyspace", "KubernetesAPI", "JSONDocument",
+      ]),
     .target(
       name: "ClusterTools",
       dependencies: [
+        "SecretEncryption",
         "ChildProcesses", "ControlPlane", "ClusterConfiguration", "KubernetesClient",
         "KubernetesAPI", "JSONDocument", "EventStore", "EventLog", "Keyspace", "Raft",
         "Linearizability", "SeededRuns", nio, nioPosix, nioSSL,
@@ -187,6 +199,7 @@ let package = Package(
       name: "taffrail",
       dependencies: [
         "ConnectionLimits",
+        "SecretEncryption",
         "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane", "LocalCluster", "Kubelet",
         "EventStore", "EventLog", "StoreSimulation", "ClusterConfiguration", "KubernetesClient",
         "APIServer", "JSONDocument", "Keyspace", "KubernetesAPI", "Raft", logging,
@@ -208,6 +221,9 @@ let package = Package(
         nioPosix, nioEmbedded, nioSSL, logging, nioLocks, asn1,
       ]),
     .testTarget(name: "TLSCredentialsTests", dependencies: ["TLSCredentials"]),
+    .testTarget(
+      name: "SecretEncryptionTests",
+      dependencies: ["SecretEncryption", "EventStore", "Keyspace", logging]),
     .testTarget(
       name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
     .testTarget(
@@ -292,7 +308,7 @@ let package = Package(
         "ConnectionLimits",
         "ChildProcesses", "JSONDocument", "KubernetesAPI", "KubernetesClient", nio, nioPosix,
         nioSSL, nioLocks,
-      ], exclude: ["KubectlTour"]),
+      ], exclude: ["KubectlTour", "Releases"]),
     .testTarget(
       name: "ClusterToolsTests",
       dependencies: [

@@ -79,6 +79,11 @@ public struct ClusterStatus: Sendable {
       if replica.answer?["diskIsFull"]?.boolValue == true {
         notes.append("replica \(replica.id): its disk is full; make space")
       }
+      for key in replica.answer?["missingSecretKeys"]?.arrayValue ?? [] {
+        notes.append(
+          "replica \(replica.id): Secret encryption key \(key.stringValue ?? key.text) is missing; "
+            + "see `taffrail secrets status`")
+      }
       for damage in replica.answer?["damage"]?.arrayValue ?? [] {
         notes.append("replica \(replica.id): damage: \(damage.stringValue ?? damage.text)")
       }

@@ -8,6 +8,7 @@ import JSONDocument
 import KubernetesClient
 import Logging
 import Scheduler
+import SecretEncryption
 
 /// One server of a cluster: a replica of the store, an API server on it, and the controllers and
 /// the scheduler, which wait until they hold their Leases.
@@ -53,7 +54,8 @@ public struct Server: Sendable {
     let apiConfiguration = try apiConfiguration(keys: keys)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
     let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
-    let (replica, api) = try await start(replicaConfiguration, apiConfiguration, renewer)
+    let (replica, encryption, api) = try await start(
+      replicaConfiguration, apiConfiguration, renewer)
     let runsControllers = configuration.runsControllers
     let reconcilers = Task { [id] in
       // They write to namespaces that the API server makes first.
@@ -83,6 +85,7 @@ public struct Server: Sendable {
     logger.info("stopping")
     removal.finish()
     if await !leaving.value { await Self.stopServing(api, reconcilers) }
+    await encryption.stop()
     await replica.shutdown()
   }
 
@@ -98,18 +101,22 @@ public struct Server: Sendable {
   private func start(
     _ replicaConfiguration: ReplicaConfiguration, _ apiConfiguration: APIServerConfiguration,
     _ renewer: CertificateRenewer
-  ) async throws -> (Replica, APIServer) {
+  ) async throws -> (Replica, KeyCoordinator, APIServer) {
     var started: Replica?
+    var startedEncryption: KeyCoordinator?
     do {
       let replica = try await Replica.start(configuration: replicaConfiguration, logger: logger)
       started = replica
+      let encryption = try await KeyCoordinator.start(on: replica, logger: logger)
+      startedEncryption = encryption
       let api = try await APIServer.start(
-        configuration: apiConfiguration, store: replica,
-        clusterStatus: { renewer.adding(to: await ServerStatus.json(of: replica)) },
+        configuration: apiConfiguration, store: encryption.store,
+        clusterStatus: { renewer.adding(to: await encryption.status(of: replica)) },
         serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics },
-        clusterChange: { await MemberRequest.answer($0, on: replica) }, logger: logger)
-      return (replica, api)
+        clusterChange: { await encryption.respond(to: $0, on: replica) }, logger: logger)
+      return (replica, encryption, api)
     } catch {
+      await startedEncryption?.stop()
       await started?.shutdown()
       let isInUse =
         switch error {

@@ -5,6 +5,7 @@ import ControllerManager
 import EventStore
 import Foundation
 import Logging
+import SecretEncryption
 
 /// One replica and an API server from flags alone, without a cluster.conf, with controllers and
 /// scheduler where wanted: for trying things out and for tests.
@@ -54,6 +55,7 @@ public struct StandaloneServer: Sendable {
     public var keys: StandalonePKI
     /// The path of the administrator's kubeconfig.
     public var kubeconfig: String
+    let encryption: KeyCoordinator
     let renewing: Task<Void, Never>
     let reconcilers: Task<Void, Never>
 
@@ -63,6 +65,7 @@ public struct StandaloneServer: Sendable {
       reconcilers.cancel()
       await reconcilers.value
       await api.shutdown()
+      await encryption.stop()
       await replica.shutdown()
     }
   }
@@ -94,12 +97,15 @@ public struct StandaloneServer: Sendable {
     configuration.frontProxyCertificatePath = keys.frontProxy.certificate
     configuration.frontProxyKeyPath = keys.frontProxy.key
     configuration.frontProxyCAPath = keys.frontProxyAuthority
+    var startedEncryption: KeyCoordinator?
     do {
+      let encryption = try await KeyCoordinator.start(on: replica, logger: logger)
+      startedEncryption = encryption
       let api = try await APIServer.start(
-        configuration: configuration, store: replica,
-        clusterStatus: { renewer.adding(to: await ServerStatus.json(of: replica)) },
+        configuration: configuration, store: encryption.store,
+        clusterStatus: { renewer.adding(to: await encryption.status(of: replica)) },
         serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics },
-        logger: logger)
+        clusterChange: { await encryption.respond(to: $0, on: replica) }, logger: logger)
       await api.waitUntilReady()
       let address = api.boundAddresses.first ?? .init(host: host, port: port)
       let path = "\(dataDirectory)/kubeconfig"
@@ -111,12 +117,13 @@ public struct StandaloneServer: Sendable {
         authority: keys.authority, credential: keys.admin)
       ProgramPages.giveBack()
       return Running(
-        api: api, replica: replica, keys: keys, kubeconfig: path,
+        api: api, replica: replica, keys: keys, kubeconfig: path, encryption: encryption,
         renewing: Task { [certificates] in await renewer.run(certificates) },
         reconcilers: runReconcilers(
           api, rootCertificate: rootCertificate,
           authorityKey: try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)))
     } catch {
+      await startedEncryption?.stop()
       await replica.shutdown()
       guard case APIServerError.listen(let message, isInUse: true) = error,
         let holder = PortCheck.holder(of: HostPort(host: host, port: port))

@@ -1,5 +1,6 @@
 import EventStore
 import Keyspace
+import SecretEncryption
 
 #if canImport(Glibc)
   import Glibc
@@ -10,7 +11,11 @@ public final class FolderLogSource: LogSource {
   public let folder: String
   /// What was found on opening, for people.
   public private(set) var notes: [String] = []
+  /// Whether Secret values are returned. By default they are redacted.
+  public var showsSecrets = false
   private var reader: HistoryReader
+  /// Loaded with the first Secret, and again after `refresh`.
+  private var keys: (keyring: Keyring, destroyed: Set<KeyID>)?
   /// Keeps the temporary files of a replayed tail.
   private var history: FolderHistory?
 
@@ -63,11 +68,12 @@ public final class FolderLogSource: LogSource {
       }
     }
     if let best { return best }
-    throw failure ?? LogToolError("there is no replica's folder to read")
+    throw failure ?? LogToolError("no server data directory found; name one with --data")
   }
 
   /// Sees what was written since.
   public func refresh() throws {
+    keys = nil
     if history == nil {
       try Self.translated(folder) { try reader.refresh() }
     } else {
@@ -103,17 +109,18 @@ public final class FolderLogSource: LogSource {
       let rest = try Self.translated(folder) { try reader.events(at: last.revision) }
       events += rest.filter { $0.position > last.position }
     }
-    return events.map(LoggedEvent.init)
+    return try events.map(LoggedEvent.init).map(decoded)
   }
 
   public func events(at revision: Revision) throws -> [LoggedEvent] {
     try Self.translated(folder) { try reader.events(at: revision) }.map(LoggedEvent.init)
+      .map(decoded)
   }
 
   public func lastEvent(of key: Key, notAfter revision: Revision) throws -> LoggedEvent? {
     let before = revision == .max ? revision : revision + 1
     return try Self.translated(folder) { try reader.previous(of: key, before: before) }
-      .map(LoggedEvent.init)
+      .map(LoggedEvent.init).map(decoded)
   }
 
   public func events(of key: Key) throws -> [LoggedEvent] {
@@ -124,11 +131,34 @@ public final class FolderLogSource: LogSource {
         return true
       }
     }
-    return found
+    return try found.map(decoded)
   }
 
   public func entries(prefix: Key, at revision: Revision) throws -> [Entry] {
-    try Self.translated(folder) { try reader.state(at: revision, prefix: prefix) }
+    try Self.translated(folder) { try reader.state(at: revision, prefix: prefix) }.map {
+      var entry = $0
+      entry.value = try decoded(
+        LoggedEvent(
+          revision: entry.modRevision, kind: .put, key: entry.key, value: entry.value,
+          previousRevision: 0, provenance: Provenance(user: "", verb: ""), timeMilliseconds: 0)
+      ).value
+      return entry
+    }
+  }
+
+  /// Decrypts and redacts a Secret. Every value that this source returns passes through here.
+  private func decoded(_ event: LoggedEvent) throws -> LoggedEvent {
+    guard event.key.hasPrefix(SecretCipher.prefix) else { return event }
+    let keys = try self.keys ?? loadKeys()
+    self.keys = keys
+    return event.decoded(
+      keyring: keys.keyring, destroyedKeys: keys.destroyed, showsSecrets: showsSecrets)
+  }
+
+  private func loadKeys() throws -> (keyring: Keyring, destroyed: Set<KeyID>) {
+    let record = try lastEvent(of: EncryptionRecord.key, notAfter: .max)
+    let destroyed = record.flatMap { EncryptionRecord(value: $0.value) }?.destroyed ?? []
+    return (try Keyring(file: Keyring.file(in: folder)), Set(destroyed))
   }
 
   public func revision(atMilliseconds time: UInt64) throws -> Revision? {

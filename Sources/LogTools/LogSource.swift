@@ -24,11 +24,19 @@ extension LogSource {
   /// What the event's key held before it; `nil` where it was absent or history does not reach.
   public func previous(of event: LoggedEvent) throws -> LoggedEvent? {
     guard event.previousRevision > 0, event.revision > 0 else { return nil }
-    return try lastEvent(of: event.key, notAfter: event.revision - 1)
+    return try lastEvent(of: event.key, notAfter: event.revision - 1)?
+      .markingValues(changedBy: event)
   }
 
   public func line(for event: LoggedEvent) throws -> EventLine {
-    EventLine(event: event, previous: try previous(of: event)?.object)
+    let previous = try previous(of: event)
+    var line = EventLine(event: event, previous: previous?.object)
+    if let reason = event.unreadableReason {
+      line.summary = "unreadable: \(reason)"
+    } else if event.kind == .put, previous?.unreadableReason != nil {
+      line.summary = "written; the previous version is unreadable"
+    }
+    return line
   }
 }
 

@@ -12,6 +12,10 @@ public struct LoggedEvent: Sendable, Hashable {
   public var previousRevision: Revision
   public var provenance: Provenance
   public var timeMilliseconds: UInt64
+  /// Set if the value is a placeholder for a Secret that cannot be decrypted.
+  public var unreadableReason: String?
+  /// The values that redaction removed, by path. Compared, never printed.
+  var redactedValues: [[String]: JSONValue] = [:]
 
   public init(
     revision: Revision, kind: Event.Kind, key: Key, value: [UInt8], previousRevision: Revision,
@@ -27,13 +31,15 @@ public struct LoggedEvent: Sendable, Hashable {
   }
 
   /// Whether the key is one that the servers keep for themselves and no object of the API: which
-  /// addresses and ports Services have (`allocations/`), which servers are there (`apiservers/`).
+  /// addresses and ports Services have (`allocations/`), which servers are there (`apiservers/`),
+  /// feature reports and the IDs of encryption keys (`cluster/`).
   public var isInternal: Bool {
     Self.internalPrefixes.contains { key.hasPrefix($0) }
   }
 
   private static let internalPrefixes = [
     Key("allocations/"), Key("apiservers/"), Key("namespaceguards/"), Lease.prefix, Compaction.key,
+    ClusterFeatures.prefix,
   ]
 
   /// What the event holds, `nil` for a deletion or for bytes that are not JSON.

@@ -92,7 +92,20 @@ public struct SnapshotView {
       result.message = "No resources found\(place ?? "")."
       if place == nil { result.message = "No resources found" }
     }
+    let unreadable = all.compactMap { object in
+      Self.unreadableReason(of: object).map {
+        "secrets/\(object.at("metadata", "name")?.stringValue ?? "") is unreadable: \($0)"
+      }
+    }
+    if !unreadable.isEmpty {
+      result.message = (unreadable + [result.message].compactMap(\.self)).joined(separator: "\n")
+    }
     return result
+  }
+
+  private static func unreadableReason(of object: JSONValue) -> String? {
+    guard object["kind"] == "Secret", object["apiVersion"] == "v1" else { return nil }
+    return object[SecretRedaction.unreadableMember]?.stringValue
   }
 
   private func objects(of info: ResourceInfo) throws -> [JSONValue] {
@@ -102,6 +115,8 @@ public struct SnapshotView {
     let labels = try selector.map { try LabelSelector(parsing: $0) }
     return try source.entries(prefix: reference.prefix, at: revision).compactMap { entry in
       guard let object = try? JSONValue(parsing: entry.value) else { return nil }
+      // Its labels are unknown, so it may match.
+      if Self.unreadableReason(of: object) != nil { return object }
       if let labels, !labels.matches(object.at("metadata", "labels")?.objectValue) { return nil }
       return object
     }

@@ -7,33 +7,40 @@ import LogTools
 extension ClusterCommand {
   struct Restore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Bring up a new cluster from a backup, or from what one replica still has.",
+      abstract: "Restore the cluster from a backup or from one server's data directory.",
       discussion: """
-        Every server of cluster.conf gets a new data folder with that state; the old ones are \
-        renamed. The cluster must be stopped. It is a new one then: replicas of the old one can't \
-        join it, and its revisions begin beyond all that the old one has given out, so that \
-        clients list anew and nothing goes back. This is also the way out where a majority of the \
-        replicas is lost: --from the folder of one that is left.
+        Stop the cluster first. Every server in cluster.conf gets a new data directory, and the \
+        old ones are renamed. The restored cluster has a new ID, so old replicas cannot join it, \
+        and higher revisions, so clients relist. After a permanent loss of quorum, restore --from \
+        the data directory of a surviving server.
+
+        CAs and service account keys from the backup are installed if the pki directory has none. \
+        If a Secret's encryption key is missing, the command fails and changes nothing.
         """)
 
     @OptionGroup var options: ConfigurationOptions
-    @Option(help: "A backup, or the data folder of a replica.")
+    @Option(help: "A backup file or a server's data directory.")
     var from: String
-    @Option(help: "Take the state back to this revision or time: 214, 10m or an RFC 3339 time.")
+    @Option(help: "Revision or time to restore: 214, 10m or an RFC 3339 time.")
     var at: String?
+    @OptionGroup var passphrase: PassphraseOptions
+    @Option(help: "A secret-keys file with encryption keys that the source lacks.")
+    var keys: String?
 
     func validate() throws { _ = try moment() }
 
     func run() async throws {
       let (configuration, home) = try options.load()
       let report = try ClusterRestore(configuration: configuration, home: home)
-        .run(from: from, at: try moment())
+        .run(
+          from: from, at: try moment(),
+          keys: RestoreKeys(passphrase: try passphrase.read(), keyFile: keys))
       for note in report.notes { print("note: \(note)") }
       for folder in report.kept { print("kept: \(folder)") }
       print(
         "restored revision \(report.restore.restored), \(report.restore.keyCount) objects, into "
-          + "\(report.folders.count) data folders; the new cluster begins with revision "
-          + "\(report.restore.revision). Start it with tools/up")
+          + "\(report.folders.count) data directories; the new cluster begins with revision "
+          + "\(report.restore.revision). Start it with `taffrail up`")
     }
 
     private func moment() throws -> StoreRestore.Moment {

@@ -9,19 +9,25 @@ import LogTools
 struct LogCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "log",
-    abstract:
-      "Read the log: what happened, who did it, why, and what the cluster looked like then.",
+    abstract: "Read the event log: changes, their authors and causes, and past states.",
     discussion: """
-      Reads the folder of a replica on this machine, also while its server runs: the furthest one \
-      of cluster.conf's, or the one that --data names.
+      Reads a data directory on this machine, whether or not its server is running: the most \
+      up-to-date one in cluster.conf, or the one named by --data. Secret values are redacted \
+      unless --show-secrets is given.
       """,
     subcommands: [List.self, Show.self, Why.self, At.self, Verify.self, Stats.self])
+}
+
+/// Whether a log command prints Secret values.
+struct RedactionOptions: ParsableArguments {
+  @Flag(help: "Print Secret values instead of redacting them.")
+  var showSecrets = false
 }
 
 /// Which replica's log to read.
 struct LogOptions: ParsableArguments {
   @OptionGroup var options: ConfigurationOptions
-  @Option(name: .long, help: "A replica's folder; its server need not run.")
+  @Option(name: .long, help: "A server's data directory. The server need not be running.")
   var data: String?
 
   /// The folders to choose from.
@@ -33,6 +39,13 @@ struct LogOptions: ParsableArguments {
     }
   }
 
+  /// Opens the log for a command that prints objects.
+  func open(_ redaction: RedactionOptions) async throws -> FolderLogSource {
+    let source = try await open()
+    source.showsSecrets = redaction.showSecrets
+    return source
+  }
+
   /// Opens the log. Of a running cluster it waits until all that was written before is in it.
   func open() async throws -> FolderLogSource {
     if let data { return try FolderLogSource(folder: data) }
@@ -40,8 +53,8 @@ struct LogOptions: ParsableArguments {
     let folders = try folders()
     guard !folders.isEmpty else {
       throw LogToolError(
-        "there is no replica's folder in \(home.path); start the cluster with `taffrail up`, or"
-          + " name a folder with --data")
+        "no server data directory in \(home.path); start the cluster with `taffrail up`, or"
+          + " name a directory with --data")
     }
     let clients = try? ClusterClients(
       configuration: configuration, home: home, userAgent: "taffrail-log")
@@ -90,7 +103,7 @@ enum Position {
       let time = TimeExpression.parse(
         text, nowMilliseconds: Int64(Date().timeIntervalSince1970 * 1000))
     else {
-      throw LogToolError("\"\(text)\" is no time")
+      throw LogToolError("\"\(text)\" is not a time")
     }
     guard let revision = try source.revision(atMilliseconds: UInt64(max(0, time))),
       range.contains(revision)
@@ -107,7 +120,7 @@ enum Position {
         text, nowMilliseconds: Int64(Date().timeIntervalSince1970 * 1000))
     else {
       throw ValidationError(
-        "\(option) \"\(text)\" is no time; write e.g. 10m, 18:04 or 2026-01-31T18:04:05Z")
+        "\(option) \"\(text)\" is not a time; write e.g. 10m, 18:04 or 2026-01-31T18:04:05Z")
     }
     return UInt64(max(0, time))
   }
@@ -116,36 +129,37 @@ enum Position {
 extension LogCommand {
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "One line an event: revision, time, who, verb, object, what changed, cause.",
+      abstract: "List events: revision, time, user, verb, object, change and cause.",
       discussion: """
-        Shows the API's objects. What the servers keep for themselves is left out, unless \
-        --internal or -o wide asks for it: allocations/… (the addresses and ports that Services \
-        have) and apiservers/… (which servers are there). Times are UTC, in RFC 3339 with \
-        milliseconds where -o is wide or json.
+        Lists events of API objects. --internal and -o wide add the servers' internal keys: \
+        allocations/… (Service IPs and ports), apiservers/… (server leases) and cluster/… \
+        (feature reports and encryption key IDs). Times are UTC; -o wide and -o json print them \
+        in RFC 3339 with milliseconds.
         """)
 
     @OptionGroup var log: LogOptions
-    @Option(help: "Only events from then on: 10m, 18:04 or an RFC 3339 time.")
+    @OptionGroup var redaction: RedactionOptions
+    @Option(help: "Start time: a duration (10m), a time of day (18:04) or RFC 3339.")
     var since: String?
-    @Option(help: "Only events until then.")
+    @Option(help: "End time, in the same formats as --since.")
     var until: String?
     @Option(
       help:
-        "Only this object's (deployments/default/web), namespace's (pods/default) or resource's.")
+        "Filter by object (deployments/default/web), namespace (pods/default) or resource (pods).")
     var object: String?
-    @Option(help: "Only writes of users whose name contains this.")
+    @Option(help: "Filter by a substring of the user name.")
     var user: String?
-    @Option(help: "Only objects of this kind; several separated by commas.")
+    @Option(help: "Filter by kind; a comma-separated list.")
     var kind: String?
-    @Option(help: "Only this verb: create, update, patch, delete.")
+    @Option(help: "Filter by verb: create, update, patch or delete.")
     var verb: String?
-    @Option(help: "Only the last so many.")
+    @Option(help: "Print only this many of the most recent events.")
     var tail: Int?
-    @Flag(help: "Also the servers' own keys, which are no objects of the API.")
+    @Flag(help: "Include the servers' internal keys.")
     var `internal` = false
-    @Flag(name: .shortAndLong, help: "Go on with events as they come.")
+    @Flag(name: .shortAndLong, help: "Keep printing new events.")
     var follow = false
-    @Option(name: .shortAndLong, help: "text, wide or json (one object a line).")
+    @Option(name: .shortAndLong, help: "Output format; json prints one object per line.")
     var output: EventFormat = .text
 
     func filter() throws -> LogFilter {
@@ -186,7 +200,7 @@ extension LogCommand {
 
     func run() async throws {
       let filter = try filter()
-      let source = try await log.open()
+      let source = try await log.open(redaction)
       if output != .json {
         let header = EventLine.header + (output == .wide ? ["AGENT"] : [])
         print(ColumnText.line(header, widths: EventLine.widths(wide: output == .wide)))
@@ -237,18 +251,19 @@ extension LogCommand {
 
   struct Show: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "One event with its object, and a diff to the version before.")
+      abstract: "Show one event with a diff against the previous version of its object.")
 
     @OptionGroup var log: LogOptions
+    @OptionGroup var redaction: RedactionOptions
     @Argument(help: "The event's revision.")
     var revision: UInt64
-    @Flag(help: "Colours also where the output is no terminal.")
+    @Flag(help: "Use color even if the output is not a terminal.")
     var color = false
-    @Option(name: .shortAndLong, help: "text, wide (the whole object too) or json.")
+    @Option(name: .shortAndLong, help: "Output format; wide adds the whole object.")
     var output: EventFormat = .text
 
     func run() async throws {
-      let source = try await log.open()
+      let source = try await log.open(redaction)
       let range = source.revisions
       let events = range.contains(revision) ? try source.events(at: revision) : []
       guard !events.isEmpty else {
@@ -272,14 +287,15 @@ extension LogCommand {
 
   struct Why: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "The chain of causes from an object back to the command that began it.")
+      abstract: "Trace the chain of causes from an object back to the original request.")
 
     @OptionGroup var log: LogOptions
+    @OptionGroup var redaction: RedactionOptions
     @Argument(help: "The object, e.g. pods/default/web-xyz.")
     var object: String
-    @Option(help: "Of its state at this revision or time, instead of its last.")
+    @Option(help: "Start from the state at this revision or time instead of the latest.")
     var at: String?
-    @Option(name: .shortAndLong, help: "text or json.")
+    @Option(name: .shortAndLong, help: "Output format: text or json.")
     var output: EventFormat = .text
 
     func validate() throws {
@@ -295,7 +311,7 @@ extension LogCommand {
 
     func run() async throws {
       let reference = try ResourceNames.reference(object)
-      let source = try await log.open()
+      let source = try await log.open(redaction)
       let revision = try at.map { try Position.revision($0, in: source) } ?? .max
       guard let last = try source.lastEvent(of: reference.prefix, notAfter: revision) else {
         throw LogToolError("the log has no event of \(reference)")
@@ -323,16 +339,17 @@ extension LogCommand {
 
   struct At: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "The cluster as it was: taffrail log at REVISION|TIME get pods -n default.")
+      abstract: "Get objects at a past revision: taffrail log at REVISION|TIME get pods -n default.")
 
     @OptionGroup var log: LogOptions
+    @OptionGroup var redaction: RedactionOptions
     @Argument(help: "A revision, or a time: 10m, 18:04, or RFC 3339.")
     var position: String
-    @Argument(help: "get")
+    @Argument(help: "Must be `get`.")
     var verb: String
-    @Argument(help: "The resource, or several with commas; RESOURCE/NAME for one object.")
+    @Argument(help: "Comma-separated resources, or RESOURCE/NAME for one object.")
     var resources: String
-    @Argument(help: "Names; all objects if left out.")
+    @Argument(help: "Object names; all objects by default.")
     var names: [String] = []
     @Option(name: .shortAndLong, help: "The namespace.")
     var namespace = "default"
@@ -340,7 +357,7 @@ extension LogCommand {
     var allNamespaces = false
     @Option(name: [.customShort("l"), .long], help: "A label selector.")
     var selector: String?
-    @Option(name: .shortAndLong, help: "wide, yaml, json or name; a table if left out.")
+    @Option(name: .shortAndLong, help: "Output format.")
     var output: SnapshotView.Format = .table
 
     func validate() throws {
@@ -351,7 +368,7 @@ extension LogCommand {
     }
 
     func run() async throws {
-      let source = try await log.open()
+      let source = try await log.open(redaction)
       let revision = try Position.revision(position, in: source)
       var view = SnapshotView(source: source, revision: revision)
       view.namespace = allNamespaces ? nil : namespace
@@ -368,9 +385,9 @@ extension LogCommand {
 
   struct Verify: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Check every checksum and chain in every segment; name the first bad byte.",
+      abstract: "Verify the checksums and hash chain of every log segment.",
       discussion:
-        "Without --data, the logs of all replicas on this machine. Exits with 1 for damage.")
+        "Checks all local servers unless --data is given. Exits with 1 on corruption.")
 
     @OptionGroup var log: LogOptions
 
@@ -378,7 +395,7 @@ extension LogCommand {
       var isIntact = true
       let folders = try log.folders()
       guard !folders.isEmpty else {
-        throw LogToolError("there is no replica's folder; name one with --data")
+        throw LogToolError("no server data directory found; name one with --data")
       }
       for folder in folders {
         let (text, intact) = try FolderVerification.run(folder: folder)
@@ -391,7 +408,7 @@ extension LogCommand {
 
   struct Stats: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "How much the log holds, of whom and of what.")
+      abstract: "Show event counts and sizes by user, resource and verb.")
 
     @OptionGroup var log: LogOptions
 

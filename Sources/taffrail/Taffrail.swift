@@ -14,7 +14,8 @@ struct Taffrail: AsyncParsableCommand {
     version: "taffrail 0.1.0 (Kubernetes 1.36)",
     subcommands: [
       UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, BackupCommand.self,
-      ServerCommand.self, KubeletCommand.self, EndpointCommand.self, SuperviseCommand.self,
+      SecretsCommand.self, ServerCommand.self, KubeletCommand.self, EndpointCommand.self,
+      SuperviseCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(

@@ -93,6 +93,12 @@ extension Registry {
       reference.name.isEmpty
       ? state.entries(prefix: prefix(info, namespace: namespace))
       : [state.get(key(info, namespace: namespace, name: reference.name))].compactMap { $0 }
+    for entry in entries {
+      // An unreadable parameter must not count as absent, which can allow the request.
+      guard let unreadable = UnreadableValue(value: entry.value) else { continue }
+      return .failure(
+        ParameterProblem(message: "\(entry.key) cannot be read: \(unreadable.message)"))
+    }
     let objects = entries.compactMap { entry -> JSONValue? in
       guard let object = try? served(StoredObject(entry), info).value() else { return nil }
       let isSelected =

@@ -19,6 +19,8 @@ extension RequestDispatcher {
     else { return nil }
     let reader = try await registry.reader(resourceVersion: selection.resourceVersion)
     let prefix = registry.prefix(resource, namespace: call.namespace)
+    // A streamed response cannot report an error once it has begun.
+    if resource.isEncryptedAtRest { try APIStatus.requireReadable(prefix: prefix, in: reader) }
     let result = ListResult(
       objects: [], revision: reader.revision, continueToken: "", remainingCount: nil)
     let end = prefix.prefixEnd

@@ -47,6 +47,7 @@ extension ListSelection {
   func matches(_ entry: Entry, _ selector: SerializedSelector, _ info: ResourceInfo)
     throws(APIStatus) -> Bool
   {
+    try APIStatus.requireReadable(entry.value, key: entry.key)
     if let isMatch = selector.matches(entry.value) { return isMatch }
     return matches(try ObjectCodec.parse(entry.value, key: entry.key), info)
   }

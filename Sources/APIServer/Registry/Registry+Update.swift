@@ -244,6 +244,7 @@ extension Registry {
 
   /// The stored object in the version that was asked for.
   func served(_ object: StoredObject, _ info: ResourceInfo) throws(APIStatus) -> StoredObject {
+    try APIStatus.requireReadable(object.bytes, key: object.key)
     if let custom = info.custom, object.revision > 0, object.revision <= custom.schemaRevision {
       // Written by a schema that was another one.
     } else {

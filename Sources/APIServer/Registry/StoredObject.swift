@@ -155,6 +155,7 @@ enum ObjectCodec {
         ? try JSONValue(parsing: bytes, sharing: subtrees)
         : try JSONValue(written: bytes, sharing: subtrees)
     } catch {
+      try APIStatus.requireReadable(bytes, key: key)
       throw APIStatus(
         code: 500, reason: "InternalError",
         message: "Internal error occurred: the stored object \(key) can't be read: \(error)")

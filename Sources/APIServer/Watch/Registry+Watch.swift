@@ -86,6 +86,7 @@ struct WatchStart: Sendable {
     let entries = reader.range(from: key, to: prefix.prefixEnd, limit: limit)
     var objects: [StoredObject] = []
     for entry in entries where onlyKey == nil || entry.key == onlyKey {
+      try APIStatus.requireReadable(entry.value, key: entry.key)
       if selection.hasSelectors {
         guard try selection.matches(entry, selector, info) else { continue }
       }

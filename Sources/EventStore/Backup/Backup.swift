@@ -19,13 +19,15 @@ public enum Backup {
   /// - Parameters:
   ///   - target: the file, or a folder in which it gets a name that tells its revision.
   ///   - base: an earlier backup; only what happened since is written.
+  ///   - attach: Returns bytes to store beside the database, given the copied state.
   public static func make(
-    of folder: String, to target: String, since base: String?
+    of folder: String, to target: String, since base: String?,
+    attach: (HistoryReader) throws -> [UInt8] = { _ in [] }
   ) throws(BackupError) -> Made {
     var isFolder: ObjCBool = false
     let exists = FileManager.default.fileExists(atPath: target, isDirectory: &isFolder)
     if exists, !isFolder.boolValue {
-      throw BackupError("\(target) is there already; name a new file, or a folder")
+      throw BackupError("\(target) already exists; name a new file or a directory")
     }
     let earlier = try base.map { (file) throws(BackupError) in try BackupHeader.read(file) }
     let temporary: TemporaryFolder
@@ -35,16 +37,21 @@ public enum Backup {
       let notes = try StoreCopy.make(of: folder, to: database)
       let meta = try ProjectionMeta.read(SQLiteConnection(path: database, mode: .readWrite))
       if let earlier { try check(meta, goesOnFrom: earlier, base ?? "") }
+      let attachment: [UInt8]
+      do { attachment = try attach(try HistoryReader(path: database)) } catch {
+        throw ProjectionError.failed("\(error)")
+      }
       try shrink(database, to: earlier?.revision)
-      let header = BackupHeader(
+      var header = BackupHeader(
         id: .random(in: 1 ... .max), clusterID: meta.clusterID, baseID: earlier?.id ?? 0,
         since: earlier?.revision ?? 0, revision: meta.revision, stateHash: meta.stateHash,
         timeMilliseconds: wallClockMilliseconds(), byteCount: try size(of: database))
+      header.attachmentBytes = UInt64(attachment.count)
       var file = target
       if isFolder.boolValue || target.hasSuffix("/") {
         file = try name(in: target, header)
       }
-      do { try BackupFile.write(database, header: header, to: file) } catch {
+      do { try BackupFile.write(database, header: header, attachment: attachment, to: file) } catch {
         throw ProjectionError.failed(error.description)
       }
       return Made(header: header, file: file, notes: notes)
@@ -78,12 +85,12 @@ public enum Backup {
     }
     guard meta.revision >= earlier.revision else {
       throw .failed(
-        "\(file) has revision \(earlier.revision), this replica only \(meta.revision): is it the "
-          + "right one?")
+        "\(file) has revision \(earlier.revision), but this server only \(meta.revision): back "
+          + "up an up-to-date server")
     }
     guard meta.compactedRevision <= earlier.revision else {
       throw .failed(
-        "\(file) has revision \(earlier.revision), but what happened before "
+        "\(file) has revision \(earlier.revision), but the history before "
           + "\(meta.compactedRevision) is no longer retained: make a full backup")
     }
   }
@@ -111,27 +118,32 @@ public enum Backup {
   /// incremental one, also those that it goes on from, which must be in the same folder.
   ///
   /// - Returns: their headers, the full one first.
-  public static func verify(_ file: String) throws(BackupError) -> [BackupHeader] {
+  public static func verify(
+    _ file: String, onAttachment: ([UInt8]) -> Void = { _ in }
+  ) throws(BackupError) -> [BackupHeader] {
     let temporary: TemporaryFolder
     do { temporary = try TemporaryFolder() } catch { throw BackupError("\(error)") }
-    return try extract(file, to: "\(temporary.path)/\(Projection.fileName)")
+    return try extract(
+      file, to: "\(temporary.path)/\(Projection.fileName)", onAttachment: onAttachment)
   }
 
   /// Puts together the database of a backup.
   @discardableResult
-  static func extract(_ file: String, to database: String) throws(BackupError) -> [BackupHeader] {
+  static func extract(
+    _ file: String, to database: String, onAttachment: ([UInt8]) -> Void = { _ in }
+  ) throws(BackupError) -> [BackupHeader] {
     let chain = try chain(of: file)
     var headers: [BackupHeader] = []
     for (position, link) in chain.enumerated() {
       let part = position == 0 ? database : database + ".part"
-      headers.append(try BackupFile.read(link, to: part))
+      headers.append(try BackupFile.read(link, to: part, onAttachment: onAttachment))
       do throws(ProjectionError) {
         try EarlierProjection.upgrade(try SQLiteConnection(path: part, mode: .readWrite))
         if position > 0 { try add(part, to: database) }
         let connection = try SQLiteConnection(path: database, mode: .readWrite)
         let state = try Projection.loadCurrent(connection).restored()
         guard state.stateHash == headers[position].stateHash else {
-          throw .damaged("its state is not the one that its header tells")
+          throw .damaged("its state hash does not match its header")
         }
       } catch {
         throw BackupError("\(link) can't be used: \(error)")
@@ -158,8 +170,8 @@ public enum Backup {
     while header.isIncremental {
       guard let base = known[header.baseID], !chain.contains(base) else {
         throw BackupError(
-          "\(chain[0]) goes on from the backup of revision \(header.since), which is not in its "
-            + "folder: put it there")
+          "\(chain[0]) is based on the backup of revision \(header.since), which is not in its "
+            + "directory: put it there")
       }
       header = try BackupHeader.read(base)
       chain.insert(base, at: 0)
@@ -175,6 +187,9 @@ public enum Backup {
     try attach.run()
     try connection.transaction { () throws(ProjectionError) in
       try HistoryTables(connection).add(HistoryTables(connection, schema: "part"))
+      if try connection.integer("PRAGMA part.user_version") == ProjectionSchema.featuresVersion {
+        try ProjectionSchema.requireFeatureSupport(connection)
+      }
       try connection.execute(
         """
         DELETE FROM main.requests;

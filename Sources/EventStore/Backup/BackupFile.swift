@@ -6,13 +6,15 @@ import Foundation
 /// A block is 12 bytes (its length before and after compression, CRC-32C of the bytes before it),
 /// then what LZ4 made of them. The end is a block of length 0 whose checksum is that of all the
 /// blocks' checksums, so that a backup that was cut between two blocks is noticed.
+/// An attachment and its CRC-32C may follow, which builds that predate attachments ignore.
 enum BackupFile {
+  private static let maximumAttachmentBytes = 16 << 20
   private static let maximumCompressed = SnapshotBlock.maximumBytes + (64 << 10)
 
   /// Writes the database at `database` into a new file. It appears under its name only when it is
   /// complete and durable.
   static func write(
-    _ database: String, header: BackupHeader, to file: String
+    _ database: String, header: BackupHeader, attachment: [UInt8] = [], to file: String
   ) throws(BackupError) {
     guard let source = FileHandle(forReadingAtPath: database) else {
       throw BackupError("\(database) can't be opened: \(errnoText())")
@@ -42,6 +44,10 @@ enum BackupFile {
       end.append32(0)
       end.append32(0)
       end.append32(checksums.withUnsafeBytes { CRC32C.checksum($0) })
+      if !attachment.isEmpty {
+        end += attachment
+        end.append32(attachment.withUnsafeBytes { CRC32C.checksum($0) })
+      }
       try target.write(contentsOf: end)
       try target.synchronize()
     } catch {
@@ -61,7 +67,9 @@ enum BackupFile {
   }
 
   /// Checks every byte of a backup, and writes its database to `database`, if wanted.
-  static func read(_ file: String, to database: String?) throws(BackupError) -> BackupHeader {
+  static func read(
+    _ file: String, to database: String?, onAttachment: ([UInt8]) -> Void = { _ in }
+  ) throws(BackupError) -> BackupHeader {
     guard let source = FileHandle(forReadingAtPath: file) else {
       throw BackupError("\(file) can't be opened: \(errnoText())")
     }
@@ -79,7 +87,7 @@ enum BackupFile {
       return Array(data)
     }
     func damaged(_ at: Int) -> BackupError {
-      BackupError("\(file) is damaged: the block at byte \(at) is not what was written")
+      BackupError("\(file) is corrupt: bad block at byte \(at); use another backup")
     }
     let header = try BackupHeader(try take(BackupHeader.size), file: file)
     var target: FileHandle?
@@ -116,6 +124,15 @@ enum BackupFile {
         throw BackupError(
           "\(database ?? "") can't be written: \(error.localizedDescription)")
       }
+    }
+    if header.attachmentBytes > 0 {
+      let start = offset
+      guard header.attachmentBytes <= maximumAttachmentBytes else { throw damaged(start) }
+      let attachment = try take(Int(header.attachmentBytes))
+      guard try take(4).read32(at: 0) == attachment.withUnsafeBytes({ CRC32C.checksum($0) }) else {
+        throw damaged(start)
+      }
+      onAttachment(attachment)
     }
     return header
   }

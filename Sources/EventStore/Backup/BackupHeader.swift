@@ -30,6 +30,8 @@ public struct BackupHeader: Sendable, Hashable {
   public var timeMilliseconds: UInt64
   /// Bytes of the database in it, before compression.
   public var byteCount: UInt64
+  /// Length of the attachment that follows the last block; 0 if there is none.
+  var attachmentBytes: UInt64 = 0
 
   public var isIncremental: Bool { baseID != 0 }
 
@@ -40,7 +42,7 @@ public struct BackupHeader: Sendable, Hashable {
     ] {
       bytes.appendWord(word)
     }
-    bytes.appendWord(0)
+    bytes.appendWord(attachmentBytes)
     bytes.append32(0)
     bytes.append32(bytes.withUnsafeBytes { CRC32C.checksum($0) })
     return bytes
@@ -63,16 +65,16 @@ public struct BackupHeader: Sendable, Hashable {
   /// - Throws: where these are not a backup's first bytes.
   init(_ bytes: [UInt8], file: String) throws(BackupError) {
     guard bytes.count == Self.size, Array(bytes[..<8]) == Self.magic else {
-      throw BackupError("\(file) is no backup")
+      throw BackupError("\(file) is not a Taffrail backup")
     }
     let checksum = bytes[..<(Self.size - 4)].withUnsafeBytes { CRC32C.checksum($0) }
     guard checksum == bytes.read32(at: Self.size - 4) else {
-      throw BackupError("\(file) is damaged: its header's checksum is wrong")
+      throw BackupError("\(file) is corrupt: its header checksum is wrong; use another backup")
     }
     guard bytes.readWord(at: 8) == Self.version else {
       throw BackupError(
-        "\(file) has version \(bytes.readWord(at: 8)), which this program does not know; was it "
-          + "made by a newer one?")
+        "\(file) has version \(bytes.readWord(at: 8)), which this build does not support; use "
+          + "the build that made it")
     }
     id = bytes.readWord(at: 16)
     clusterID = bytes.readWord(at: 24)
@@ -82,12 +84,13 @@ public struct BackupHeader: Sendable, Hashable {
     stateHash = bytes.readWord(at: 56)
     timeMilliseconds = bytes.readWord(at: 64)
     byteCount = bytes.readWord(at: 72)
+    attachmentBytes = bytes.readWord(at: 80)
   }
 
   /// Reads the header of a backup.
   public static func read(_ file: String) throws(BackupError) -> BackupHeader {
     guard let handle = FileHandle(forReadingAtPath: file) else {
-      throw BackupError("\(file) can't be opened: \(errnoText())")
+      throw BackupError("cannot open \(file): \(errnoText())")
     }
     defer { try? handle.close() }
     return try BackupHeader(Array((try? handle.read(upToCount: size)) ?? Data()), file: file)

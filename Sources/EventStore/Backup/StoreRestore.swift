@@ -26,6 +26,8 @@ public struct StoreRestore: Sendable {
   public let keyCount: Int
   /// For people: what could not be read.
   public let notes: [String]
+  /// The attachments of a backup and of those it is based on, oldest first.
+  public let attachments: [[UInt8]]
   private let temporary: TemporaryFolder
 
   private var database: String { "\(temporary.path)/\(Projection.fileName)" }
@@ -41,13 +43,16 @@ public struct StoreRestore: Sendable {
       let database = "\(temporary.path)/\(Projection.fileName)"
       var isFolder: ObjCBool = false
       guard FileManager.default.fileExists(atPath: source, isDirectory: &isFolder) else {
-        throw .missing("\(source) is not there")
+        throw .missing("\(source) does not exist")
       }
       var notes: [String] = []
+      var attachments: [[UInt8]] = []
       if isFolder.boolValue {
         notes = try StoreCopy.make(of: source, to: database)
       } else {
-        do { try Backup.extract(source, to: database) } catch { throw .failed(error.description) }
+        do {
+          try Backup.extract(source, to: database) { attachments.append($0) }
+        } catch { throw .failed(error.description) }
       }
       let meta = try Projection.meta(of: database)
       let restored = try Self.rewind(database, to: moment)
@@ -61,10 +66,16 @@ public struct StoreRestore: Sendable {
       self.restored = restored
       self.clusterID = clusterID
       self.notes = notes
+      self.attachments = attachments
       self.temporary = temporary
     } catch {
       throw BackupError("\(error)")
     }
+  }
+
+  /// Returns the entries of the restored state under `prefix`.
+  public func entries(prefix: Key) throws -> [Entry] {
+    try HistoryReader(path: database).state(at: revision, prefix: prefix)
   }
 
   /// `nil`: the newest. The reader is closed again, so that the database can be changed.
@@ -79,12 +90,12 @@ public struct StoreRestore: Sendable {
     case .revision(let revision): wanted = revision
     case .time(let time):
       guard let found = try reader.revision(atTime: time) else {
-        throw .missing("nothing that is retained had happened at that time")
+        throw .missing("the retained history begins after that time; choose a later --at")
       }
       wanted = found
     }
     guard wanted >= oldest, wanted <= newest else {
-      throw .missing("revision \(wanted) is not in it: it has \(oldest) to \(newest)")
+      throw .missing("revision \(wanted) is not in the source, which has \(oldest) to \(newest)")
     }
     return wanted
   }
@@ -140,7 +151,7 @@ public struct StoreRestore: Sendable {
   /// All of them begin with the same state, so any majority of them is a whole cluster.
   public func makeFolder(_ folder: String, replicaID: UInt64) throws(BackupError) {
     guard !FileManager.default.fileExists(atPath: folder) else {
-      throw BackupError("\(folder) is there already")
+      throw BackupError("\(folder) already exists")
     }
     do {
       let directory = try DataDirectory.open(path: folder, clusterID: clusterID, id: replicaID)
@@ -156,7 +167,7 @@ public struct StoreRestore: Sendable {
       try Projection.prepare(received: received, clusterID: clusterID, replicaID: replicaID)
       try Projection.replace(directory.projectionPath, by: received)
     } catch {
-      throw BackupError("\(folder) can't be made: \(error)")
+      throw BackupError("cannot create \(folder): \(error)")
     }
   }
 

@@ -36,6 +36,10 @@ extension Projection {
           where list[position].index >= first && list[position].index <= last.index {
             if let transaction = list[position].transaction {
               try tables.add(transaction.events)
+              // Such a transaction writes this key first, so one comparison suffices.
+              if transaction.events.first?.key == ClusterFeatures.requiredKey {
+                try ProjectionSchema.requireFeatureSupport(connection)
+              }
               if !transaction.isRetry { requests.add(transaction.requestID, transaction.result) }
             }
             if let membership = list[position].membership {

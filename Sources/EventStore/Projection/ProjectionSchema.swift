@@ -3,6 +3,14 @@ import Keyspace
 /// The tables of the projection.
 enum ProjectionSchema {
   static let version: Int64 = 4
+  /// The same tables, holding values that only a build which honors `ClusterFeatures.required` may
+  /// serve. Earlier builds reject this version on disk, from a peer and in a backup.
+  static let featuresVersion: Int64 = 5
+
+  /// Raises the database to `featuresVersion`, within the caller's transaction.
+  static func requireFeatureSupport(_ connection: SQLiteConnection) throws(ProjectionError) {
+    try connection.execute("PRAGMA main.user_version = \(featuresVersion)")
+  }
 
   /// An event's id holds its revision and, in the lower bits, its position in the transaction, so
   /// that ids are in the order of what happened.
@@ -32,7 +40,7 @@ enum ProjectionSchema {
   ///   no projection at all.
   static func version(of connection: SQLiteConnection) throws(ProjectionError) -> Int64 {
     let found = try connection.integer("PRAGMA main.user_version") ?? 0
-    if found > version { throw .newerVersion(Int(found)) }
+    if found > featuresVersion { throw .newerVersion(Int(found)) }
     if found < 1 { throw .damaged("it is no projection") }
     return found
   }
