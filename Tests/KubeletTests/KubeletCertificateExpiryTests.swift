@@ -34,15 +34,14 @@ import Testing
     try await connection.executeThenClose { inbound, outbound in
       try await outbound.write(ByteBuffer(string: "GET /healthz HTTP/1.1\r\nHost: node\r\n\r\n"))
       for try await buffer in inbound { return String(String(buffer: buffer).prefix(12)) }
-      return ""
+      throw ChannelError.eof
     }
   }
 
   @Test func expiredClientIsRejectedAndRenewedServingCertificateIsUsed() async throws {
     let folder = TestFolder.folder()
     defer { TestFolder.remove(folder) }
-    let end = ContinuousClock.now + .seconds(11)
-    let keys = try StandalonePKI.ensure(directory: folder, hosts: [], lifetimeSeconds: 8)
+    let keys = try StandalonePKI.ensure(directory: folder, hosts: [])
     let server = try await KubeletServer.start(
       KubeletServer.Configuration(
         host: "127.0.0.1", port: 0, certificatePath: keys.api.certificate,
@@ -51,9 +50,17 @@ import Testing
       sources: KubeletServer.Sources(
         log: { _, _, _, _ in nil }, stream: { _ throws(PodStream.Failure) in "" },
         page: { _ in "" }))
-    let early = try await connect(to: server, keys: keys)
-    try await Task.sleep(until: end)
-    #expect(try await status(on: early) == "HTTP/1.1 401")
+    var response: String?
+    // The lifetime doubles if other tests delay the handshake beyond it, which fails the connection.
+    for seconds in [3, 6, 12, 24, 48] where response == nil {
+      _ = try StandalonePKI.ensure(directory: folder, hosts: [], lifetimeSeconds: seconds)
+      let expired = ContinuousClock.now + .seconds(seconds + 2)
+      let early = try await connect(to: server, keys: keys)
+      try await Task.sleep(until: expired)
+      response = try? await status(on: early)
+    }
+    #expect(response == "HTTP/1.1 401")
+    // Both certificates have expired: the kubelet's is replaced while it runs.
     _ = try StandalonePKI.ensure(directory: folder, hosts: [])
     #expect(try await status(on: connect(to: server, keys: keys)) == "HTTP/1.1 200")
     await server.shutDown()

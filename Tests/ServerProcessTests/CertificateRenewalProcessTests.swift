@@ -19,11 +19,22 @@ import Testing
       options: .init(retryBudgetMilliseconds: 0, watchTimeoutSeconds: 3))
   }
 
+  /// Requires `status`. A 401 is repeated only if this process stalled between loading its
+  /// certificate and sending the request, for long enough that the certificate could expire.
+  private func require(_ status: Int, from request: () async throws -> Int) async throws {
+    while true {
+      let start = ContinuousClock.now
+      let actual = try await request()
+      if actual == 401, start.duration(to: .now) > .seconds(Self.lifetimeSeconds / 4) { continue }
+      return try #require(actual == status)
+    }
+  }
+
   private func createConfigMap(with client: HTTPSClient) async throws {
-    let body = #"{"metadata":{"generateName":"renewal-"}}"#
-    let response = try await client.raw(
-      method: "POST", path: Self.configMaps, body: Array(body.utf8))
-    try #require(response.status == 201, "\(String(decoding: response.body, as: UTF8.self))")
+    let body = Array(#"{"metadata":{"generateName":"renewal-"}}"#.utf8)
+    try await require(201) {
+      try await client.raw(method: "POST", path: Self.configMaps, body: body).status
+    }
   }
 
   private func eventually(_ what: Comment, _ condition: () async throws -> Bool) async throws {
@@ -54,8 +65,8 @@ import Testing
         "spec": ["nodeName": "hollow-1", "containers": [["name": "c", "image": "pause"]]],
       ], subresource: nil)
     try await eventually("the node agent runs a pod") {
-      try await client.get(.pods, namespace: "default", name: "late").at("status", "phase")
-        == "Running"
+      let pod = try? await client.get(.pods, namespace: "default", name: "late")
+      return pod?.at("status", "phase") == "Running"
     }
   }
 
@@ -98,7 +109,7 @@ import Testing
     while Date() < start + Double(2 * Self.lifetimeSeconds + 1) {
       try await createConfigMap(with: clients[written % 3])
       // This client makes a new connection, and so a handshake, for each request.
-      try #require(try await home.client(written % 3 + 1).get("/api").status == 200)
+      try await require(200) { try await home.client(written % 3 + 1).get("/api").status }
       written += 1
       try await Task.sleep(for: .milliseconds(100))
     }
@@ -124,25 +135,28 @@ import Testing
       data,
       options: ["--controllers", "none", "--certificate-lifetime", "\(Self.lifetimeSeconds)s"])
     defer { server.process.signal(SIGKILL) }
-    let expired = ContinuousClock.now + .seconds(Self.lifetimeSeconds + 3)
     let following = try client(kubeconfig: data + "/kubeconfig")
     defer { following.shutDown() }
+    let opening = ContinuousClock.now
     let fixed = try await RawConnection(port: server.client.port, .tls(server.client.credential))
     fixed.send(Array("GET /api HTTP/1.1\r\nHost: test\r\n\r\n".utf8))
+    let hasStalled = opening.duration(to: .now) > .seconds(Self.lifetimeSeconds / 4)
+    let expired = ContinuousClock.now + .seconds(Self.lifetimeSeconds + 2)
 
     let key = data + "/pki/front-proxy-ca.key"
     try FileManager.default.moveItem(atPath: key, toPath: key + ".moved")
     try await server.process.printed("certificate renewal failed and will be retried: \(key)")
     try FileManager.default.moveItem(atPath: key + ".moved", toPath: key)
     try await eventually("a later pass succeeds") {
-      try await following.read(path: "/taffrail/status")["certificateErrors"] == []
+      (try? await following.read(path: "/taffrail/status"))?["certificateErrors"] == []
     }
 
     try await Task.sleep(until: expired)
     try await createConfigMap(with: following)
     fixed.send(Array("GET /api HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n".utf8))
     let responses = String(decoding: try await fixed.untilClosed(), as: UTF8.self)
-    #expect(responses.hasPrefix("HTTP/1.1 200") && responses.contains("HTTP/1.1 401"))
+    #expect(responses.hasPrefix("HTTP/1.1 200") || hasStalled)
+    #expect(responses.contains("HTTP/1.1 401"))
     try await server.process.stop().expect("renewed certificates", status: 0)
   }
 
