@@ -1,4 +1,6 @@
 import JSONDocument
+import SwiftASN1
+import X509
 
 /// What a node may write of what it may write at all. Pure.
 enum NodeRestriction {
@@ -9,8 +11,7 @@ enum NodeRestriction {
     "kubernetes.io/hostname", "kubernetes.io/arch", "kubernetes.io/os",
     "beta.kubernetes.io/arch", "beta.kubernetes.io/os", "beta.kubernetes.io/instance-type",
     "node.kubernetes.io/instance-type", "failure-domain.beta.kubernetes.io/region",
-    "failure-domain.beta.kubernetes.io/zone", "failure-domain.kubernetes.io/region",
-    "failure-domain.kubernetes.io/zone", "topology.kubernetes.io/region",
+    "failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/region",
     "topology.kubernetes.io/zone",
   ]
 
@@ -76,13 +77,50 @@ enum NodeRestriction {
         return "node \"\(node)\" can only update pod status for pods with spec.nodeName set to "
           + "itself"
       }
-      return new.labels == old?.labels ?? [:]
-        ? nil : "node \"\(node)\" cannot update labels through pod status"
+      return refusal(node: node, status: new, old: old ?? .null)
     case (.create, "eviction"):
       return bound(old) == node
         ? nil : "node \(node) can only evict pods with spec.nodeName set to itself"
-    default: return "unexpected operation on pods by node \"\(node)\""
+    case (.update, ""):
+      return "unexpected operation \"UPDATE\", node \"\(node)\" can only create and delete mirror "
+        + "pods"
+    default:
+      return "unexpected pod subresource \"\(subresource)\", only 'status' and 'eviction' are "
+        + "allowed"
     }
+  }
+
+  /// Denies status updates that would steer traffic to a pod or widen what its node may read.
+  private static func refusal(node: String, status new: JSONValue, old: JSONValue) -> String? {
+    guard new.labels == old.labels else {
+      return "node \"\(node)\" cannot update labels through pod status"
+    }
+    // "statues" is upstream's spelling.
+    for (field, subject) in [
+      ("resourceClaimStatuses", "resource claim statues"),
+      ("extendedResourceClaimStatus", "extended resource claim status"),
+      ("nodeAllocatableResourceClaimStatuses", "node allocatable resource claim statuses"),
+    ] {
+      let values = [new, old].map { pod -> JSONValue in
+        pod.at("status", field).flatMap { $0.isNull ? nil : $0 } ?? []
+      }
+      if values[0] != values[1] { return "node \"\(node)\" cannot update \(subject)" }
+    }
+    return nil
+  }
+
+  /// Denies a request for a kubelet certificate in the name of another node.
+  static func refusal(node: String, certificateRequest object: JSONValue) -> String? {
+    let signers = [CertificateRequests.kubeletClient, "kubernetes.io/kubelet-serving"]
+    guard signers.contains(object.at("spec", "signerName")?.stringValue ?? "") else { return nil }
+    guard let request = CertificateRequests.request(of: object) else {
+      return "unable to parse csr: PEM block type must be CERTIFICATE REQUEST"
+    }
+    // Verifiers differ in which of several common names they use, so all must match.
+    let names = request.subject.flatMap { $0 }.filter { $0.type == .RDNAttributeType.commonName }
+    let user = NodeIdentity.prefix + node
+    return !names.isEmpty && names.allSatisfy { String($0.value) == user }
+      ? nil : "can only create a node CSR with CN=\(user)"
   }
 
   /// A node creates only the images of pods that it has from its own files.
@@ -107,31 +145,52 @@ enum NodeRestriction {
     guard owner["blockOwnerDeletion"]?.boolValue != true else {
       return "node \"\(node)\" must not set blockOwnerDeletion on an owner reference"
     }
-    if !(pod.at("spec", "serviceAccountName")?.stringValue ?? "").isEmpty {
-      return "node \"\(node)\" can not create pods that reference a service account"
+    return referencedResource(of: pod).map {
+      "node \"\(node)\" can not create pods that reference \($0)"
     }
-    for target in NodeGraph.references(of: pod) {
-      switch target.kind {
-      case .secret: return "node \"\(node)\" can not create pods that reference secrets"
-      case .configMap: return "node \"\(node)\" can not create pods that reference configmaps"
-      case .claim:
-        return "node \"\(node)\" can not create pods that reference persistentvolumeclaims"
-      case .resourceClaim:
-        return "node \"\(node)\" can not create pods that reference resourceclaims"
-      case .serviceAccount: break
+  }
+
+  /// The volume sources and projections that need an API object, with upstream's name for it.
+  private static let referencingVolumes = [
+    "configMap": "configmaps (via configmap volumes)", "secret": "secrets (via secret volumes)",
+    "csi": "csidrivers (via CSI volumes)", "glusterfs": "endpoints (via glusterFS volumes)",
+    "persistentVolumeClaim": "persistentvolumeclaims",
+    "ephemeral": "persistentvolumeclaims (via ephemeral volumes)",
+    "azureFile": "secrets (via azureFile volumes)",
+  ]
+  private static let referencingProjections = [
+    "configMap": "configmaps (via projected volumes)", "secret": "secrets (via projected volumes)",
+    "serviceAccountToken": "serviceaccounts (via projected volumes)",
+    "clusterTrustBundle": "clustertrustbundles", "podCertificate": "podcertificates",
+  ]
+
+  /// Returns the first kind of API object that a pod references, or nil.
+  private static func referencedResource(of pod: JSONValue) -> String? {
+    let kinds = Set(NodeGraph.references(of: pod).map(\.kind))
+    if kinds.contains(.serviceAccount) { return "serviceaccounts" }
+    if kinds.contains(.secret) { return "secrets" }
+    if kinds.contains(.configMap) { return "configmaps" }
+    if pod.at("spec", "resourceClaims")?.arrayValue?.isEmpty == false { return "resourceclaims" }
+    func match(_ source: JSONValue, in table: [String: String]) -> String? {
+      for (field, value) in source.objectValue ?? [:] where !value.isNull {
+        if let resource = table[field] { return resource }
+      }
+      return nil
+    }
+    for volume in pod.at("spec", "volumes")?.arrayValue ?? [] {
+      if let resource = match(volume, in: referencingVolumes) { return resource }
+      for source in volume.at("projected", "sources")?.arrayValue ?? [] {
+        if let resource = match(source, in: referencingProjections) { return resource }
       }
     }
-    return pod.mountsTokens
-      ? "node \"\(node)\" can not create pods that reference a service account" : nil
+    return nil
   }
 
   /// Why a node may not change a claim so; nil if it may.
   static func refusal(node: String, claim new: JSONValue, old: JSONValue, subresource: String)
     -> String?
   {
-    guard subresource == "status" else {
-      return "unexpected operation on persistentvolumeclaims by node \"\(node)\""
-    }
+    guard subresource == "status" else { return "may only update PVC status" }
     func rest(_ claim: JSONValue) -> JSONValue {
       var claim = claim
       for field in ["capacity", "conditions", "allocatedResources", "allocatedResourceStatuses"] {

@@ -84,6 +84,7 @@ extension Registry {
   ) async throws(APIStatus) {
     let (old, info, subresource) = (change.old, change.info, change.subresource)
     guard let mutators = try mutators(of: subject) else {
+      try checkNodeRestriction(sentStatus: sent, change, context)
       return try admitUpdate(&new, old: old, info, subresource: subresource, context)
     }
     let isScale = subresource == "scale"

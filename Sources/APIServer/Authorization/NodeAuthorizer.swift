@@ -27,6 +27,8 @@ final class NodeAuthorizer: Sendable {
   /// Events that may wait; when there are more, the graph is made anew.
   static let maximumPending = 20_000
   private static let pods = Key(resource: "pods", group: "", namespace: nil, name: "")
+  private static let volumes = Key(
+    resource: "persistentvolumes", group: "", namespace: nil, name: "")
   private static let policies = Key(
     resource: "networkpolicies", group: "networking.k8s.io", namespace: nil, name: "")
   private static let nodePath = [Array("spec".utf8), Array("nodeName".utf8)]
@@ -62,7 +64,8 @@ final class NodeAuthorizer: Sendable {
     case ("", "configmaps"): return read(access, node, .configMap)
     case ("", "persistentvolumeclaims"):
       if access.subresource == "status" {
-        guard ["get", "update", "patch"].contains(access.verb) else {
+        guard ["update", "patch"].contains(access.verb) else {
+          // Upstream's message names a verb that it does not allow.
           return .refused("can only get/update/patch this type")
         }
         return related(node, NodeGraph.Target(.claim, access))
@@ -90,7 +93,8 @@ final class NodeAuthorizer: Sendable {
   }
 
   private func related(_ node: String, _ target: NodeGraph.Target) -> AccessDecision {
-    needs(node, target) ? .allowed : noRelationship(node)
+    guard !target.name.isEmpty else { return .refused("No Object name found") }
+    return needs(node, target) ? .allowed : noRelationship(node)
   }
 
   private func read(_ access: AccessAttributes, _ node: String, _ kind: NodeGraph.Kind)
@@ -103,7 +107,6 @@ final class NodeAuthorizer: Sendable {
     guard !access.namespace.isEmpty else {
       return .refused("can only read namespaced object of this type")
     }
-    guard !access.name.isEmpty else { return .refused("No Object name found") }
     return related(node, NodeGraph.Target(kind, access))
   }
 
@@ -112,6 +115,7 @@ final class NodeAuthorizer: Sendable {
       return .refused("can only get individual resources of this type")
     }
     guard access.subresource.isEmpty else { return .refused("cannot get subresource") }
+    guard !access.name.isEmpty else { return .refused("No Object name found") }
     return decide()
   }
 
@@ -133,21 +137,23 @@ final class NodeAuthorizer: Sendable {
   }
 
   private func volume(_ access: AccessAttributes, _ node: String) -> AccessDecision {
-    guard let claim = stored(access)?.at("spec", "claimRef"),
-      let namespace = claim["namespace"]?.stringValue, let name = claim["name"]?.stringValue
-    else { return noRelationship(node) }
-    return related(
-      node, NodeGraph.Target(kind: .claim, namespace: namespace, name: name))
+    guard let claim = stored(access).flatMap(NodeGraph.claim(ofVolume:)) else {
+      return noRelationship(node)
+    }
+    return related(node, claim)
   }
 
   private func serviceAccount(_ access: AccessAttributes, _ node: String) -> AccessDecision {
-    switch (access.subresource, access.verb) {
-    case ("token", "create"), ("", "get"):
-      guard !access.name.isEmpty else { return .refused("No Object name found") }
-      return related(node, NodeGraph.Target(.serviceAccount, access))
-    case ("token", _): return .refused("can only create tokens for individual service accounts")
-    default: return .refused("can only get individual resources of this type")
+    if access.verb == "get", access.subresource.isEmpty {
+      return read(access, node, .serviceAccount)
     }
+    guard access.verb == "create", !access.name.isEmpty else {
+      return .refused("can only create tokens for individual service accounts")
+    }
+    guard access.subresource == "token" else {
+      return .refused("can only create token subresource of serviceaccount")
+    }
+    return related(node, NodeGraph.Target(.serviceAccount, access))
   }
 
   private func lease(_ access: AccessAttributes, _ node: String) -> AccessDecision {
@@ -188,7 +194,10 @@ final class NodeAuthorizer: Sendable {
         ? .allowed
         : .refused(
           "can only list/watch/deletecollection resourceslices with nodeName field selector")
-    default: return .refused("only the following verbs are allowed for a ResourceSlice")
+    default:
+      return .refused(
+        "only the following verbs are allowed for a ResourceSlice: get, watch, list, create, "
+          + "update, patch, delete, deletecollection")
     }
   }
 
@@ -210,12 +219,10 @@ final class NodeAuthorizer: Sendable {
     case ("", "create"), ("", "delete"), ("status", "update"), ("status", "patch"),
       ("eviction", "create"):
       return .allowed
-    case ("", "get"): return own(access, node, at: "spec", "nodeName")
+    case ("", "get"): return get(access) { own(access, node, at: "spec", "nodeName") }
     case ("", "list"), ("", "watch"):
       if access.selectedFields["spec.nodeName"] == node { return .allowed }
-      if !access.name.isEmpty, !access.namespace.isEmpty {
-        return own(access, node, at: "spec", "nodeName")
-      }
+      if !access.name.isEmpty { return own(access, node, at: "spec", "nodeName") }
       if isForPolicies(access) { return .allowed }
       return .refused("can only list/watch pods with spec.nodeName field selector")
     default: return .refused()
@@ -234,27 +241,29 @@ final class NodeAuthorizer: Sendable {
 
   /// Whether a pod of the node refers to `target`, itself or through a volume.
   func needs(_ node: String, _ target: NodeGraph.Target) -> Bool {
-    let claims: [String]? = state.withLock { state in
+    let isInGraph = state.withLock { state in
       refresh(&state)
-      guard let graph = state.graph else { return [] }
-      if graph.needs(node: node, target) { return nil }
-      return target.kind == .secret
-        ? graph.claims(ofNode: node, namespace: target.namespace) : []
+      return state.graph?.needs(node: node, target) ?? false
     }
-    guard let claims else { return true }
-    if isBehind, scan(target.namespace, node, target) { return true }
-    for claim in claims {
-      let key = Key(
-        resource: "persistentvolumeclaims", group: "", namespace: target.namespace, name: claim)
-      guard let name = object(key)?.at("spec", "volumeName")?.stringValue,
-        let volume = object(
-          Key(resource: "persistentvolumes", group: "", namespace: "", name: name))
-      else { continue }
-      if NodeGraph.refers(volume: volume, toSecret: target.name, namespace: target.namespace) {
-        return true
-      }
+    if isInGraph || isBehind && scan(target.namespace, node, target) { return true }
+    return target.kind == .secret && claims(ofVolumesWith: target).contains { needs(node, $0) }
+  }
+
+  /// Returns the claims of the PersistentVolumes that a kubelet mounts with a Secret.
+  ///
+  /// The volume's `claimRef` decides, not the claim's `volumeName`, which any tenant can set.
+  private func claims(ofVolumesWith secret: NodeGraph.Target) -> [NodeGraph.Target] {
+    // Secret names need no escaping in JSON, so only volumes with these bytes are parsed.
+    let quoted = Array("\"\(secret.name)\"".utf8)
+    return store.current().entries(prefix: Self.volumes).compactMap { entry in
+      let bytes = entry.value
+      guard
+        bytes.indices.contains(where: { bytes[$0] == quoted[0] && bytes[$0...].starts(with: quoted) }
+        ), let volume = try? JSONValue(parsing: bytes),
+        NodeGraph.kubeletSecrets(ofVolume: volume).contains(secret)
+      else { return nil }
+      return NodeGraph.claim(ofVolume: volume)
     }
-    return false
   }
 
   /// Whether the watch has not seen yet what the store holds.

@@ -39,12 +39,6 @@ struct NodeGraph: Sendable {
 
   func needs(node: String, _ target: Target) -> Bool { counts[node]?[target] != nil }
 
-  /// The volume claims that a node's pods use in a namespace.
-  func claims(ofNode node: String, namespace: String) -> [String] {
-    (counts[node] ?? [:]).keys.filter { $0.kind == .claim && $0.namespace == namespace }
-      .map(\.name)
-  }
-
   /// What a pod's node needs for it. Mirror pods get nothing: their nodes made them up.
   static func targets(of pod: JSONValue) -> Set<Target> {
     pod.isMirrorPod ? [] : references(of: pod)
@@ -85,41 +79,59 @@ struct NodeGraph: Sendable {
         add(.configMap, source.at("configMap", "name"))
       }
       // Drivers that have their secrets in the volume itself.
-      for driver in ["csi", "cephfs", "flexVolume", "iscsi", "rbd", "scaleIO", "storageos"] {
-        add(.secret, volume.at(driver, "secretRef", "name"))
-        add(.secret, volume.at(driver, "nodePublishSecretRef", "name"))
-      }
+      for driver in driversWithSecretRef { add(.secret, volume.at(driver, "secretRef", "name")) }
+      add(.secret, volume.at("csi", "nodePublishSecretRef", "name"))
       add(.secret, volume.at("azureFile", "secretName"))
     }
     for claim in spec["resourceClaims"]?.arrayValue ?? [] {
       add(.resourceClaim, claim["resourceClaimName"])
-    }
-    for status in pod.at("status", "resourceClaimStatuses")?.arrayValue ?? [] {
-      add(.resourceClaim, status["resourceClaimName"])
+      // The status counts only for a claim that the spec has generated from a template.
+      guard claim["resourceClaimTemplateName"]?.stringValue != nil else { continue }
+      let status = pod.at("status", "resourceClaimStatuses")?.arrayValue?.first {
+        $0["name"] == claim["name"]
+      }
+      add(.resourceClaim, status?["resourceClaimName"])
     }
     add(.resourceClaim, pod.at("status", "extendedResourceClaimStatus", "resourceClaimName"))
     return targets
   }
 
-  /// Whether a persistent volume names a secret of a namespace.
-  static func refers(volume: JSONValue, toSecret name: String, namespace: String) -> Bool {
-    guard let sources = volume["spec"]?.objectValue else { return false }
-    let claimNamespace = volume.at("spec", "claimRef", "namespace")?.stringValue ?? ""
-    for (_, source) in sources {
-      guard let members = source.objectValue else { continue }
-      for (member, reference) in members {
-        if member.hasSuffix("SecretRef") || member == "secretRef" {
-          let own = reference["namespace"]?.stringValue ?? ""
-          let place = own.isEmpty ? claimNamespace : own
-          if reference["name"]?.stringValue == name, place == namespace { return true }
-        }
-        if member == "secretName", reference.stringValue == name {
-          let own = source["secretNamespace"]?.stringValue ?? ""
-          if (own.isEmpty ? claimNamespace : own) == namespace { return true }
-        }
-      }
+  /// The in-tree volume sources that have a `secretRef`.
+  private static let driversWithSecretRef = [
+    "cephfs", "cinder", "flexVolume", "iscsi", "rbd", "scaleIO", "storageos",
+  ]
+
+  /// Returns the claim that a PersistentVolume is bound to or reserved for.
+  static func claim(ofVolume volume: JSONValue) -> Target? {
+    guard let namespace = volume.at("spec", "claimRef", "namespace")?.stringValue,
+      let name = volume.at("spec", "claimRef", "name")?.stringValue
+    else { return nil }
+    return Target(kind: .claim, namespace: namespace, name: name)
+  }
+
+  /// Returns the Secrets that a kubelet needs to mount a PersistentVolume. The Secrets of a CSI
+  /// driver's controller are not among them.
+  static func kubeletSecrets(ofVolume volume: JSONValue) -> Set<Target> {
+    let claimNamespace = claim(ofVolume: volume)?.namespace ?? ""
+    var secrets: Set<Target> = []
+    func add(_ name: JSONValue?, in namespace: JSONValue?, default fallback: String) {
+      guard let name = name?.stringValue, !name.isEmpty else { return }
+      let given = namespace?.stringValue ?? ""
+      secrets.insert(Target(kind: .secret, namespace: given.isEmpty ? fallback : given, name: name))
     }
-    return false
+    for driver in driversWithSecretRef {
+      let reference = volume.at("spec", driver, "secretRef")
+      let hasDefault = driver != "cinder" && driver != "storageos"
+      add(
+        reference?["name"], in: reference?["namespace"], default: hasDefault ? claimNamespace : "")
+    }
+    for field in ["nodePublishSecretRef", "nodeStageSecretRef", "nodeExpandSecretRef"] {
+      let reference = volume.at("spec", "csi", field)
+      add(reference?["name"], in: reference?["namespace"], default: "")
+    }
+    let share = volume.at("spec", "azureFile")
+    add(share?["secretName"], in: share?["secretNamespace"], default: claimNamespace)
+    return secrets
   }
 }
 

@@ -161,8 +161,7 @@ extension RequestDispatcher {
       .create, info, subresource: "token", name: name, namespace: namespace)
     try await registry.admit(&request, subject, context) {
       (request: inout JSONValue) throws(APIStatus) in
-      try self.registry.checkNodeToken(
-        boundTo: request.at("spec", "boundObjectRef"), namespace: namespace, name: name, context)
+      try self.registry.checkNodeToken(request, namespace: namespace, name: name, context)
     }
     let account = try await registry.get(info, namespace: namespace, name: name).value()
     guard request.uid.isEmpty || request.uid == account.uid else {

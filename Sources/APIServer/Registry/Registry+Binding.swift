@@ -17,6 +17,8 @@ extension Registry {
       .create, sentTo, subresource: name == nil ? "" : "binding", name: name ?? binding.name,
       namespace: namespace)
     try await admit(&binding, subject, context) { (binding: inout JSONValue) throws(APIStatus) in
+      try self.checkNodeRestriction(
+        .create, binding, old: nil, sentTo, subresource: subject.subresource, context)
       guard name != nil, binding.at("target", "kind") == "Node" else { return }
       try self.labelTopology(&binding, ofNode: binding.at("target", "name")?.stringValue)
     }
