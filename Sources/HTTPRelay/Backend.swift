@@ -8,6 +8,9 @@ public struct Backend: Sendable {
     public var context: NIOSSLContext
     /// What its certificate must be for; nil where it is reached by its address.
     public var serverName: String?
+    /// Checks the backend's certificate, in DER, after the handshake. If it throws, no request is
+    /// sent.
+    public var checkCertificate: (@Sendable ([UInt8]) throws -> Void)?
 
     public init(context: NIOSSLContext, serverName: String? = nil) {
       self.context = context

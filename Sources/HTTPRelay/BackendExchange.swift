@@ -61,6 +61,9 @@ public final class BackendExchange: Sendable {
               try pipeline.addHandler(
                 NIOSSLClientHandler(context: tls.context, serverHostname: tls.serverName))
               try pipeline.addHandler(HandshakeDeadline(connectTimeout))
+              if let check = tls.checkCertificate {
+                try pipeline.addHandler(PeerCertificateGate(check))
+              }
             }
             // Whether there is a body is what the request's headers say, whatever its method.
             var framing = HTTPRequestEncoder.Configuration()

@@ -15,7 +15,8 @@ import Testing
         for (name, version, isTaken) in [
           ("upstream", "v1.34.3", true), ("own", "v1.36.2+taffrail", false), ("silent", "", false),
         ] {
-          try await ProxyTests.makeNode(kubelet, server, name: name, version: version)
+          try await ProxyTests.makeNode(
+            kubelet, server, name: name, version: version, address: TestBackend.address())
           let answer = try await server.admin.get("/api/v1/nodes/\(name)/proxy/healthz")
           #expect((answer.status == 200) == isTaken, "\(name): \(answer.status)")
         }

@@ -20,9 +20,7 @@ import Testing
     } body: { server in
       let store = try #require(gate.value)
       // Another user, who may look at ConfigMaps.
-      let other = TestClient(
-        port: server.port, authority: server.keys.authority,
-        certificate: server.keys.kubeletClient.certificate, key: server.keys.kubeletClient.key)
+      let other = server.client(with: try server.credential(commonName: "other"))
       store.close()
       defer { store.open() }
       // Three are worked on, four wait, and three are too many.

@@ -211,12 +211,13 @@ import Testing
   // MARK: Kubelets
 
   static func makeNode(
-    _ kubelet: TestBackend, _ server: TestServer, name: String = "n1", version: String = ""
+    _ kubelet: TestBackend, _ server: TestServer, name: String = "n1", version: String = "",
+    address: String = "127.0.0.1"
   ) async throws {
     let node: JSONValue = [
       "apiVersion": "v1", "kind": "Node", "metadata": ["name": .string(name)],
       "status": [
-        "addresses": [["type": "InternalIP", "address": "127.0.0.1"]],
+        "addresses": [["type": "InternalIP", "address": .string(address)]],
         "nodeInfo": ["kubeletVersion": .string(version)],
         "daemonEndpoints": ["kubeletEndpoint": ["Port": JSONValue(kubelet.port)]],
       ],
@@ -230,13 +231,11 @@ import Testing
         keys: (server.keys.api.certificate, server.keys.api.key),
         { head, _ in TestBackend.response(String(head.prefix { !$0.isNewline })) }
       ) { kubelet in
-        try await Self.makeNode(kubelet, server)
+        try await Self.makeNode(kubelet, server, address: TestBackend.address())
         for name in ["n1", "n1:\(kubelet.port)", "https:n1:\(kubelet.port)"] {
           let answer = try await server.admin.get("/api/v1/nodes/\(name)/proxy/healthz")
           #expect(answer.text == "GET /healthz HTTP/1.1")
         }
-        #expect(
-          try await server.admin.get("/api/v1/nodes/n1:1/proxy/").message == "address not allowed")
       }
     }
   }

@@ -36,7 +36,17 @@ extension RequestDispatcher {
     let route = ReverseProxy.Route(
       backend: backend, target: streamed.uri, headers: FrontProxyHeaders.headers(of: user))
     do throws(ReverseProxy.Failure) {
-      var response = try await ReverseProxy.forward(request, streamed, to: route)
+      let exchange = try await ReverseProxy.begin(request, streamed, to: route)
+      // Clients would follow a redirect with their credentials (CVE-2022-3172).
+      if (300..<400).contains(exchange.head.status.code),
+        exchange.head.headers.contains(name: "location")
+      {
+        exchange.cancel()
+        return APIResponse(
+          text: "the backend attempted to redirect this request, which is not permitted",
+          status: .badGateway)
+      }
+      var response = ReverseProxy.response(exchange, to: request)
       if response.status != .switchingProtocols {
         response.headers.replaceOrAdd(name: "Audit-Id", value: auditID)
       }

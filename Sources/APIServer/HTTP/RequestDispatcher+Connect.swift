@@ -114,9 +114,7 @@ extension RequestDispatcher {
       port = first.map { String($0) } ?? (name.isHTTPS ? "443" : "80")
     }
     let address = pod.at("status", "podIPs")?.arrayValue?.first?["ip"]?.stringValue ?? ""
-    guard let ip = IPAddress(address), ip.isGlobalUnicast else {
-      throw .badRequest("address not allowed")
-    }
+    try ProxyAddress.check(address)
     guard let number = Int(port), (1...65535).contains(number) else {
       throw .unavailable(
         "error trying to reach service: dial tcp: address \(address):\(port): invalid port")
@@ -137,6 +135,7 @@ extension RequestDispatcher {
     let slices = try registry.endpointSlices(of: name.name, namespace: namespace)
     for endpoint in ServiceEndpoints(slices: slices, port: port).ready.shuffled()
     where try registry.isPod(endpoint, namespace: namespace) {
+      try ProxyAddress.check(endpoint.address)
       return try backend(endpoint.address, endpoint.port, isHTTPS: name.isHTTPS)
     }
     guard !slices.isEmpty else { throw .notFound(call.resource.gvr, name: name.name) }
@@ -149,11 +148,9 @@ extension RequestDispatcher {
     -> Backend
   {
     let node = try await registry.get(call.resource, namespace: nil, name: name.name).value()
-    let kubelet = try kubelets.backend(of: node)
+    var kubelet = try kubelets.checkedBackend(of: node)
+    kubelet.host = try await ProxyAddress.resolve(kubelet.host)
     guard !name.port.isEmpty, name.port != String(kubelet.port) else { return kubelet }
-    guard let ip = IPAddress(kubelet.host), ip.isGlobalUnicast else {
-      throw .badRequest("address not allowed")
-    }
     guard let port = Int(name.port), (1...65535).contains(port) else {
       throw .badRequest("invalid node request \(GoFormat.quoted(call.info.name))")
     }
@@ -208,6 +205,6 @@ extension RequestDispatcher {
     } catch {
       throw error.code == 404 ? .notFound(.pods, name: name) : error
     }
-    return try kubelets.backend(of: try node.value())
+    return try kubelets.checkedBackend(of: try node.value())
   }
 }

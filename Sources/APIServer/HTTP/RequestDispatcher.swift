@@ -214,6 +214,8 @@ final class RequestDispatcher: Sendable {
   func permitted(_ request: APIRequest, _ info: RequestInfo, _ authenticated: UserInfo)
     throws(APIStatus) -> (user: UserInfo, impersonator: String)
   {
+    // A node can name this server as its kubelet, and so have it receive its own proxied requests.
+    if authenticated.name == KubeletIdentity.client { throw Authenticator.unauthorized }
     var user = authenticated
     var impersonator = ""
     if let asked = try Impersonation.requested(request.headers) {

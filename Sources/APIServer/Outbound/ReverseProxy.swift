@@ -49,8 +49,9 @@ struct ReverseProxy: Sendable {
     async throws(Failure) -> BackendExchange
   {
     let isUpgrade = !streamed.isHTTP2 && ForwardedHeaders.isUpgrade(request.headers)
+    let exchange: BackendExchange
     do {
-      return try await BackendExchange.begin(
+      exchange = try await BackendExchange.begin(
         HTTPRequestHead(
           version: .http1_1, method: request.method, uri: route.target,
           headers: headers(of: request, streamed, to: route)),
@@ -60,6 +61,15 @@ struct ReverseProxy: Sendable {
         isUpgrade: isUpgrade,
         message: NetworkErrorText.describe(error, dialing: route.backend))
     }
+    // A client that followed a redirect would repeat its exec or attach elsewhere with its own
+    // credentials (CVE-2020-8559).
+    if isUpgrade, !exchange.isUpgraded, exchange.head.status.code < 400 {
+      exchange.cancel()
+      throw Failure(
+        isUpgrade: true,
+        message: "invalid upgrade response: status code \(exchange.head.status.code)")
+    }
+    return exchange
   }
 
   private static func headers(

@@ -15,7 +15,8 @@ struct ServiceEndpoints: Sendable, Hashable {
 
   /// - Parameter port: the name of the Service's port; empty for one without a name.
   init(slices: [JSONValue], port: String) {
-    for slice in slices {
+    // A name may resolve to an address that validation rejects in a slice, such as loopback.
+    for slice in slices where slice["addressType"] != "FQDN" {
       let number = slice["ports"]?.arrayValue?.first {
         ($0["name"]?.stringValue ?? "") == port
       }?["port"]?.intValue
