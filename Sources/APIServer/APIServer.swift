@@ -155,8 +155,7 @@ public final class APIServer: Sendable {
   /// Returns when `isReady` holds, or when the server was told to stop before.
   public func waitUntilReady() async { await bootstrapping.value }
 
-  /// Reads a path of the API with the rights of `user`. Where another server answers for it, that is
-  /// asked in this server's own name.
+  /// Reads a path of the API with the rights of `user`, also where another server answers for it.
   public func read(path: String, as user: UserInfo) async throws(APIStatus) -> JSONValue {
     try await handler.read(path: path, as: user)
   }
@@ -166,16 +165,16 @@ public final class APIServer: Sendable {
     registry.aggregated.service(group: resource.group, version: resource.version) != nil
   }
 
-  /// Has that server read or change an object, in this server's own name.
+  /// Has that server read or change an object on behalf of `user`.
   ///
   /// - Parameter path: percent-encoded, with the query.
   /// - Throws: what the answer is where it is a failure.
   public func askElsewhere(
-    _ method: String, path: String, body: JSONValue? = nil,
+    _ method: String, path: String, as user: UserInfo, body: JSONValue? = nil,
     contentType: String = "application/json"
   ) async throws(APIStatus) -> JSONValue {
     try await handler.ask(
-      HTTPMethod(rawValue: method), path, body: body, contentType: contentType)
+      HTTPMethod(rawValue: method), path, as: user, body: body, contentType: contentType)
   }
 
   /// Answers a TokenRequest for a service account.

@@ -2,6 +2,7 @@ import APIServer
 import JSONDocument
 import KubernetesAPI
 import KubernetesClient
+import Logging
 
 /// The API for reconcilers in the server's own process: the same path through the registry as
 /// over HTTPS, without connections and encodings in between.
@@ -9,18 +10,17 @@ public struct InProcessClient: KubernetesClient {
   private let api: APIServer
   private let user: UserInfo
   private let agent: String
+  private let denials: DenialLog
 
   /// - Parameters:
-  ///   - user: whom the writes are recorded under. Nothing is asked of RBAC here: these callers
-  ///     are part of the server.
+  ///   - user: The identity that RBAC authorizes and that the log records.
   ///   - agent: stands in the log in the place of a User-Agent.
-  public init(
-    api: APIServer, user: String = "system:kube-controller-manager",
-    groups: [String] = ["system:masters", "system:authenticated"], agent: String
-  ) {
+  ///   - logger: Receives the requests that RBAC denies.
+  public init(api: APIServer, user: String, agent: String, logger: Logger) {
     self.api = api
-    self.user = UserInfo(name: user, groups: groups)
+    self.user = UserInfo(component: user)
     self.agent = agent
+    denials = DenialLog(logger: logger)
   }
 
   private var registry: Registry { api.registry }
@@ -29,24 +29,45 @@ public struct InProcessClient: KubernetesClient {
     RequestContext(user: user, agent: agent, cause: WriteContext.cause)
   }
 
+  private func authorize(
+    _ verb: String, _ resource: GroupVersionResource, _ namespace: String?, name: String? = nil,
+    subresource: String? = nil
+  ) throws(APIStatus) {
+    do throws(APIStatus) {
+      try registry.authorize(
+        user, to: verb, resource, subresource: subresource ?? "", namespace: namespace ?? "",
+        name: name ?? "")
+    } catch {
+      denials.record(error, of: "\(verb) \(resource) \(subresource ?? "")")
+      throw error
+    }
+  }
+
   public func get(_ resource: GroupVersionResource, namespace: String?, name: String)
     async throws -> JSONValue
   {
+    try authorize("get", resource, namespace, name: name)
     if api.isAnsweredElsewhere(resource) {
       return try await api.askElsewhere(
-        "GET", path: ResourcePath.path(of: resource, namespace: namespace, name: name))
+        "GET", path: ResourcePath.path(of: resource, namespace: namespace, name: name), as: user)
     }
     let info = try registry.resource(resource)
     return try await registry.get(info, namespace: namespace, name: name).value()
   }
 
   public func read(path: String) async throws -> JSONValue {
-    try await api.read(path: path, as: user)
+    do throws(APIStatus) {
+      return try await api.read(path: path, as: user)
+    } catch {
+      if error.code == 403 { denials.record(error, of: "read") }
+      throw error
+    }
   }
 
   public func list(_ resource: GroupVersionResource, namespace: String?, options: ListOptions)
     async throws -> ObjectList
   {
+    try authorize("list", resource, namespace)
     if api.isAnsweredElsewhere(resource) {
       let list = try await api.askElsewhere(
         "GET",
@@ -54,7 +75,7 @@ public struct InProcessClient: KubernetesClient {
           of: resource, namespace: namespace,
           query: [
             ("labelSelector", options.labelSelector), ("fieldSelector", options.fieldSelector),
-          ].filter { !$0.1.isEmpty }))
+          ].filter { !$0.1.isEmpty }), as: user)
       return ObjectList(
         items: list["items"]?.arrayValue ?? [],
         resourceVersion: list.at("metadata", "resourceVersion")?.stringValue ?? "")
@@ -71,6 +92,7 @@ public struct InProcessClient: KubernetesClient {
     _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
     options: ListOptions, receive: @escaping @Sendable ([WatchEvent]) -> Void
   ) async throws {
+    try authorize("watch", resource, namespace)
     if api.isAnsweredElsewhere(resource) {
       // Streams of other servers are not followed: after a while their objects are listed anew.
       try await Task.sleep(for: .seconds(30))
@@ -95,6 +117,8 @@ public struct InProcessClient: KubernetesClient {
     _ resource: GroupVersionResource, namespace: String?, object: JSONValue,
     subresource: (name: String, subresource: String)?
   ) async throws -> JSONValue {
+    try authorize(
+      "create", resource, namespace, name: subresource?.name, subresource: subresource?.subresource)
     let info = try registry.resource(resource)
     var object = object
     if let answer = try registry.answerAccessReview(object, info) { return answer }
@@ -127,6 +151,7 @@ public struct InProcessClient: KubernetesClient {
     _ resource: GroupVersionResource, namespace: String?, name: String, object: JSONValue,
     subresource: String?
   ) async throws -> JSONValue {
+    try authorize("update", resource, namespace, name: name, subresource: subresource)
     let info = try registry.resource(resource)
     var object = object
     switch subresource {
@@ -148,12 +173,13 @@ public struct InProcessClient: KubernetesClient {
     _ resource: GroupVersionResource, namespace: String?, name: String, patch: JSONValue,
     type: PatchType, subresource: String?
   ) async throws -> JSONValue {
+    try authorize("patch", resource, namespace, name: name, subresource: subresource)
     if api.isAnsweredElsewhere(resource) {
       return try await api.askElsewhere(
         "PATCH",
         path: ResourcePath.path(
           of: resource, namespace: namespace, name: name, subresource: subresource),
-        body: patch, contentType: type.rawValue)
+        as: user, body: patch, contentType: type.rawValue)
     }
     let info = try registry.resource(resource)
     let change: ObjectPatch =
@@ -172,12 +198,13 @@ public struct InProcessClient: KubernetesClient {
     _ resource: GroupVersionResource, namespace: String?, name: String, configuration: JSONValue,
     manager: String
   ) async throws -> JSONValue {
+    try authorize("patch", resource, namespace, name: name)
     if api.isAnsweredElsewhere(resource) {
       return try await api.askElsewhere(
         "PATCH",
         path: ResourcePath.applyPath(
           of: resource, namespace: namespace, name: name, manager: manager),
-        body: configuration, contentType: ResourcePath.applyType)
+        as: user, body: configuration, contentType: ResourcePath.applyType)
     }
     var context = context
     context.fieldManager = manager
@@ -190,10 +217,11 @@ public struct InProcessClient: KubernetesClient {
   public func delete(
     _ resource: GroupVersionResource, namespace: String?, name: String, options: DeleteOptions
   ) async throws {
+    try authorize("delete", resource, namespace, name: name)
     if api.isAnsweredElsewhere(resource) {
       _ = try await api.askElsewhere(
         "DELETE", path: ResourcePath.path(of: resource, namespace: namespace, name: name),
-        body: options.json)
+        as: user, body: options.json)
       return
     }
     let info = try registry.resource(resource)

@@ -64,7 +64,7 @@ public struct Reconcilers: Sendable {
   }
 
   private func client(user: String, agent: String) -> any KubernetesClient {
-    InProcessClient(api: api, user: user, agent: agent)
+    InProcessClient(api: api, user: user, agent: agent, logger: logger)
   }
 
   private func lead(_ name: String, body: @escaping @Sendable () async throws -> Void) async {

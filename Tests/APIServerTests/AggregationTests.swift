@@ -110,6 +110,35 @@ import Testing
     }
   }
 
+  @Test func redirectsAreNotForwardedAndComponentsKeepTheirIdentity() async throws {
+    let moved = TestBackend.response("", status: "302 Found", headers: ["Location: /elsewhere"])
+    try await TestServer.run { server in
+      try await TestBackend.run(
+        keys: (server.keys.api.certificate, server.keys.api.key),
+        { head, body in head.contains("/moved ") ? moved : Self.answer(head, body) }
+      ) { backend in
+        try await Self.open(backend, server.admin)
+        _ = try await server.admin.send(.POST, Self.services, try Self.registration(server))
+        try await Self.wait(for: "Passed", server)
+        let path = "/apis/\(Self.group)/v1/namespaces/default/flunders"
+        var response = try await server.admin.get(path + "/moved")
+        // The server sees the condition a moment after the watch.
+        while response.status == 503 { response = try await server.admin.get(path + "/moved") }
+        #expect(response.status == 502 && response.headers["location"].isEmpty)
+
+        let denial = await #expect(throws: APIStatus.self) {
+          try await server.api.read(path: path, as: UserInfo(component: "system:kube-scheduler"))
+        }
+        #expect(denial?.code == 403)
+        let collector = "system:serviceaccount:kube-system:generic-garbage-collector"
+        _ = try? await server.api.read(path: path + "/a", as: UserInfo(component: collector))
+        let heads = backend.requests.filter { $0.contains(path + "/a ") }
+        #expect(heads.count == 1)
+        #expect(heads.allSatisfy { $0.contains(collector) && !$0.contains("system:masters") })
+      }
+    }
+  }
+
   /// Another server has found the API available while this one still waits for its documents.
   @Test(.timeLimit(.minutes(1))) func whoIsAnsweredFindsTheAPIInDiscovery() async throws {
     try await TestServer.run { server in

@@ -23,13 +23,16 @@ import Testing
       configuration: KubeConfiguration.load(path: server.kubeconfig),
       options: .init(userAgent: "controllers-test"))
     for name in ["node-a", "node-b"] { try await Self.register(name, client) }
+    @Sendable func component(_ user: String) -> any KubernetesClient {
+      InProcessClient(api: server.api, user: user, agent: "test", logger: Logger(label: "test"))
+    }
     let manager = ControllerManager(
-      client: client,
+      clients: component,
       options: .init(
         rootCertificate: "the root",
         secretTokens: { try await server.api.token(heldBy: $0, for: $1) },
         nodeGracePeriodSeconds: 3_600))
-    let scheduler = Scheduler(client: client)
+    let scheduler = Scheduler(client: component("system:kube-scheduler"))
     let pods = Informer(client: client, resource: .pods)
     let kubelet = Self.kubelet(pods, client)
     try await withThrowingTaskGroup(of: Void.self) { group in

@@ -72,9 +72,11 @@ struct AggregationClient: Sendable {
     try await send(.GET, path, to: endpoint, of: api, headers: headers)
   }
 
-  /// - Parameter body: JSON; its type is among the headers.
+  /// - Parameters:
+  ///   - body: JSON; its type is among the headers.
+  ///   - user: The identity that the API is to authorize; nil for this server's own.
   func send(
-    _ method: HTTPMethod, _ path: String, body: JSONValue? = nil,
+    _ method: HTTPMethod, _ path: String, body: JSONValue? = nil, as user: UserInfo? = nil,
     to endpoint: ServiceEndpoints.Endpoint, of api: AggregatedService,
     headers: [(name: String, value: String)] = []
   ) async throws(Failure) -> Answer {
@@ -89,7 +91,7 @@ struct AggregationClient: Sendable {
     head.headers = [
       "Host": backend.authority, "User-Agent": "kube-aggregator", "Accept": "application/json",
     ]
-    for (name, value) in headers + FrontProxyHeaders.headers(of: Self.own) {
+    for (name, value) in headers + FrontProxyHeaders.headers(of: user ?? Self.own) {
       head.headers.add(name: name, value: value)
     }
     let bytes = body.map { ByteBuffer(bytes: $0.serialized()) }

@@ -11,6 +11,9 @@ final class Authorizer: Sendable {
     var policy: AccessPolicy?
     /// Counts changes, so that a policy compiled from an older state is not kept.
     var changes = 0
+    /// The ClusterRoles and ClusterRoleBindings alone, which changes in namespaces leave valid.
+    var clusterPolicy: AccessPolicy?
+    var clusterChanges = 0
   }
 
   static let group = "rbac.authorization.k8s.io"
@@ -18,18 +21,25 @@ final class Authorizer: Sendable {
   private let nodes: NodeAuthorizer
   private let state = Mutex(State())
   private let subscription: ChangeSubscription
+  private let clusterSubscription: ChangeSubscription
 
   init(store: any EventStore, logger: Logger) {
     self.store = store
     nodes = NodeAuthorizer(store: store, logger: logger)
-    subscription = ChangeSubscription(
-      store,
-      prefixes: ["roles", "rolebindings", "clusterroles", "clusterrolebindings"].map(Self.prefix))
-    subscription.begin { [weak self] in
-      self?.state.withLock { state in
-        state.policy = nil
-        state.changes += 1
-      }
+    subscription = ChangeSubscription(store, prefixes: ["roles", "rolebindings"].map(Self.prefix))
+    clusterSubscription = ChangeSubscription(
+      store, prefixes: ["clusterroles", "clusterrolebindings"].map(Self.prefix))
+    subscription.begin { [weak self] in self?.invalidate(isClusterWide: false) }
+    clusterSubscription.begin { [weak self] in self?.invalidate(isClusterWide: true) }
+  }
+
+  private func invalidate(isClusterWide: Bool) {
+    state.withLock { state in
+      state.policy = nil
+      state.changes += 1
+      guard isClusterWide else { return }
+      state.clusterPolicy = nil
+      state.clusterChanges += 1
     }
   }
 
@@ -39,6 +49,7 @@ final class Authorizer: Sendable {
 
   func stop() {
     subscription.stop()
+    clusterSubscription.stop()
     nodes.stop()
   }
 
@@ -48,6 +59,12 @@ final class Authorizer: Sendable {
       return true
     }
     return currentPolicy().allows(access)
+  }
+
+  /// As `allows`, for a caller whose permissions mostly come from ClusterRoleBindings. A controller
+  /// that deletes thousands of RoleBindings does not have the policy compiled again after each.
+  func allowsComponent(_ access: AccessAttributes) -> Bool {
+    currentClusterPolicy().allows(access) || allows(access)
   }
 
   /// As `allows`, with the reason.
@@ -95,15 +112,28 @@ final class Authorizer: Sendable {
     return compiled
   }
 
-  private static func compile(_ reader: any KeyspaceReader) -> AccessPolicy {
+  private func currentClusterPolicy() -> AccessPolicy {
+    let (policy, changes) = state.withLock { ($0.clusterPolicy, $0.clusterChanges) }
+    if let policy { return policy }
+    let compiled = Self.compile(store.current(), scopes: ["cluster"])
+    state.withLock { state in
+      if state.clusterChanges == changes { state.clusterPolicy = compiled }
+    }
+    return compiled
+  }
+
+  /// - Parameter scopes: The prefixes of the resource names to read.
+  private static func compile(_ reader: any KeyspaceReader, scopes: [String] = ["", "cluster"])
+    -> AccessPolicy
+  {
     var policy = AccessPolicy()
-    for resource in ["roles", "clusterroles"] {
+    for resource in scopes.map({ $0 + "roles" }) {
       for entry in reader.entries(prefix: prefix(resource)) {
         guard let value = try? JSONValue(parsing: entry.value) else { continue }
         policy.add(role: value, isCluster: resource == "clusterroles")
       }
     }
-    for resource in ["rolebindings", "clusterrolebindings"] {
+    for resource in scopes.map({ $0 + "rolebindings" }) {
       for entry in reader.entries(prefix: prefix(resource)) {
         guard let value = try? JSONValue(parsing: entry.value) else { continue }
         policy.add(binding: value)

@@ -5,15 +5,18 @@ enum BootstrapPolicy {
   static let autoupdate = "rbac.authorization.kubernetes.io/autoupdate"
   private static let group = "rbac.authorization.k8s.io"
   private static let aggregation = "rbac.authorization.k8s.io/aggregate-to-"
-  private static let controllerPrefix = "system:controller:"
 
   /// Roles before the bindings that name them.
   static let objects: [JSONValue] = {
     let clusterRoles = parse(BootstrapRoles.cluster)
-    let controllers = parse(BootstrapRoles.controllers)
+    let controllers =
+      parse(BootstrapRoles.controllers).map { (name: "system:controller:" + $0.words[0], role: $0) }
+      + parse(BootstrapRoles.controllerExtensions).map {
+        (name: "taffrail:controller:" + $0.words[0], role: $0)
+      }
     let namespaced = parse(BootstrapRoles.namespaced)
     var objects = withUnions(clusterRoles).map { clusterRole($0, name: $0.words[0]) }
-    objects += controllers.map { clusterRole($0, name: controllerPrefix + $0.words[0]) }
+    objects += controllers.map { clusterRole($0.role, name: $0.name) }
     objects += namespaced.map { role in
       var object = header("Role", role.words[1])
       object.set(.string(role.words[0]), at: "metadata", "namespace")
@@ -23,10 +26,8 @@ enum BootstrapPolicy {
     objects += clusterBindings.map { name, role, subjects in
       binding("ClusterRoleBinding", name, ("ClusterRole", role), subjects)
     }
-    objects += controllers.map { role in
-      let name = controllerPrefix + role.words[0]
-      return binding(
-        "ClusterRoleBinding", name, ("ClusterRole", name), [.account(role.words[0])])
+    objects += controllers.map { name, role in
+      binding("ClusterRoleBinding", name, ("ClusterRole", name), [.account(role.words[0])])
     }
     objects += roleBindings.map { namespace, name, role, subjects in
       var object = binding("RoleBinding", name, ("Role", role), subjects)
@@ -86,7 +87,7 @@ enum BootstrapPolicy {
     // Kubelets authorize the API servers' client certificate through this binding.
     (
       "taffrail:apiserver-kubelet-client", "system:kubelet-api-admin",
-      [.user("kube-apiserver-kubelet-client")]
+      [.user(KubeletIdentity.client)]
     ),
     // A node's agent is its service proxy too, but sees no other nodes.
     ("taffrail:node-proxier", "taffrail:node-proxier", [.group(NodeIdentity.group)]),

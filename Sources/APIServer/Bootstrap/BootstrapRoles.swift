@@ -96,7 +96,7 @@ enum BootstrapRoles {
     role system:kubelet-api-admin
     read | core | nodes
     proxy | core | nodes
-    * | core | nodes/log nodes/metrics nodes/proxy nodes/stats
+    * | core | nodes/configz nodes/healthz nodes/log nodes/metrics nodes/pods nodes/proxy nodes/stats
     role system:node-bootstrapper
     create read | certificates.k8s.io | certificatesigningrequests
     role system:auth-delegator
@@ -402,6 +402,31 @@ enum BootstrapRoles {
     read | core | persistentvolumeclaims
     read | core | pods
     read | storage.k8s.io | csidrivers
+    """
+
+  /// The permissions that Taffrail's controllers need beyond upstream's roles, by service account.
+  ///
+  /// - clusterrole-aggregation-controller also installs the resource metrics API and its role.
+  /// - persistent-volume-binder also provisions local-path volumes, and asks a node to remove one
+  ///   through an annotation.
+  /// - pvc-protection-controller also protects volumes and VolumeAttributesClasses.
+  /// - resourcequota-controller reads a quota afresh before it counts.
+  /// - tokens-controller has no role upstream, where it acts as the controller manager itself.
+  static let controllerExtensions = """
+    role clusterrole-aggregation-controller
+    create | apiregistration.k8s.io | apiservices
+    create | rbac.authorization.k8s.io | clusterroles
+    role persistent-volume-binder
+    get patch | core | nodes
+    create | storage.k8s.io | storageclasses
+    role pvc-protection-controller
+    get list update | core | persistentvolumes
+    get update | storage.k8s.io | volumeattributesclasses
+    role resourcequota-controller
+    get | core | resourcequotas
+    role tokens-controller
+    delete list update watch | core | secrets
+    get | core | serviceaccounts
     """
 
   /// Roles of the namespaces that every cluster has: `role NAMESPACE NAME`.

@@ -3,8 +3,7 @@ import KubernetesAPI
 import NIOHTTP1
 
 extension RequestDispatcher {
-  /// Reads a path of the API for a caller in the same process, with the rights of `user`; of another
-  /// server's API in this server's own name.
+  /// Reads a path of the API for a caller in the same process, with the rights of `user`.
   ///
   /// - Throws: what the answer is where it is a failure.
   func read(path: String, as user: UserInfo) async throws(APIStatus) -> JSONValue {
@@ -12,7 +11,8 @@ extension RequestDispatcher {
       head: HTTPRequestHead(
         version: .http1_1, method: .GET, uri: path, headers: ["Accept": "application/json"]))
     if let api = registry.aggregated.service(of: request.info) {
-      return try await ask(api, .GET, path)
+      _ = try permitted(request, request.info, user)
+      return try await ask(api, .GET, path, as: user)
     }
     let response = await answer(request, request.info, user)
     var bytes: [UInt8] = []
@@ -25,22 +25,22 @@ extension RequestDispatcher {
     return try Self.document(bytes, status: Int(response.status.code), of: path)
   }
 
-  /// Has another server read or change what it answers for, in this server's own name.
+  /// Has another server read or change what it answers for, on behalf of `user`.
   ///
   /// - Throws: 404 where no other server answers for the path.
-  func ask(_ method: HTTPMethod, _ path: String, body: JSONValue?, contentType: String)
-    async throws(APIStatus) -> JSONValue
-  {
+  func ask(
+    _ method: HTTPMethod, _ path: String, as user: UserInfo, body: JSONValue?, contentType: String
+  ) async throws(APIStatus) -> JSONValue {
     let head = HTTPRequestHead(version: .http1_1, method: method, uri: path)
     guard let api = registry.aggregated.service(of: APIRequest(head: head).info) else {
       throw .unknownResource
     }
-    return try await ask(api, method, path, body: body, contentType: contentType)
+    return try await ask(api, method, path, as: user, body: body, contentType: contentType)
   }
 
   private func ask(
-    _ api: AggregatedService, _ method: HTTPMethod, _ path: String, body: JSONValue? = nil,
-    contentType: String = ""
+    _ api: AggregatedService, _ method: HTTPMethod, _ path: String, as user: UserInfo,
+    body: JSONValue? = nil, contentType: String = ""
   ) async throws(APIStatus) -> JSONValue {
     guard api.isAvailable, case .open(let endpoints) = try aggregation.way(to: api),
       let endpoint = endpoints.randomElement()
@@ -48,7 +48,7 @@ extension RequestDispatcher {
     let answer: AggregationClient.Answer
     do {
       answer = try await aggregation.send(
-        method, path, body: body, to: endpoint, of: api,
+        method, path, body: body, as: user, to: endpoint, of: api,
         headers: body == nil ? [] : [("Content-Type", contentType)])
     } catch {
       throw .unavailable(error.message)

@@ -47,7 +47,8 @@ struct NamespacedObjectKeeper: Sendable {
             resource, namespace: namespace, name: name, object: wanted)
         }
       } catch let status as APIStatus
-        where status.reason == "AlreadyExists" || status.code == 404 || status.code == 403
+        where status.reason == "AlreadyExists" || status.code == 404
+        || status.code == 403 && status.message.hasSuffix("because it is being terminated")
       {
         // Made meanwhile, or the namespace is on its way out.
       }
