@@ -66,7 +66,7 @@ import Testing
         keys: (server.keys.api.certificate, server.keys.api.key),
         clientAuthority: server.keys.authority, { _, _ in TestBackend.response("ok") },
         body: { kubelet in
-          try await ProxyTests.makeNode(kubelet, server)
+          try await ProxyTests.makeNode(kubelet, server, address: TestBackend.address())
           for seconds in [3600.0, -10, 3600] {
             try issue(
               "kube-apiserver-kubelet-client", .kubeletClient, expiringIn: seconds, on: server)
