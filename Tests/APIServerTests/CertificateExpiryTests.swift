@@ -21,13 +21,21 @@ import Testing
 
   @Test func openHTTP2ConnectionIsRejectedOnceItsCertificateExpires() async throws {
     try await TestServer.run { server in
-      let end = ContinuousClock.now + .seconds(9)
-      try issue("admin", .admin, expiringIn: 8, on: server)
-      let connection = try await server.admin.openHTTP2()
-      defer { connection.close() }
-      #expect(try await connection.send(.GET, "/api/v1/namespaces").status == 200)
-      try await Task.sleep(until: end + .seconds(1))
-      #expect(try await connection.send(.GET, "/api/v1/namespaces").status == 401)
+      // The lifetime doubles if other tests delay the first request beyond it.
+      for seconds in [3.0, 6, 12, 24, 48, 96] {
+        let expiry = Date() + seconds
+        try issue("admin", .admin, expiringIn: seconds, on: server)
+        let expired = ContinuousClock.now + .seconds(seconds + 2)
+        let connection = try await server.admin.openHTTP2()
+        defer { connection.close() }
+        let first = try await connection.send(.GET, "/api/v1/namespaces")
+        if first.status == 401, Date() > expiry - 1 { continue }
+        #expect(first.status == 200)
+        try await Task.sleep(until: expired)
+        #expect(try await connection.send(.GET, "/api/v1/namespaces").status == 401)
+        return
+      }
+      Issue.record("no request arrived before its certificate expired")
     }
   }
 
