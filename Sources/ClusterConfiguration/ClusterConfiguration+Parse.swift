@@ -38,6 +38,11 @@ extension ClusterConfiguration {
     } catch let error as YamlError {
       let (line, message) = describe(error)
       try rejectInvisibleCharacters(syntaxErrorLine: line)
+      if yaml.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        .dropFirst(max(0, line - 1)).first?.hasPrefix("```") == true
+      {
+        throw failure(line, "a Markdown code fence is not YAML; remove the ``` lines")
+      }
       throw failure(line, message)
     } catch {
       throw failure(0, "invalid YAML: \(error)")

@@ -149,6 +149,7 @@ struct ClusterConfigurationTests {
     ("name: test", "name: test\nlogRetention: 7d", "c:2: logRetention: the value \"7d\" found"),
     ("name: test", "name: test\nname: again", "duplicate key name; keep only one"),
     ("name: test", "name: \"test", "invalid YAML"),
+    ("name: test", "```yaml\nname: test", "c:1: a Markdown code fence is not YAML"),
   ]
 
   @Test(arguments: mistakes)
