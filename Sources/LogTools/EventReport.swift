@@ -30,7 +30,7 @@ public enum EventReport {
     let before = yamlLines(previous)
     let after = yamlLines(event)
     if event.previousRevision > 0, previous == nil {
-      output += "(the version before is older than this log's history)\n"
+      output += "(the previous version has been compacted)\n"
       output += after.map { "  \($0)\n" }.joined()
     } else {
       output += LineDiff.render(LineDiff.lines(from: before, to: after), color: color)

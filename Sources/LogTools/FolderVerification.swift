@@ -8,9 +8,9 @@ public enum FolderVerification {
     do {
       result = try LogVerifier.verify(disk: try FileDisk(path: "\(folder)/log", access: .readOnly))
     } catch let error as DiskError where error.kind == .missing {
-      throw LogToolError("\(folder) holds no log: is it a replica's folder?")
+      throw LogToolError("\(folder) contains no log; specify a replica's data directory")
     } catch let error as DiskError {
-      throw LogToolError("\(folder) can't be read: \(error)")
+      throw LogToolError("\(folder) cannot be read: \(error)")
     } catch let error as LogError {
       return ("\(folder): \(error)\n", false)
     }
@@ -24,15 +24,15 @@ public enum FolderVerification {
         + " \(segment.records) records, \(span ?? "no entries")\n"
     }
     if let torn = result.tornTail {
-      text += "\(folder): the last write was cut short: \(torn); the next start cuts it off\n"
+      text += "\(folder): the last write is incomplete: \(torn); it will be truncated at the next start\n"
     }
     for problem in result.problems { text += "\(folder)/log/\(problem)\n" }
     text +=
       result.isGood
       ? "\(folder): ok, \(result.segments.count) \(result.segments.count == 1 ? "segment" : "segments"), \(result.records) records,"
         + " \(result.bytes) bytes\n"
-      : "\(folder): damaged; at its next start the server sets this log aside, and has its peers send"
-        + " what it lacks. Without peers, restore from a backup\n"
+      : "\(folder): corrupt; at its next start the server quarantines this log and recovers from"
+        + " its peers. Without peers, restore from a backup\n"
     return (text, result.isGood)
   }
 }

@@ -23,7 +23,7 @@ public enum ResourceNames {
       }
     }
     throw Unknown(
-      description: "no resource is called \"\(name)\"; name it as kubectl api-resources does,"
+      description: "unknown resource \"\(name)\"; use a name from kubectl api-resources,"
         + " e.g. pods or deployments")
   }
 
@@ -38,8 +38,8 @@ public enum ResourceNames {
     let parts = text.split(separator: "/", omittingEmptySubsequences: true).map(String.init)
     guard let first = parts.first, parts.count <= 3 else {
       throw Unknown(
-        description: "\"\(text)\" names no object; write RESOURCE/NAMESPACE/NAME, or RESOURCE/NAME"
-          + " for what has no namespace")
+        description: "\"\(text)\" does not name an object; use RESOURCE/NAMESPACE/NAME, or RESOURCE/NAME"
+          + " for cluster-scoped resources")
     }
     let info = try find(first)
     let resource = storageName(of: info)
@@ -50,7 +50,7 @@ public enum ResourceNames {
     case (3, true): return ObjectReference(resource: resource, namespace: parts[1], name: parts[2])
     default:
       throw Unknown(
-        description: "\(info.resource) have no namespace; write \(info.resource)/NAME")
+        description: "\(info.resource) are cluster-scoped; use \(info.resource)/NAME")
     }
   }
 }

@@ -82,7 +82,7 @@ struct DamageAloneTests {
     try files.flipBit()
     try await expectRefusal(data, "\(segment) is corrupt at byte ", "checksum mismatch")
     let verified = try await ServerProcess(["log", "verify", "--data", files.folder]).ended()
-    verified.expect("\(segment), byte ", "checksum mismatch", "damaged")
+    verified.expect("\(segment), byte ", "checksum mismatch", ": corrupt;")
     try files.flipBit()
     try await expectWhole(data, written)
     withExtendedLifetime(folder) {}
