@@ -101,7 +101,7 @@ public final class APIServer: Sendable {
       let code = (error as? IOError)?.errnoCode
       let reason = code.map { String(cString: strerror($0)) } ?? "\(error)"
       throw APIServerError.listen(
-        "can't listen on \(places): \(reason)", isInUse: code == EADDRINUSE)
+        "cannot listen on \(places): \(reason)", isInUse: code == EADDRINUSE)
     }
   }
 

@@ -85,8 +85,8 @@ public struct ClusterRestore {
     if let best, isFolder(source), best.knowledge.revision > restore.source.revision {
       let place = places[best.folder] ?? best.folder
       notes.append(
-        "\(place) knows more: revision \(best.knowledge.revision), where \(source) ends with "
-          + "\(restore.source.revision). To have that too, restore again --from \(place)")
+        "\(place) has newer data: revision \(best.knowledge.revision), while \(source) ends at "
+          + "\(restore.source.revision). To include it, restore again with --from \(place)")
     }
     return Report(restore: restore, folders: servers.map(\.folder), kept: kept, notes: notes)
   }

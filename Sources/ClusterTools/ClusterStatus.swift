@@ -57,7 +57,7 @@ public struct ClusterStatus: Sendable {
       let failure =
         part == "leaving"
         ? nil
-        : "a \(part) that cluster.conf does not name; add it there, or take it out with "
+        : "a \(part) that is not listed in cluster.conf; add it there, or remove it with "
           + "`taffrail cluster remove \(id)`"
       replicas.append(
         Replica(id: id, address: "-", answer: nil, failure: failure, isNamed: false))
@@ -72,12 +72,12 @@ public struct ClusterStatus: Sendable {
       if let failure = failure(of: replica) { notes.append("replica \(replica.id): \(failure)") }
       if let place = misplaced(replica) {
         notes.append(
-          "replica \(replica.id): the others look for it at \(place), not at "
-            + "\(replica.peerAddress ?? "-") as cluster.conf says; to have them look there, "
-            + "`taffrail cluster remove \(replica.id)`, and then add it again")
+          "replica \(replica.id): its peers connect to \(place), but cluster.conf has "
+            + "\(replica.peerAddress ?? "-"); to change the address, run "
+            + "`taffrail cluster remove \(replica.id)` and add it again")
       }
       if replica.answer?["diskIsFull"]?.boolValue == true {
-        notes.append("replica \(replica.id): its disk is full; make space")
+        notes.append("replica \(replica.id): its disk is full; free some space")
       }
       for key in replica.answer?["missingSecretKeys"]?.arrayValue ?? [] {
         notes.append(
@@ -85,16 +85,16 @@ public struct ClusterStatus: Sendable {
             + "see `taffrail secrets status`")
       }
       for damage in replica.answer?["damage"]?.arrayValue ?? [] {
-        notes.append("replica \(replica.id): damage: \(damage.stringValue ?? damage.text)")
+        notes.append("replica \(replica.id): corruption: \(damage.stringValue ?? damage.text)")
       }
     }
     notes += certificateNotes(now: .now)
     if replicas.allSatisfy({ $0.answer == nil }) {
-      notes.append("no server answers; `taffrail up` starts the cluster")
+      notes.append("no server responds; start the cluster with `taffrail up`")
     } else if leader == nil {
       notes.append(
-        "no leader: writes wait until a majority of the voters runs. Where that is lost for good, "
-          + "`taffrail cluster restore` goes on from the folder of one that is left")
+        "no leader: writes need a quorum of voters. If quorum is permanently lost, run "
+          + "`taffrail cluster restore` on the data directory of a surviving replica")
     }
     return notes
   }
@@ -103,9 +103,9 @@ public struct ClusterStatus: Sendable {
   private func failure(of replica: Replica) -> String? {
     guard let failure = replica.failure, replica.isNamed else { return replica.failure }
     switch part(of: replica) {
-    case "leaving": return "it was taken out of the cluster"
+    case "leaving": return "it was removed from the cluster"
     case "none":
-      return "it is no member of the cluster; `taffrail cluster add \(replica.id)` takes it in"
+      return "it is not a cluster member; add it with `taffrail cluster add \(replica.id)`"
     default: return failure
     }
   }
@@ -181,7 +181,7 @@ public struct ClusterClients: Sendable {
       configuration.servers.map { ($0.id, $0.peerAddress.description) },
       uniquingKeysWith: { first, _ in first })
     guard home.exists else {
-      throw HomeError(path: home.path, message: "holds no cluster; `taffrail up` starts one")
+      throw HomeError(path: home.path, message: "contains no cluster; start one with `taffrail up`")
     }
     let kubeconfig = try KubeConfiguration.load(path: home.kubeconfig)
     endpoint = try HTTPSClient(
@@ -226,7 +226,7 @@ public struct ClusterClients: Sendable {
       let answer = try await client.raw(method: "GET", path: "/taffrail/status")
       guard answer.status == 200 else {
         return .init(
-          id: id, address: address, answer: nil, failure: "the server answered \(answer.status)")
+          id: id, address: address, answer: nil, failure: "the server returned \(answer.status)")
       }
       return .init(
         id: id, address: address, answer: try JSONValue(parsing: answer.body), failure: nil)

@@ -110,7 +110,7 @@ public struct FailoverDrill: Sendable {
     guard process.signal(fault.signal) else {
       let reason = process.isRunning ? "run this command as its owner or as root" : "it has exited"
       throw Failure(
-        description: "process \(pid) can't be \(fault.done): \(reason)")
+        description: "process \(pid) cannot be \(fault.done): \(reason)")
     }
     defer { if fault == .silence { process.signal(SIGCONT) } }
     func since(_ moment: ContinuousClock.Instant) -> Double {

@@ -96,7 +96,7 @@ public struct InProcessClient: KubernetesClient {
     if api.isAnsweredElsewhere(resource) {
       // Streams of other servers are not followed: after a while their objects are listed anew.
       try await Task.sleep(for: .seconds(30))
-      throw APIStatus(code: 410, reason: "Expired", message: "\(resource) is to be listed anew")
+      throw APIStatus(code: 410, reason: "Expired", message: "\(resource) must be relisted")
     }
     let info = try registry.resource(resource)
     var selection = try selection(info, options)
@@ -143,7 +143,7 @@ public struct InProcessClient: KubernetesClient {
     default:
       throw APIStatus(
         code: 405, reason: "MethodNotAllowed",
-        message: "\(resource.resource)/\(subresource.subresource) takes no create in-process")
+        message: "\(resource.resource)/\(subresource.subresource) does not support in-process create")
     }
   }
 

@@ -75,7 +75,7 @@ public struct Reconcilers: Sendable {
         try await elector.run(lead: body)
       } catch {
         if Task.isCancelled { return }
-        logger.error("\(name) ended: \(error); it is started again")
+        logger.error("\(name) exited: \(error); restarting it")
         try? await Task.sleep(for: .seconds(1))
       }
     }

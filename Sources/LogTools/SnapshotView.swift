@@ -33,7 +33,7 @@ public struct SnapshotView {
       for part in [resources] + names {
         let pieces = part.split(separator: "/", maxSplits: 1).map(String.init)
         guard pieces.count == 2 else {
-          throw LogToolError("\"\(part)\" has no name; with RESOURCE/NAME every argument has one")
+          throw LogToolError("\"\(part)\" has no name; use RESOURCE/NAME for every argument or for none")
         }
         infos.append((try ResourceNames.find(pieces[0]), [pieces[1]]))
       }

@@ -57,7 +57,7 @@ struct BackupCommand: AsyncParsableCommand {
       let content =
         made.header.isIncremental
         ? "changes after revision \(made.header.since), up to \(made.header.revision)"
-        : "everything as of revision \(made.header.revision)"
+        : "full state at revision \(made.header.revision)"
       print("\(made.file): \(content)")
       if passphrase == nil {
         let warning =

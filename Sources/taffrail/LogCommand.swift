@@ -94,7 +94,7 @@ enum Position {
     if let revision = Revision(text) {
       guard range.contains(revision) else {
         throw LogToolError(
-          "revision \(revision) is not in this log, which holds \(range.lowerBound) to"
+          "revision \(revision) is not in this log, which covers \(range.lowerBound) to"
             + " \(range.upperBound)")
       }
       return revision
@@ -109,7 +109,7 @@ enum Position {
       range.contains(revision)
     else {
       throw LogToolError(
-        "this log holds nothing as old as \(text); it begins at revision \(range.lowerBound)")
+        "this log has no events as old as \(text); it starts at revision \(range.lowerBound)")
     }
     return revision
   }
@@ -189,7 +189,7 @@ extension LogCommand {
       if let tail, tail < 0 { throw ValidationError("--tail must not be negative") }
       if let verb, !Self.verbs.contains(String(verb.prefix { $0 != "/" })) {
         throw ValidationError(
-          "no write has the verb \"\(verb)\"; it is create, update, patch or delete")
+          "unknown verb \"\(verb)\"; use create, update, patch or delete")
       }
       do {
         _ = try filter()
@@ -268,7 +268,7 @@ extension LogCommand {
       let events = range.contains(revision) ? try source.events(at: revision) : []
       guard !events.isEmpty else {
         throw LogToolError(
-          "no event has revision \(revision); this log holds \(range.lowerBound) to"
+          "no event has revision \(revision); this log covers \(range.lowerBound) to"
             + " \(range.upperBound)")
       }
       for event in events {
@@ -314,7 +314,7 @@ extension LogCommand {
       let source = try await log.open(redaction)
       let revision = try at.map { try Position.revision($0, in: source) } ?? .max
       guard let last = try source.lastEvent(of: reference.prefix, notAfter: revision) else {
-        throw LogToolError("the log has no event of \(reference)")
+        throw LogToolError("the log has no event for \(reference)")
       }
       var chains = [try CauseChain(of: last) { try source.events(at: $0).first }]
       // How it came to be, where its last change has another story.
@@ -362,7 +362,7 @@ extension LogCommand {
 
     func validate() throws {
       guard verb == "get" else {
-        throw ValidationError("the past can only be read: write `get`, not `\(verb)`")
+        throw ValidationError("history is read-only; use `get`, not `\(verb)`")
       }
       try Position.validate(position)
     }

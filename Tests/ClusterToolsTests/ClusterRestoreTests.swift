@@ -88,12 +88,12 @@ import Testing
     let refusal = #expect(throws: BackupError.self) {
       try restore.run(from: folder + "/wiped", at: .newest)
     }
-    #expect(refusal?.description.contains("has no objects as of revision 0") == true)
+    #expect(refusal?.description.contains("has no objects at revision 0") == true)
     #expect(try home.clusterIdentifier() == cluster, "nothing was changed")
     let report = try restore.run(from: home.serverFolder(1), at: .newest)
     #expect(
       report.notes.contains {
-        $0.contains("server-2.before-restore-1 knows more: revision 3")
+        $0.contains("server-2.before-restore-1 has newer data: revision 3")
       }, "\(report.notes)")
     let complete = try restore.run(from: report.kept[1], at: .newest)
     #expect(complete.restore.restored == 3 && complete.notes.isEmpty, "\(complete.notes)")

@@ -55,16 +55,16 @@ import Testing
     ])
     #expect(
       status.notes == [
-        "replica 2: it was taken out of the cluster",
-        "replica 3: it is no member of the cluster; `taffrail cluster add 3` takes it in",
+        "replica 2: it was removed from the cluster",
+        "replica 3: it is not a cluster member; add it with `taffrail cluster add 3`",
       ])
   }
 
   @Test(arguments: [
-    (#"{"role":"leader","diskIsFull":true}"#, "replica 1: its disk is full; make space"),
-    (#"{"role":"leader","damage":["a segment"]}"#, "replica 1: damage: a segment"),
+    (#"{"role":"leader","diskIsFull":true}"#, "replica 1: its disk is full; free some space"),
+    (#"{"role":"leader","damage":["a segment"]}"#, "replica 1: corruption: a segment"),
     (#"{"role":"candidate"}"#, "no leader: "),
-    (nil, "no server answers; `taffrail up` starts the cluster"),
+    (nil, "no server responds; start the cluster with `taffrail up`"),
   ])
   func whatIsWrongIsSaid(answer: String?, note: String) throws {
     let notes = ClusterStatus(replicas: [try replica(1, answer)]).notes

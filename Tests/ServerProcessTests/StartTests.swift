@@ -34,7 +34,7 @@ struct StartTests {
     ).ended()
     withExtendedLifetime(held) {}
     end.expect(
-      "can't listen on 127.0.0.1:\(port): Address already in use; process \(getpid()) (",
+      "cannot listen on 127.0.0.1:\(port): Address already in use; process \(getpid()) (",
       "choose another address with --api")
   }
 

@@ -85,7 +85,7 @@ struct AggregationClient: Sendable {
     do {
       backend = try self.backend(endpoint, of: api)
     } catch {
-      throw Failure(message: "the certificates for \(place) can't be used: \(error)")
+      throw Failure(message: "the certificates for \(place) cannot be used: \(error)")
     }
     var head = HTTPRequestHead(version: .http1_1, method: method, uri: path)
     head.headers = [

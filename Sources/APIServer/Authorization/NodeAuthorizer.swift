@@ -326,7 +326,7 @@ final class NodeAuthorizer: Sendable {
       if isStopped { handle.cancel() }
       return true
     } catch {
-      logger.debug("watching pods for the nodes' rights failed: \(error)")
+      logger.debug("the Node authorizer's pod watch failed: \(error)")
       return false
     }
   }

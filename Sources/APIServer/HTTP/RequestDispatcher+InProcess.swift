@@ -66,7 +66,7 @@ extension RequestDispatcher {
         code: status, reason: status == 404 ? "NotFound" : "Unknown",
         message: "the server could not find the requested resource")
     }
-    guard let value else { throw .internalError("\(path) was answered with no JSON") }
+    guard let value else { throw .internalError("the response from \(path) is not JSON") }
     return value
   }
 }

@@ -158,7 +158,7 @@ enum ObjectCodec {
       try APIStatus.requireReadable(bytes, key: key)
       throw APIStatus(
         code: 500, reason: "InternalError",
-        message: "Internal error occurred: the stored object \(key) can't be read: \(error)")
+        message: "Internal error occurred: the stored object \(key) cannot be read: \(error)")
     }
   }
 

@@ -66,7 +66,7 @@ public enum Backup {
     do {
       try FileManager.default.createDirectory(
         atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    } catch { throw .failed("make \(folder): \(error.localizedDescription)") }
+    } catch { throw .failed("create \(folder): \(error.localizedDescription)") }
     let kind = header.isIncremental ? "\(header.since)-\(header.revision)" : "\(header.revision)"
     var file = (folder as NSString).appendingPathComponent("revision-\(kind)\(suffix)")
     var number = 2
@@ -81,7 +81,7 @@ public enum Backup {
     _ meta: ProjectionMeta, goesOnFrom earlier: BackupHeader, _ file: String
   ) throws(ProjectionError) {
     guard meta.clusterID == earlier.clusterID else {
-      throw .failed("\(file) is a backup of another cluster: make a full one")
+      throw .failed("\(file) is a backup of another cluster; create a full backup")
     }
     guard meta.revision >= earlier.revision else {
       throw .failed(
@@ -91,7 +91,7 @@ public enum Backup {
     guard meta.compactedRevision <= earlier.revision else {
       throw .failed(
         "\(file) has revision \(earlier.revision), but the history before "
-          + "\(meta.compactedRevision) is no longer retained: make a full backup")
+          + "\(meta.compactedRevision) is no longer retained; create a full backup")
     }
   }
 
@@ -110,7 +110,7 @@ public enum Backup {
 
   private static func size(of file: String) throws(ProjectionError) -> UInt64 {
     let attributes = try? FileManager.default.attributesOfItem(atPath: file)
-    guard let size = attributes?[.size] as? NSNumber else { throw .failed("\(file) is gone") }
+    guard let size = attributes?[.size] as? NSNumber else { throw .failed("\(file) no longer exists") }
     return size.uint64Value
   }
 
@@ -146,7 +146,7 @@ public enum Backup {
           throw .damaged("its state hash does not match its header")
         }
       } catch {
-        throw BackupError("\(link) can't be used: \(error)")
+        throw BackupError("\(link) cannot be used: \(error)")
       }
       if position > 0 { unlink(part) }
     }

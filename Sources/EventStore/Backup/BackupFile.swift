@@ -17,14 +17,14 @@ enum BackupFile {
     _ database: String, header: BackupHeader, attachment: [UInt8] = [], to file: String
   ) throws(BackupError) {
     guard let source = FileHandle(forReadingAtPath: database) else {
-      throw BackupError("\(database) can't be opened: \(errnoText())")
+      throw BackupError("\(database) cannot be opened: \(errnoText())")
     }
     defer { try? source.close() }
     let temporary = file + ".incomplete"
     _ = FileManager.default.createFile(
       atPath: temporary, contents: nil, attributes: [.posixPermissions: 0o600])
     guard let target = FileHandle(forWritingAtPath: temporary) else {
-      throw BackupError("\(temporary) can't be written: \(errnoText())")
+      throw BackupError("\(temporary) cannot be written: \(errnoText())")
     }
     do {
       defer { try? target.close() }
@@ -52,10 +52,10 @@ enum BackupFile {
       try target.synchronize()
     } catch {
       unlink(temporary)
-      throw BackupError("\(temporary) can't be written: \(error.localizedDescription)")
+      throw BackupError("\(temporary) cannot be written: \(error.localizedDescription)")
     }
     guard rename(temporary, file) == 0 else {
-      throw BackupError("\(temporary) can't be renamed to \(file): \(errnoText())")
+      throw BackupError("\(temporary) cannot be renamed to \(file): \(errnoText())")
     }
     let folder = Glibc.open(
       (file as NSString).deletingLastPathComponent.isEmpty
@@ -71,14 +71,14 @@ enum BackupFile {
     _ file: String, to database: String?, onAttachment: ([UInt8]) -> Void = { _ in }
   ) throws(BackupError) -> BackupHeader {
     guard let source = FileHandle(forReadingAtPath: file) else {
-      throw BackupError("\(file) can't be opened: \(errnoText())")
+      throw BackupError("\(file) cannot be opened: \(errnoText())")
     }
     defer { try? source.close() }
     var offset = 0
     func take(_ count: Int) throws(BackupError) -> [UInt8] {
       let data: Data
       do { data = try source.read(upToCount: count) ?? Data() } catch {
-        throw BackupError("\(file) can't be read at byte \(offset): \(error.localizedDescription)")
+        throw BackupError("\(file) cannot be read at byte \(offset): \(error.localizedDescription)")
       }
       guard data.count == count else {
         throw BackupError("\(file) is incomplete: it ends at byte \(offset + data.count)")
@@ -95,7 +95,7 @@ enum BackupFile {
       _ = FileManager.default.createFile(
         atPath: database, contents: nil, attributes: [.posixPermissions: 0o600])
       target = FileHandle(forWritingAtPath: database)
-      if target == nil { throw BackupError("\(database) can't be written: \(errnoText())") }
+      if target == nil { throw BackupError("\(database) cannot be written: \(errnoText())") }
     }
     defer { try? target?.close() }
     var written: UInt64 = 0
@@ -122,7 +122,7 @@ enum BackupFile {
       written += UInt64(bytes.count)
       do { try target?.write(contentsOf: bytes) } catch {
         throw BackupError(
-          "\(database ?? "") can't be written: \(error.localizedDescription)")
+          "\(database ?? "") cannot be written: \(error.localizedDescription)")
       }
     }
     if header.attachmentBytes > 0 {

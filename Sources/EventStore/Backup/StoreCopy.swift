@@ -24,11 +24,11 @@ enum StoreCopy {
     let log = try openLog("\(folder)/log", &notes)
     if try !copy(source, to: target, &notes) {
       guard let log else {
-        throw .missing("\(folder) holds neither a usable state nor a usable log")
+        throw .missing("\(folder) contains neither a usable projection nor a usable log")
       }
       guard log.base.index == 0 else {
         throw .missing(
-          "\(folder) has no usable state, and its log begins only with entry \(log.firstIndex)")
+          "\(folder) has no usable projection, and its log starts at entry \(log.firstIndex)")
       }
       try Projection.create(target, clusterID: log.clusterID, replicaID: log.replicaID)
     }
@@ -41,7 +41,7 @@ enum StoreCopy {
   ) throws(ProjectionError) -> Bool {
     let files = FileManager.default
     guard files.fileExists(atPath: source) else {
-      notes.append("\(source) is not there: the log is replayed from its beginning")
+      notes.append("\(source) is missing; replaying the log from the start")
       return false
     }
     do {
@@ -57,7 +57,7 @@ enum StoreCopy {
       return true
     } catch {
       guard case .damaged = error else { throw error }
-      notes.append("\(source) is damaged (\(error)): the log is replayed from its beginning")
+      notes.append("\(source) is corrupt (\(error)); replaying the log from the start")
       Projection.removeCompanions(of: target)
       unlink(target)
       return false
@@ -71,7 +71,7 @@ enum StoreCopy {
     do {
       return try LogReader(disk: try FileDisk(path: folder, access: .readOnly))
     } catch {
-      notes.append("the log can't be read, only the state is: \(error)")
+      notes.append("cannot read the log; using only the projection: \(error)")
       return nil
     }
   }
@@ -85,8 +85,8 @@ enum StoreCopy {
     guard log.lastIndex > projection.meta.appliedIndex else { return }
     guard log.base.index <= projection.meta.appliedIndex else {
       notes.append(
-        "the log begins only after entry \(log.base.index), the state ends with "
-          + "\(projection.meta.appliedIndex): the log is left out")
+        "the log starts after entry \(log.base.index), but the projection ends at "
+          + "\(projection.meta.appliedIndex); ignoring the log because of the gap")
       return
     }
     var next = projection.meta.appliedIndex + 1
@@ -95,7 +95,7 @@ enum StoreCopy {
       do {
         records = try log.records(from: next, through: log.lastIndex, maximumBytes: 16 << 20)
       } catch {
-        notes.append("the log can't be read from entry \(next) on: \(error)")
+        notes.append("cannot read the log from entry \(next): \(error)")
         return
       }
       guard let last = records.last else { return }

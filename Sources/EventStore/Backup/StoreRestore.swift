@@ -60,7 +60,7 @@ public struct StoreRestore: Sendable {
       keyCount = try Self.renew(database, clusterID: clusterID, revision: revision)
       // A server that was wiped, or a slip of the hand: nobody wants an empty cluster restored.
       guard keyCount > 0 else {
-        throw .missing("\(source) has no objects as of revision \(restored): nothing is restored")
+        throw .missing("\(source) has no objects at revision \(restored); nothing was restored")
       }
       self.source = Knowledge(clusterID: meta.clusterID, revision: meta.revision)
       self.restored = restored

@@ -22,7 +22,7 @@ extension Projection {
     // With a gap in it the state could not be loaded again, and the log may have let go of the rest.
     // The first entry of all is a leader's empty one.
     guard start.index <= max(meta.appliedIndex, 1) + 1 else {
-      throw .failed("entries from \(meta.appliedIndex + 1) on are missing before \(start.index)")
+      throw .failed("entries from \(meta.appliedIndex + 1) are missing before entry \(start.index)")
     }
     var requests = RequestBlock()
     let first = meta.appliedIndex + 1

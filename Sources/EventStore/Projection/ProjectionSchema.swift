@@ -41,7 +41,7 @@ enum ProjectionSchema {
   static func version(of connection: SQLiteConnection) throws(ProjectionError) -> Int64 {
     let found = try connection.integer("PRAGMA main.user_version") ?? 0
     if found > featuresVersion { throw .newerVersion(Int(found)) }
-    if found < 1 { throw .damaged("it is no projection") }
+    if found < 1 { throw .damaged("the database is not a projection") }
     return found
   }
 
