@@ -79,7 +79,7 @@ import Testing
       Issue.record("it goes on")
       return
     }
-    #expect(problem.contains("acknowledges 5 of 0"))
+    #expect(problem.contains("acknowledged 5 bytes, but only 0 were sent"))
   }
 
   @Test func receiverKnowsWhatItHas() throws {
