@@ -66,7 +66,7 @@ enum StoppedFolder {
     let supervisor = try String(
       contentsOfFile: cluster.home + "/logs/supervisor.log", encoding: .utf8)
     for name in ["server-1", "server-2", "server-3", "endpoint"] {
-      #expect(supervisor.contains("\(name): stopped (exited with 0)"), "\(supervisor)")
+      #expect(supervisor.contains("\(name): stopped (exited with status 0)"), "\(supervisor)")
     }
     let folder = cluster.home + "/server-1"
     func log(_ arguments: String...) -> CommandResult {
