@@ -155,13 +155,19 @@ require_swift() {
 #   debug info   Line tables give backtraces their source lines; more only slows the build.
 release_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -gline-tables-only -Xcc -g0)
 
+# build_product NAME FLAG...: builds one product. SwiftPM passes a package's traits to the compiler in
+# hash order, so with random hash seeds it recompiles an unchanged SwiftProtobuf.
+build_product() {
+  SWIFT_DETERMINISTIC_HASHING=1 swift build --product "$@"
+}
+
 # build_program [release|debug]: builds taffrail. The release build contains the Swift runtime, so it
 # also runs on machines without a toolchain.
 build_program() {
   local build=${1:-release} flags=(-c debug)
   local program="$root/.build/$build/taffrail"
   [ "$build" = debug ] || flags=("${release_flags[@]}")
-  swift build "${flags[@]}" --product taffrail || return
+  build_product taffrail "${flags[@]}" || return
   # Linux maps a freshly written file in large folios, which costs each process 25 MB. Drop the file
   # from the page cache.
   sync "$program"
