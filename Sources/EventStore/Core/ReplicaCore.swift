@@ -227,8 +227,8 @@ public struct ReplicaCore: Sendable {
     if let last = next.committed.last { raft.applied(to: last.index) }
     actions.messages += comparison.takeMessages()
     actions.divergence = comparison.takeDivergence().map {
-      "after entry \($0.index) the state's hash is \(String($0.own, radix: 16)), that of a "
-        + "majority \(String($0.others, radix: 16))"
+      "after entry \($0.index) the state hash is \(String($0.own, radix: 16)), but the "
+        + "quorum has \(String($0.others, radix: 16))"
     }
     barriers.ready(next.reads)
     barriers.failed(next.failedReads)

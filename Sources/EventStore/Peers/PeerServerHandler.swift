@@ -73,7 +73,7 @@ final class PeerServerHandler: ChannelInboundHandler {
     case .snapshot:
       guard let stream = transport.snapshotStream(from: hello.from, channel: context.channel)
       else {
-        write(context, .refusal("it is receiving another state at the moment"))
+        write(context, .refusal("it is already receiving a snapshot"))
         return close(context)
       }
       write(context, .welcome)

@@ -12,17 +12,17 @@ extension CoreRunner {
       term: snapshot.term)
     perform()
     guard isWanted, core.applied < snapshot.index else {
-      snapshot.answer("it is not needed any more")
+      snapshot.answer("the snapshot is no longer needed")
       return
     }
     // Term and vote first: after a crash, a state of a later term than the log knows of would be
     // taken for damage, and a leader of an earlier term could be answered wrongly.
     guard surroundings.writer.flush() else {
-      snapshot.answer("the log can't be written")
+      snapshot.answer("cannot write the log")
       return
     }
     guard surroundings.directory.beginInstallation(index: snapshot.index) else {
-      snapshot.answer("the data folder can't be written: \(errnoText())")
+      snapshot.answer("cannot write to the data directory: \(errnoText())")
       return
     }
     let swapped = surroundings.projector.install(

@@ -179,11 +179,11 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
     guard missing <= UInt64(room) else {
       // The sender comes again.
       lacksRoom()
-      throw Problem(reason: "no space for \(missing) bytes of a state: \(room) are left")
+      throw Problem(reason: "the snapshot needs \(missing) more bytes, but \(room) are free")
     }
     descriptor = open(file.path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else {
-      throw Problem(reason: "can't open \(file.path): \(errnoText())")
+      throw Problem(reason: "cannot open \(file.path): \(errnoText())")
     }
     try file.setIdentity(identity)
     let transfer = IncomingTransfer(identity: identity, present: present, checksum: checksum)
@@ -199,19 +199,19 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
   }
 
   private func begin(at offset: UInt64) throws {
-    guard var transfer else { throw Problem(reason: "a beginning without a header") }
+    guard var transfer else { throw Problem(reason: "snapshot start without a header") }
     _ = try transfer.begin(at: offset)
     guard ftruncate(descriptor, off_t(transfer.received)) == 0,
       lseek(descriptor, off_t(transfer.received), SEEK_SET) >= 0
-    else { throw Problem(reason: "can't write \(file.path): \(errnoText())") }
+    else { throw Problem(reason: "cannot write \(file.path): \(errnoText())") }
     self.transfer = transfer
     if isCut?(transfer.received) == true { throw Interruption() }
   }
 
   private func write(_ block: SnapshotBlock) throws {
-    guard var transfer else { throw Problem(reason: "a block without a header") }
+    guard var transfer else { throw Problem(reason: "snapshot block without a header") }
     guard let bytes = block.decompressed() else {
-      throw Problem(reason: "a block is damaged, after \(transfer.received) bytes")
+      throw Problem(reason: "corrupt snapshot block after \(transfer.received) bytes")
     }
     let checksum = bytes.withUnsafeBytes {
       CRC32C.checksum($0, continuing: transfer.checksum)
@@ -223,7 +223,7 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
         Glibc.write(descriptor, $0.baseAddress.map { $0 + done }, bytes.count - done)
       }
       if result < 0, errno == EINTR { continue }
-      guard result > 0 else { throw Problem(reason: "can't write \(file.path): \(errnoText())") }
+      guard result > 0 else { throw Problem(reason: "cannot write \(file.path): \(errnoText())") }
       done += result
     }
     self.transfer = transfer
@@ -234,11 +234,11 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
 
   private func handOver() throws {
     guard let header, let transfer, descriptor >= 0 else {
-      throw Problem(reason: "an end without a header")
+      throw Problem(reason: "snapshot end without a header")
     }
     try transfer.end()
     guard fsync(descriptor) == 0 else {
-      throw Problem(reason: "can't sync \(file.path): \(errnoText())")
+      throw Problem(reason: "cannot sync \(file.path): \(errnoText())")
     }
     arrived(
       ArrivedSnapshot(

@@ -165,10 +165,10 @@ struct IncomingTransfer: Sendable, Hashable {
   /// The sender has sent everything.
   func end() throws(Problem) {
     guard hasBegun, received == identity.byteCount else {
-      throw Problem(reason: "the state ends after \(received) of \(identity.byteCount) bytes")
+      throw Problem(reason: "the snapshot ends after \(received) of \(identity.byteCount) bytes")
     }
     guard checksum == identity.checksum else {
-      throw Problem(reason: "the state's checksum is not the one announced")
+      throw Problem(reason: "the snapshot's checksum differs from its header")
     }
   }
 }
