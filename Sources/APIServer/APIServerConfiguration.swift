@@ -1,4 +1,4 @@
-/// What an API server needs to know; certificate files are reloaded when they change.
+/// The settings of an API server. Certificate files are reloaded when they change.
 public struct APIServerConfiguration: Sendable {
   public struct Address: Sendable, Hashable, CustomStringConvertible {
     public var host: String

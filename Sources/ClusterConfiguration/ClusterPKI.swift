@@ -30,7 +30,7 @@ public struct ClusterPKI: Sendable, Hashable {
   public var peerAuthority: String
   public var servers: [Server]
   public var nodes: [Node]
-  /// What API servers show to kubelets: `kube-apiserver-kubelet-client`, in no group.
+  /// The API servers' client credential for kubelets: `kube-apiserver-kubelet-client`, in no group.
   public var kubeletClient: Credential
   /// The certificate of the authority that vouches for `frontProxy` and for nothing else.
   public var frontProxyAuthority: String

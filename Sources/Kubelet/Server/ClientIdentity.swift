@@ -11,8 +11,8 @@ struct ClientIdentity: Sendable, Hashable {
   var groups: [String] = []
   var extra: [String: [String]] = [:]
 
-  /// Who is let in without a question to the API: administrators must reach the node's containers
-  /// also when no API server answers reviews.
+  /// Whether the client is authorized without a SubjectAccessReview. Administrators must reach the
+  /// node's containers even when no API server is available.
   var isAdministrator: Bool { groups.contains(Self.administrators) }
 
   init(name: String, groups: [String] = []) {
