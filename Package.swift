@@ -192,14 +192,22 @@ let package = Package(
         "SecretEncryption",
         "ChildProcesses", "ControlPlane", "ClusterConfiguration", "KubernetesClient",
         "KubernetesAPI", "JSONDocument", "EventStore", "EventLog", "Keyspace", "Raft",
-        "Linearizability", "SeededRuns", nio, nioPosix, nioSSL,
-        nioLocks, logging,
+        logging,
+      ]),
+    // Benchmarks, fuzzers and the torture test.
+    .target(
+      name: "DevelopmentTools",
+      dependencies: [
+        "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EventLog",
+        "EventStore", "JSONDocument", "Keyspace", "KubernetesAPI", "KubernetesClient",
+        "Linearizability", "Raft", "SeededRuns", nio, nioLocks, nioPosix, nioSSL, logging,
       ]),
     .executableTarget(
       name: "taffrail",
       dependencies: [
         "ConnectionLimits",
         "SecretEncryption",
+        "DevelopmentTools",
         "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane", "LocalCluster", "Kubelet",
         "EventStore", "EventLog", "StoreSimulation", "ClusterConfiguration", "KubernetesClient",
         "APIServer", "JSONDocument", "Keyspace", "KubernetesAPI", "Raft", logging,
@@ -315,6 +323,9 @@ let package = Package(
         "ClusterTools", "ClusterConfiguration", "EventStore", "Keyspace", "JSONDocument",
         "KubernetesClient", "SeededRuns", nio, logging,
       ]),
+    .testTarget(
+      name: "DevelopmentToolsTests",
+      dependencies: ["DevelopmentTools", "JSONDocument", "SeededRuns", nio]),
     .testTarget(
       name: "StoreSimulationTests", dependencies: ["StoreSimulation", "Raft", "EventLog"]),
   ],

@@ -219,7 +219,7 @@ public struct ClusterClients: Sendable {
   }
 
   /// - Parameter log: where to look when it does not answer.
-  static func replica(
+  package static func replica(
     id: Int, address: String, client: HTTPSClient, log: String = ""
   ) async -> ClusterStatus.Replica {
     do {

@@ -33,6 +33,8 @@ public struct FailoverDrill: Sendable {
   /// What a drill could not even begin with, or never saw.
   public struct Failure: Error, CustomStringConvertible {
     public var description: String
+
+    package init(description: String) { self.description = description }
   }
 
   public var clients: ClusterClients

@@ -2,6 +2,7 @@ import ArgumentParser
 import ChildProcesses
 import ClusterConfiguration
 import ClusterTools
+import DevelopmentTools
 import Foundation
 import JSONDocument
 import KubernetesClient

@@ -1,5 +1,5 @@
 import ArgumentParser
-import ClusterTools
+import DevelopmentTools
 import Foundation
 
 /// `taffrail fuzz-api`: malformed requests from a seed, to a server that is started for it.

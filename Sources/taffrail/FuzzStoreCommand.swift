@@ -1,5 +1,5 @@
 import ArgumentParser
-import ClusterTools
+import DevelopmentTools
 import Foundation
 
 /// `taffrail fuzz-store`: changed bytes for everything that reads a disk or the network.

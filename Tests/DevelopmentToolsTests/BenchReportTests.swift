@@ -2,7 +2,7 @@ import JSONDocument
 import NIOCore
 import Testing
 
-@testable import ClusterTools
+@testable import DevelopmentTools
 
 @Suite struct BenchReportTests {
   private var report: BenchReport {

@@ -2,7 +2,7 @@ import Foundation
 import SeededRuns
 import Testing
 
-@testable import ClusterTools
+@testable import DevelopmentTools
 
 @Suite struct StoreFuzzTests {
   private static var count: Int {

@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import ClusterTools
+@testable import DevelopmentTools
 
 struct BenchLabelTests {
   @Test func theTableIsRewordedWhileJSONAndComparisonsKeepTheName() throws {

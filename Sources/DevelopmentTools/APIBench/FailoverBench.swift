@@ -1,3 +1,5 @@
+import ClusterTools
+
 /// Kills and stops leaders under load, one after the other, and sums up how long writes paused; needs the
 /// supervisor that brings them back.
 public struct FailoverBench: Sendable {

@@ -1,5 +1,6 @@
 import ChildProcesses
 import ClusterConfiguration
+import ClusterTools
 import ControlPlane
 import EventStore
 import Foundation

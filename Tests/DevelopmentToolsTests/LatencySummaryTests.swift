@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClusterTools
+@testable import DevelopmentTools
 
 struct LatencySummaryTests {
   @Test func ranksByPosition() {
