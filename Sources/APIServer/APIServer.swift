@@ -43,7 +43,7 @@ public final class APIServer: Sendable {
     configuration: APIServerConfiguration, store: any EventStore,
     clusterStatus: @escaping @Sendable () async -> JSONValue,
     serverMetrics: @escaping @Sendable () async -> [MetricFamily] = { [] },
-    clusterChange: ClusterChange? = nil, logger: Logger
+    clusterChange: ClusterChange? = nil, routes: [NonResourceRoute] = [], logger: Logger
   ) async throws -> APIServer {
     let settings = try RegistryConfiguration(configuration)
     let tls = try ServingTLS.reloading(configuration)
@@ -51,6 +51,8 @@ public final class APIServer: Sendable {
     let tokens = ServiceAccountTokens(
       keys: try TokenKeys { try? String(contentsOfFile: keyPath, encoding: .utf8) },
       issuer: configuration.serviceAccountIssuer)
+    let extensions = try ExtensionHandler(
+      routes: routes, stallSeconds: configuration.limits.stallSeconds, logger: logger)
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
     do {
       let authorizer = Authorizer(store: store, logger: logger)
@@ -77,7 +79,8 @@ public final class APIServer: Sendable {
           places: configuration.maximumRequestsInFlight + configuration.maximumMutatingInFlight,
           waitMilliseconds: configuration.maximumQueueMilliseconds),
         clusterStatus: clusterStatus, serverMetrics: serverMetrics,
-        clusterChange: clusterChange, settings: configuration.flags, logger: logger)
+        clusterChange: clusterChange, extensions: extensions, settings: configuration.flags,
+        logger: logger)
       let listener = try await listen(configuration, tls, handler, on: group)
       return APIServer(configuration, handler, listener, group, logger)
     } catch {
@@ -94,6 +97,7 @@ public final class APIServer: Sendable {
       return try await HTTPListener.start(
         addresses: configuration.addresses.map { ($0.host, $0.port) }, tls: tls,
         group: group, limits: configuration.limits,
+        routes: handler.extensions.routes,
         responder: { await handler.respond(to: $0) },
         isStreamed: { handler.isStreamed($0) }, decideEarly: { handler.decideEarly($0) })
     } catch {

@@ -17,8 +17,13 @@ public struct InProcessClient: KubernetesClient {
   ///   - agent: stands in the log in the place of a User-Agent.
   ///   - logger: Receives the requests that RBAC denies.
   public init(api: APIServer, user: String, agent: String, logger: Logger) {
+    self.init(api: api, user: UserInfo(component: user), agent: agent, logger: logger)
+  }
+
+  /// Creates a client for an identity with groups of its own.
+  public init(api: APIServer, user: UserInfo, agent: String, logger: Logger) {
     self.api = api
-    self.user = UserInfo(component: user)
+    self.user = user
     self.agent = agent
     denials = DenialLog(logger: logger)
   }

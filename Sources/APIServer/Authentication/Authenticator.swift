@@ -49,7 +49,7 @@ struct Authenticator: Sendable {
       }
       isWrong = true
     }
-    guard !isWrong, anonymousAuth || Self.publicPaths.contains(path) else {
+    guard !isWrong, anonymousAuth || request.info.isPublicPath || Self.publicPaths.contains(path) else {
       throw Self.unauthorized
     }
     return .anonymous

@@ -22,6 +22,9 @@ extension RequestDispatcher {
   func answerPath(_ request: APIRequest, _ info: RequestInfo, _ user: UserInfo)
     async throws(APIStatus) -> APIResponse
   {
+    if extensions.routes.contains(where: { $0.path == info.path }) {
+      return try await extensions.respond(to: request, path: info.path, user: user)
+    }
     let segments = info.path.split(separator: "/").map(String.init)
     if segments == ["taffrail", "members"], let clusterChange {
       guard request.method == .POST else { throw .methodNotAllowed }

@@ -16,7 +16,7 @@ struct APIRequest: Sendable {
     let contentType: String
     let info: RequestInfo
 
-    init(_ head: HTTPRequestHead) {
+    init(_ head: HTTPRequestHead, routes: [NonResourceRoute]) {
       method = head.method
       let uri = head.uri
       let mark = uri.utf8.firstIndex(of: UInt8(ascii: "?")) ?? uri.endIndex
@@ -30,6 +30,14 @@ struct APIRequest: Sendable {
       contentType = type.isEmpty ? typeText : type
       var info = RequestInfo(method, rawPath, query)
       if method == .OPTIONS, uri == "*" { info.foregone = .serverWide }
+      if !info.isResource,
+        let route = routes.first(where: { [path = info.path] in
+          $0.path == path && $0.method.rawValue == head.method.rawValue
+        })
+      {
+        info.isLongRunningPath = route.isLongRunning
+        info.isPublicPath = route.isPublic
+      }
       self.info = info
     }
 
@@ -50,7 +58,10 @@ struct APIRequest: Sendable {
   /// Of a request that is passed on.
   var streamed: StreamedRequest?
 
-  init(head: HTTPRequestHead) { self.head = Head(head) }
+  /// - Parameter routes: The routes of the embedding process.
+  init(head: HTTPRequestHead, routes: [NonResourceRoute] = []) {
+    self.head = Head(head, routes: routes)
+  }
 
   var method: HTTPMethod { head.method }
   /// Percent-encoded, without the query.

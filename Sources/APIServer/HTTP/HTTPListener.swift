@@ -23,14 +23,15 @@ final class HTTPListener: Sendable {
 
   static func start(
     addresses: [(host: String, port: Int)], tls: Reloading<ServingTLS>,
-    group: any EventLoopGroup, limits: HTTPLimits,
+    group: any EventLoopGroup, limits: HTTPLimits, routes: [NonResourceRoute],
     responder: @escaping RequestResponder, isStreamed: @escaping StreamedRequests,
     decideEarly: @escaping EarlyDecisions
   ) async throws -> HTTPListener {
     let connections = OpenConnections(
       maximum: limits.maximumConnections, executors: LoopExecutors(group),
       timeouts: LoopTimeouts(group),
-      rooms: BodyRooms(Array(group.makeIterator()), limits: limits, decide: decideEarly))
+      rooms: BodyRooms(Array(group.makeIterator()), limits: limits, decide: decideEarly),
+      routes: routes)
     let bootstrap = ServerBootstrap(group: group)
       .reportingSaturation(to: connections.saturation)
       .serverChannelOption(.backlog, value: 1024)

@@ -38,9 +38,9 @@ extension HTTPRequestHandler {
     switch room.decide(request) {
     case .answer(let response): refuse(response, of: head, transport)
     case .takeBody(let user):
-      guard declaredBytes ?? 0 <= limits.maximumBodyBytes else {
+      guard declaredBytes ?? 0 <= maximumBodyBytes else {
         return refuse(
-          APIResponse(.tooLargeBody(limit: limits.maximumBodyBytes)), of: head, transport)
+          APIResponse(.tooLargeBody(limit: maximumBodyBytes)), of: head, transport)
       }
       room.enter(self, user: user)
     }
@@ -70,7 +70,7 @@ extension HTTPRequestHandler {
     if incoming != nil { return nil }
     guard place != nil, !isBodyWaiting, case .receiving(_, let body) = state else { return 0 }
     // One more tells a body that is too large.
-    return (declaredBytes ?? limits.maximumBodyBytes + 1) - body.readableBytes
+    return (declaredBytes ?? maximumBodyBytes + 1) - body.readableBytes
   }
 
   /// The body is no longer needed, or there is none to come.

@@ -36,6 +36,8 @@ final class HTTPRequestHandler {
   private(set) var auditID: String?
   /// How long the body is, where the head says it.
   private(set) var declaredBytes: Int?
+  /// The limit for the body of the current request.
+  private(set) var maximumBodyBytes: Int = 0
   /// Whether the request has come to its end.
   private(set) var isReceived = false
   /// What a body has that did not come with its head.
@@ -97,16 +99,18 @@ final class HTTPRequestHandler {
       } catch {
         return refuse(APIResponse(error), of: head, transport, isBroken: true)
       }
-      let request = APIRequest(head: head)
+      let request = APIRequest(head: head, routes: connections.routes)
       if isStreamed(request.info) { return passOn(request, head, transport) }
       self.request = request
+      maximumBodyBytes =
+        request.info.isPublicPath ? NonResourceRoute.maximumPublicBodyBytes : limits.maximumBodyBytes
       declaredBytes = head.headers.first(name: "content-length").flatMap(Int.init)
       state = .receiving(head, ByteBuffer())
     case (.body(var part), .receiving(let head, var body)):
       state = .idle  // Gives up the reference, so that appending does not copy.
-      guard body.readableBytes + part.readableBytes <= limits.maximumBodyBytes else {
+      guard body.readableBytes + part.readableBytes <= maximumBodyBytes else {
         return refuse(
-          APIResponse(.tooLargeBody(limit: limits.maximumBodyBytes)), of: head, transport)
+          APIResponse(.tooLargeBody(limit: maximumBodyBytes)), of: head, transport)
       }
       // What trickles in is copied: a few bytes must not hold all that was read with them.
       if body.readableBytes == 0, place == nil {

@@ -33,7 +33,13 @@ final class OpenConnections: Sendable {
   let rooms: BodyRooms
   let saturation = SaturationLog(listener: "the API server")
 
-  init(maximum: Int, executors: LoopExecutors, timeouts: LoopTimeouts, rooms: BodyRooms) {
+  let routes: [NonResourceRoute]
+
+  init(
+    maximum: Int, executors: LoopExecutors, timeouts: LoopTimeouts, rooms: BodyRooms,
+    routes: [NonResourceRoute] = []
+  ) {
+    self.routes = routes
     self.maximum = maximum
     self.executors = executors
     self.timeouts = timeouts

@@ -24,6 +24,7 @@ final class RequestDispatcher: Sendable {
   let clusterStatus: @Sendable () async -> JSONValue
   let serverMetrics: @Sendable () async -> [MetricFamily]
   let clusterChange: ClusterChange?
+  let extensions: ExtensionHandler
   let logger: Logger
   /// What the server was told to do, by the names of flags.
   let settings: [(name: String, value: String)]
@@ -53,8 +54,8 @@ final class RequestDispatcher: Sendable {
     aggregation: AggregationClient, limiter: RequestLimiter, flowControl: FlowControl,
     clusterStatus: @escaping @Sendable () async -> JSONValue,
     serverMetrics: @escaping @Sendable () async -> [MetricFamily] = { [] },
-    clusterChange: ClusterChange? = nil, settings: [(name: String, value: String)] = [],
-    logger: Logger
+    clusterChange: ClusterChange? = nil, extensions: ExtensionHandler,
+    settings: [(name: String, value: String)] = [], logger: Logger
   ) {
     self.registry = registry
     self.authenticator = authenticator
@@ -70,6 +71,7 @@ final class RequestDispatcher: Sendable {
     self.clusterStatus = clusterStatus
     self.serverMetrics = serverMetrics
     self.clusterChange = clusterChange
+    self.extensions = extensions
     self.settings = settings
     self.logger = logger
   }
@@ -251,7 +253,7 @@ final class RequestDispatcher: Sendable {
     throws(APIStatus)
   {
     let access = Self.access(request, info, user)
-    if authorizer.allows(access) { return }
+    if info.isPublicPath || authorizer.allows(access) { return }
     // The health of a server is nobody's secret, also before the roles are there.
     if !info.isResource, info.verb == "get", Authenticator.publicPaths.contains(info.path) {
       return

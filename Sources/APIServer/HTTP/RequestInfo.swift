@@ -33,6 +33,10 @@ struct RequestInfo: Sendable, Hashable {
   /// Whether there is a place for a namespace in the path, and nothing in it.
   var lacksNamespace = false
   var name = ""
+  /// Whether the request is for a long-running `NonResourceRoute`.
+  var isLongRunningPath: Bool = false
+  /// Whether the request is for a public `NonResourceRoute`.
+  var isPublicPath: Bool = false
 
   init() {}
 
@@ -186,7 +190,7 @@ struct RequestInfo: Sendable, Hashable {
 
   /// Takes as long as the client wishes: it must not occupy one of the bounded places.
   var isLongRunning: Bool {
-    if verb == "watch" { return true }
+    if verb == "watch" || isLongRunningPath { return true }
     return switch subresource {
     case "log", "exec", "attach", "portforward", "proxy": true
     default: false
