@@ -149,7 +149,7 @@ enum BootstrapRoles {
     list watch | networking.k8s.io | servicecidrs
     list watch | discovery.k8s.io | endpointslices
     role taffrail:node-proxier
-    list watch | core | endpoints services
+    list watch | core | endpoints nodes services
     list watch | networking.k8s.io | networkpolicies servicecidrs
     list watch | discovery.k8s.io | endpointslices
     role system:kube-scheduler
