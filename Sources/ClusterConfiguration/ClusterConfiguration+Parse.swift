@@ -11,11 +11,11 @@ extension ClusterConfiguration {
   static let nodePodPrefixLength = 24
 
   private static let expectedAddress = "HOST:PORT, such as 127.0.0.1:7443"
-  private static let keys = [
-    "name", "dataFolder", "servers", "endpointAddress", "podRange", "serviceRange",
-    "nodeNetwork", "logRetention", "quota", "leaseReads", "controllers", "nodes", "hollowNodes",
-    "certificateLifetime",
-  ]
+  private static let keys =
+    [
+      "name", "dataFolder", "servers", "endpointAddress", "podRange", "serviceRange",
+      "nodeNetwork", "nodes", "hollowNodes",
+    ] + ServerSettings.keys
 
   /// Reads the text of a configuration file. `path` only names it in messages.
   ///
@@ -87,17 +87,8 @@ extension ClusterConfiguration {
       reader.report(endpoint, "\(endpoint.value) is already the peerAddress of server \(taken.id)")
     }
     let ranges = readRanges(top, reader: &reader)
-    let retention = readRetention(top, reader: &reader)
-    let quota = readQuota(top, reader: &reader)
-    let leaseReads = reader.value(
-      top, "leaseReads", expected: "true or false", required: false
-    ) { text in Bool(text) }
-    let runsControllers = reader.value(
-      top, "controllers", expected: "all or none", required: false
-    ) { text in ["all": true, "none": false][text] }
-    let lifetime = reader.value(
-      top, "certificateLifetime", expected: RenewalPolicy.expectedLifetime, required: false
-    ) { text in RenewalPolicy.lifetimeSeconds(parsing: text) }
+    var settings = ServerSettings()
+    settings.read(top, reader: &reader)
     let nodes = readNodes(
       top, podRange: ranges?.pod, nodeNetwork: ranges?.node, reader: &reader)
     let hollow = reader.value(
@@ -105,15 +96,11 @@ extension ClusterConfiguration {
     ) { text in
       Int(text).flatMap { (0...maximumHollowNodes).contains($0) ? $0 : nil }
     }
-    guard let name, let endpoint, let ranges, let retention else { return nil }
+    guard let name, let endpoint, let ranges else { return nil }
     return ClusterConfiguration(
       path: path, name: name.value, dataFolder: folder?.value, servers: servers,
       endpointAddress: endpoint.value, podRange: ranges.pod, serviceRange: ranges.service,
-      nodeNetwork: ranges.node, logRetention: retention, quota: quota,
-      leaseReads: leaseReads?.value ?? false,
-      runsControllers: runsControllers?.value ?? true,
-      certificateLifetimeSeconds: lifetime?.value ?? RenewalPolicy.defaultLifetimeSeconds,
-      nodes: nodes,
+      nodeNetwork: ranges.node, settings: settings, nodes: nodes,
       hollowNodes: hollow?.value ?? 0,
       warnings: reader.warnings.map { $0.text(path: path) })
   }
@@ -186,47 +173,6 @@ extension ClusterConfiguration {
       }
     }
     return found.count == 3 ? (found[0].value, found[1].value, found[2].value) : nil
-  }
-
-  private static func readRetention(
-    _ top: ConfigurationReader.Section, reader: inout ConfigurationReader
-  ) -> LogRetention? {
-    var retention = LogRetention(timeSeconds: 7 * 86400, bytes: 4 << 30)
-    guard let entry = top.entries["logRetention"] else { return retention }
-    guard
-      let section = reader.section(
-        entry.value, path: entry.key, line: entry.line, allowed: ["time", "bytes"])
-    else { return nil }
-    let time = reader.value(
-      section, "time", expected: "a duration of at least a minute, such as 12h or 7d",
-      required: false
-    ) { text in Quantity.seconds(text).flatMap { $0 >= 60 ? $0 : nil } }
-    let bytes = reader.value(
-      section, "bytes", expected: "a size of at least 16MiB, such as 512MiB or 4GiB",
-      required: false
-    ) { text in Quantity.bytes(text).flatMap { $0 >= 16 << 20 ? $0 : nil } }
-    if let time { retention.timeSeconds = time.value }
-    if let bytes { retention.bytes = bytes.value }
-    return retention
-  }
-
-  private static func readQuota(
-    _ top: ConfigurationReader.Section, reader: inout ConfigurationReader
-  ) -> Quota {
-    var quota = Quota()
-    guard let entry = top.entries["quota"],
-      let section = reader.section(
-        entry.value, path: entry.key, line: entry.line, allowed: ["objects", "bytes"])
-    else { return quota }
-    let objects = reader.value(
-      section, "objects", expected: "a number of at least 1000, or 0 for no limit", required: false
-    ) { text in Int(text).flatMap { $0 == 0 || $0 >= 1_000 ? $0 : nil } }
-    let bytes = reader.value(
-      section, "bytes", expected: "a size of at least 16MiB, such as 2GiB", required: false
-    ) { text in Quantity.bytes(text).flatMap { $0 >= 16 << 20 ? $0 : nil } }
-    if let objects { quota.objects = objects.value }
-    if let bytes { quota.bytes = bytes.value }
-    return quota
   }
 
   private static func describe(_ error: YamlError) -> (line: Int, message: String) {

@@ -42,19 +42,17 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public var podRange: IPv4Range
   public var serviceRange: IPv4Range
   public var nodeNetwork: IPv4Range
-  public var logRetention: LogRetention
-  public var quota = Quota()
-  /// Whether the store's leader answers reads by its lease, see `Docs/store.md`.
-  public var leaseReads = false
-  /// Whether the servers run the controllers and the scheduler; not for who brings their own.
-  public var runsControllers = true
-  /// The lifetime of the leaf certificates that the cluster issues for itself.
-  public var certificateLifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds
+  public var settings: ServerSettings
   public var nodes: [Node]
   /// How many nodes to play without running containers.
   public var hollowNodes: Int
   /// What is allowed but unwise, one line each in the form of a mistake.
   public var warnings: [String]
+
+  public var logRetention: LogRetention { settings.logRetention }
+  public var quota: Quota { settings.quota }
+  public var leaseReads: Bool { settings.leaseReads }
+  public var certificateLifetimeSeconds: Int { settings.certificateLifetimeSeconds }
 
   public func server(id: Int) -> Server? {
     servers.first { $0.id == id }

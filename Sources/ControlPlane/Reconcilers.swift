@@ -1,4 +1,5 @@
 import APIServer
+import ClusterConfiguration
 import ControllerManager
 import KubernetesClient
 import Logging
@@ -14,30 +15,31 @@ public struct Reconcilers: Sendable {
   var rootCertificate: String
   /// Signs what nodes and other clients ask for; nil: nothing is signed.
   var clientAuthority: ControllerManager.CertificateAuthority?
-  var controllers: Set<String>?
+  /// If empty, the server does not compete for the controller manager's Lease.
+  var controllers: Set<String>
   var runsScheduler: Bool
+  var nodeGracePeriodSeconds: Int
   var logger: Logger
 
-  /// - Parameter controllers: names out of `ControllerManager.names`; nil: all; empty: none, and
-  ///   no Lease for them.
   public init(
     api: APIServer, identity: String, rootCertificate: String,
-    clientAuthority: ControllerManager.CertificateAuthority? = nil, controllers: Set<String>? = nil,
-    runsScheduler: Bool = true, logger: Logger
+    clientAuthority: ControllerManager.CertificateAuthority? = nil, settings: ServerSettings,
+    logger: Logger
   ) {
     self.api = api
     self.identity = identity
     self.rootCertificate = rootCertificate
     self.clientAuthority = clientAuthority
-    self.controllers = controllers
-    self.runsScheduler = runsScheduler
+    controllers = settings.enabledReconcilers.subtracting([ServerSettings.scheduler])
+    runsScheduler = settings.enabledReconcilers.contains(ServerSettings.scheduler)
+    nodeGracePeriodSeconds = settings.nodeGracePeriodSeconds
     self.logger = logger
   }
 
   /// Runs until cancelled. A reconciler that fails is started again after a moment.
   public func run() async {
     await withTaskGroup(of: Void.self) { group in
-      if controllers?.isEmpty != true {
+      if !controllers.isEmpty {
         group.addTask { await runControllers() }
       }
       guard runsScheduler else { return }
@@ -58,7 +60,8 @@ public struct Reconcilers: Sendable {
         clients: { client(user: $0, agent: "kube-controller-manager") },
         options: .init(
           rootCertificate: rootCertificate, clientAuthority: clientAuthority,
-          secretTokens: { try await api.token(heldBy: $0, for: $1) }, controllers: controllers)
+          secretTokens: { try await api.token(heldBy: $0, for: $1) },
+          nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers)
       ).run()
     }
   }

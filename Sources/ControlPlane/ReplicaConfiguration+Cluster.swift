@@ -22,12 +22,7 @@ extension ReplicaConfiguration {
       tls: configuration.servers.count > 1
         ? TLSFiles(
           authority: keys.peerAuthority, certificate: key.peer.certificate,
-          key: key.peer.key) : nil,
-      retention: Retention(
-        milliseconds: UInt64(configuration.logRetention.timeSeconds) * 1_000,
-        bytes: UInt64(configuration.logRetention.bytes)))
-    maximumObjects = configuration.quota.objects
-    maximumStateBytes = configuration.quota.bytes
-    leaseReads = configuration.leaseReads
+          key: key.peer.key) : nil)
+    apply(configuration.settings)
   }
 }

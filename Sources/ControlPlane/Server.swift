@@ -34,6 +34,7 @@ public struct Server: Sendable {
   ///
   /// - Throws: what keeps the server from starting, as a sentence that says what to do.
   public func run(untilStopped: @Sendable () async -> Void) async throws {
+    for warning in configuration.settings.warnings { logger.warning("\(warning)") }
     try home.prepare()
     let keys = try ClusterPKI.ensure(configuration: configuration, home: home)
     keys.serviceAccountKeys.completeInBackground(logger: logger)
@@ -56,7 +57,7 @@ public struct Server: Sendable {
     let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
     let (replica, encryption, api) = try await start(
       replicaConfiguration, apiConfiguration, renewer)
-    let runsControllers = configuration.runsControllers
+    let settings = configuration.settings
     let reconcilers = Task { [id] in
       // They write to namespaces that the API server makes first.
       await api.waitUntilReady()
@@ -66,7 +67,7 @@ public struct Server: Sendable {
         api: api, identity: "server-\(id)", rootCertificate: rootCertificate,
         clientAuthority: authorityKey.map {
           .init(certificatePEM: rootCertificate, keyPEM: $0)
-        }, controllers: runsControllers ? nil : [], runsScheduler: runsControllers, logger: logger
+        }, settings: settings, logger: logger
       ).run()
     }
     logger.info(
@@ -148,6 +149,7 @@ public struct Server: Sendable {
     result.frontProxyCertificatePath = keys.frontProxy.certificate
     result.frontProxyKeyPath = keys.frontProxy.key
     result.frontProxyCAPath = keys.frontProxyAuthority
+    result.apply(configuration.settings)
     return result
   }
 }

@@ -15,13 +15,9 @@ public struct StandaloneServer: Sendable {
   public var host: String
   /// 0 picks a free one.
   public var port: Int
-  public var disabledAdmissionPlugins: Set<String>
-  public var allowPrivileged: Bool
+  public var settings: ServerSettings
   public var anonymousAuth: Bool
   public var serviceRange: String
-  /// Names out of `allReconcilers`.
-  public var reconcilers: Set<String>
-  public var certificateLifetimeSeconds: Int
   public var logger: Logger
 
   public init(
@@ -34,19 +30,18 @@ public struct StandaloneServer: Sendable {
     self.dataDirectory = dataDirectory
     self.host = host
     self.port = port
-    self.disabledAdmissionPlugins = disabledAdmissionPlugins
-    self.allowPrivileged = allowPrivileged
+    settings = ServerSettings()
+    settings.disabledAdmissionPlugins = disabledAdmissionPlugins.sorted()
+    settings.allowPrivileged = allowPrivileged
     self.anonymousAuth = anonymousAuth
     self.serviceRange = serviceRange
-    self.reconcilers = reconcilers
-    self.certificateLifetimeSeconds = certificateLifetimeSeconds
+    settings.controllers = reconcilers.sorted()
+    settings.certificateLifetimeSeconds = certificateLifetimeSeconds
     self.logger = logger
   }
 
-  static let scheduler = "scheduler"
-
   /// What may run beside the API server: the controllers and the scheduler.
-  public static var allReconcilers: [String] { ControllerManager.names + [scheduler] }
+  public static var allReconcilers: [String] { ServerSettings.reconcilerNames }
 
   /// What runs.
   public struct Running: Sendable {
@@ -74,26 +69,29 @@ public struct StandaloneServer: Sendable {
   ///
   /// - Throws: what keeps it from starting, as a sentence that says what to do.
   public func start() async throws -> Running {
+    for warning in settings.warnings { logger.warning("\(warning)") }
     try FileManager.default.createDirectory(
       atPath: dataDirectory, withIntermediateDirectories: true)
     let keys = try StandalonePKI.ensure(
-      directory: "\(dataDirectory)/pki", hosts: [host], lifetimeSeconds: certificateLifetimeSeconds)
+      directory: "\(dataDirectory)/pki", hosts: [host],
+      lifetimeSeconds: settings.certificateLifetimeSeconds)
     let renewer = CertificateRenewer(reporting: keys.certificates, logger: logger)
     keys.serviceAccountKeys.completeInBackground(logger: logger)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
-    let replica = try await Replica.start(
-      configuration: ReplicaConfiguration(
-        clusterID: 1, id: 1, dataDirectory: "\(dataDirectory)/store",
-        // There is no follower to send entries to.
-        logMemoryBytes: 4 << 20), logger: logger)
+    var replicaConfiguration = ReplicaConfiguration(
+      clusterID: 1, id: 1, dataDirectory: "\(dataDirectory)/store",
+      // There is no follower to send entries to.
+      logMemoryBytes: 4 << 20)
+    replicaConfiguration.apply(settings)
+    let replica = try await Replica.start(configuration: replicaConfiguration, logger: logger)
     var configuration = APIServerConfiguration(
       addresses: [.init(host: host, port: port)], certificatePath: keys.api.certificate,
       keyPath: keys.api.key, clientCAPath: keys.authority,
       serviceAccountKeyPath: keys.serviceAccountKeys.path, advertiseAddress: host,
       serviceRange: serviceRange, kubeletClientCertificatePath: keys.kubeletClient.certificate,
       kubeletClientKeyPath: keys.kubeletClient.key, kubeletCAPath: keys.authority,
-      disabledAdmissionPlugins: disabledAdmissionPlugins, allowPrivileged: allowPrivileged,
       anonymousAuth: anonymousAuth)
+    configuration.apply(settings)
     configuration.frontProxyCertificatePath = keys.frontProxy.certificate
     configuration.frontProxyKeyPath = keys.frontProxy.key
     configuration.frontProxyCAPath = keys.frontProxyAuthority
@@ -137,12 +135,10 @@ public struct StandaloneServer: Sendable {
   private func runReconcilers(
     _ api: APIServer, rootCertificate: String, authorityKey: String?
   ) -> Task<Void, Never> {
-    let controllers = reconcilers.subtracting([Self.scheduler])
     let reconcilers = Reconcilers(
       api: api, identity: "standalone", rootCertificate: rootCertificate,
       clientAuthority: authorityKey.map { .init(certificatePEM: rootCertificate, keyPEM: $0) },
-      controllers: controllers, runsScheduler: self.reconcilers.contains(Self.scheduler),
-      logger: logger)
+      settings: settings, logger: logger)
     return Task { await reconcilers.run() }
   }
 }

@@ -10,6 +10,7 @@ struct ServerCommand: AsyncParsableCommand {
     abstract: "Run one server: store replica, API server, controllers and scheduler.")
 
   @OptionGroup var options: ConfigurationOptions
+  @OptionGroup(title: "Settings") var settings: SettingsOptions
   @OptionGroup(title: "Standalone mode") var standalone: StandaloneOptions
   @OptionGroup var logFormat: LogFormatOptions
   @Option(help: "ID of this server in cluster.conf.")
@@ -24,12 +25,17 @@ struct ServerCommand: AsyncParsableCommand {
   func run() async throws {
     logFormat.apply()
     if standalone.standalone {
-      try await standalone.run()
+      try await standalone.run(settings: try settings.applied(to: ServerSettings()))
       return
     }
     guard let id else { return }  // `validate` has seen to it.
-    let (configuration, home) = try options.load()
+    var (configuration, home) = try options.load()
+    configuration.settings = try settings.applied(to: configuration.settings)
+    try configuration.checkControllers()
     let logger = Logger(label: "taffrail.server-\(id)")
+    for flag in standalone.ignoredFlags {
+      logger.warning("\(flag) has no effect without --standalone; remove it")
+    }
     try await Server(configuration: configuration, home: home, id: id, logger: logger).run {
       await Signals.waitForStop()
     }

@@ -53,7 +53,7 @@ struct ClusterConfigurationTests {
     #expect(configuration.quota.objects == 5_000)
     #expect(configuration.quota.bytes == 1 << 30)
     #expect(configuration.leaseReads)
-    #expect(!configuration.runsControllers)
+    #expect(configuration.settings.controllers == ["none"])
     #expect(configuration.nodes.map(\.address.description) == ["172.29.66.11", "172.29.66.12"])
     // worker-2 named 10.244.1.0/24, so worker-1 gets the next one.
     #expect(configuration.nodes.map(\.podRange.description) == ["10.244.2.0/24", "10.244.1.0/24"])
@@ -72,7 +72,7 @@ struct ClusterConfigurationTests {
     let configuration = try ClusterConfiguration.load(path: path)
     #expect(configuration.servers.count == 3)
     #expect(!configuration.leaseReads)
-    #expect(configuration.runsControllers)
+    #expect(configuration.settings == ServerSettings())
     #expect(configuration.nodes.map(\.name) == ["worker-1", "worker-2"])
     #expect(configuration.nodes.map(\.podRange.description) == ["10.244.1.0/24", "10.244.2.0/24"])
     #expect(configuration.warnings.isEmpty)
@@ -139,8 +139,8 @@ struct ClusterConfigurationTests {
       "c:2: quota.objects: \"7\" is not allowed; expected a number of at least 1000"
     ),
     (
-      "name: test", "name: test\ncontrollers: some",
-      "c:2: controllers: \"some\" is not allowed; expected all or none"
+      "name: test", "name: test\ncontrollers: [none, job]",
+      "c:2: controllers: \"none,job\" is not allowed; expected all, none or a list"
     ),
     (
       "name: test", "name: test\nleaseReads: maybe",

@@ -1,0 +1,176 @@
+import Foundation
+
+/// One key of `ServerSettings`. The file parser, the file writer and `--set` share this table.
+struct ServerSetting: Sendable {
+  /// How a value is written in YAML.
+  enum Form: Sendable {
+    case plain
+    case quoted
+    /// A sequence, or a comma-separated scalar.
+    case list
+  }
+
+  /// A top-level key, or `SECTION.KEY`.
+  var key: String
+  var summary: String
+  /// Completes the phrase "must be".
+  var expected: String
+  var form: Form
+  var text: @Sendable (ServerSettings) -> String
+  /// Returns false, and changes nothing, if the text is invalid.
+  var assign: @Sendable (inout ServerSettings, String) -> Bool
+
+  static let all: [ServerSetting] = [
+    list(
+      "controllers", \.controllers,
+      "Built-in controllers and scheduler: all, none, or names; -NAME disables one.",
+      expected: "all, none or a list of controller names"
+    ) { !$0.isEmpty && ($0.count == 1 || !$0.contains("none")) },
+    list(
+      "disableAdmissionPlugins", \.disabledAdmissionPlugins, "Admission plugins to disable.",
+      expected: "a list of admission plugin names"
+    ) { _ in true },
+    flag("allowPrivileged", \.allowPrivileged, "Allow privileged containers."),
+    // Kubelets renew their Lease every 10 seconds.
+    duration(
+      "nodeGracePeriod", \.nodeGracePeriodSeconds, 12...86_400,
+      "Time without a Lease renewal after which a node is marked unreachable.",
+      expected: "a duration from 12s to 1d, such as 50s"),
+    duration(
+      "defaultToleration", \.defaultTolerationSeconds, 0...365 * 86_400,
+      "Time for which new pods tolerate a not-ready or unreachable node before eviction.",
+      expected: "a duration from 0s to 365d, such as 5m"),
+    flag(
+      "loadBalancer", \.loadBalancer,
+      "Give Services of type LoadBalancer the addresses of the nodes that serve them."),
+    flag(
+      "drills", \.drills,
+      "Let administrators kill or pause this server with `taffrail cluster kill-leader`."),
+    scalar(
+      "backups.interval", \.backups.intervalSeconds, "Time between scheduled backups, or off.",
+      expected: "off or a duration from 1s to 365d, such as 12h",
+      parse: { $0 == "off" ? 0 : number(Quantity.seconds($0), in: 1...365 * 86_400) },
+      format: { $0 == 0 ? "off" : Quantity.text(seconds: $0) }),
+    scalar(
+      "backups.keep", \.backups.keep, "Number of scheduled backups that each server retains.",
+      expected: "a number from 1 to 1000", parse: { number(Int($0), in: 1...1_000) },
+      format: { String($0) }),
+    path(
+      "backups.directory", \.backups.directory, mayBeEmpty: false,
+      "Directory of scheduled backups, relative to the data directory."),
+    path(
+      "backups.passphraseFile", \.backups.passphraseFile, mayBeEmpty: true,
+      "File with a passphrase that seals the keys in scheduled backups."),
+    duration(
+      "logRetention.time", \.logRetention.timeSeconds, 60...Int.max / 1_000,
+      "Age at which history is compacted.",
+      expected: "a duration of at least a minute, such as 12h or 7d"),
+    scalar(
+      "logRetention.bytes", \.logRetention.bytes, "Size at which history is compacted.",
+      expected: "a size of at least 16MiB, such as 512MiB or 4GiB",
+      parse: { number(Quantity.bytes($0), in: (16 << 20)...Int.max) },
+      format: { Quantity.text(bytes: $0) }),
+    scalar(
+      "quota.objects", \.quota.objects, "Maximum number of objects; 0 for no limit.",
+      expected: "a number of at least 1000, or 0 for no limit",
+      parse: { Int($0) == 0 ? 0 : number(Int($0), in: 1_000...Int.max) }, format: { String($0) }),
+    scalar(
+      "quota.bytes", \.quota.bytes, "Maximum total size of live objects; 0 for no limit.",
+      expected: "a size of at least 16MiB, such as 2GiB, or 0 for no limit",
+      parse: { $0 == "0" ? 0 : number(Quantity.bytes($0), in: (16 << 20)...Int.max) },
+      format: { Quantity.text(bytes: $0) }),
+    flag(
+      "leaseReads", \.leaseReads,
+      "Serve linearizable reads from a leader lease. Faster, but depends on clock rates."),
+    scalar(
+      "certificateLifetime", \.certificateLifetimeSeconds,
+      "Lifetime of serving and client certificates. Each is renewed at half of it.",
+      expected: RenewalPolicy.expectedLifetime,
+      parse: { RenewalPolicy.lifetimeSeconds(parsing: $0) }, format: { Quantity.text(seconds: $0) }),
+  ]
+
+  /// The key up to its first dot.
+  var topLevelKey: String { String(key.prefix { $0 != "." }) }
+  /// The key after its last dot.
+  var name: String { key.components(separatedBy: ".").last ?? key }
+
+  private typealias Field<Value> = WritableKeyPath<ServerSettings, Value> & Sendable
+
+  private static func scalar<Value>(
+    _ key: String, _ field: any Field<Value>, _ summary: String, expected: String,
+    form: Form = .plain, parse: @escaping @Sendable (String) -> Value?,
+    format: @escaping @Sendable (Value) -> String
+  ) -> ServerSetting {
+    ServerSetting(
+      key: key, summary: summary, expected: expected, form: form,
+      text: { format($0[keyPath: field]) },
+      assign: { settings, text in
+        guard let value = parse(text) else { return false }
+        settings[keyPath: field] = value
+        return true
+      })
+  }
+
+  private static func flag(_ key: String, _ field: any Field<Bool>, _ summary: String)
+    -> ServerSetting
+  {
+    scalar(
+      key, field, summary, expected: "true or false", parse: { Bool($0) }, format: { String($0) })
+  }
+
+  private static func duration(
+    _ key: String, _ field: any Field<Int>, _ range: ClosedRange<Int>, _ summary: String,
+    expected: String
+  ) -> ServerSetting {
+    scalar(
+      key, field, summary, expected: expected, parse: { number(Quantity.seconds($0), in: range) },
+      format: { Quantity.text(seconds: $0) })
+  }
+
+  private static func path(
+    _ key: String, _ field: any Field<String>, mayBeEmpty: Bool, _ summary: String
+  ) -> ServerSetting {
+    scalar(
+      key, field, summary, expected: "a path", form: .quoted,
+      parse: { (mayBeEmpty || !$0.isEmpty) && isPrintable($0) ? $0 : nil }, format: { $0 })
+  }
+
+  private static func list(
+    _ key: String, _ field: any Field<[String]>, _ summary: String, expected: String,
+    isValid: @escaping @Sendable ([String]) -> Bool
+  ) -> ServerSetting {
+    scalar(
+      key, field, summary, expected: expected, form: .list,
+      parse: { text in
+        let names = text.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
+          .filter { !$0.isEmpty }
+        return isPrintable(text) && isValid(names) ? names : nil
+      }, format: { $0.joined(separator: ",") })
+  }
+
+  private static func number(_ value: Int?, in range: ClosedRange<Int>) -> Int? {
+    value.flatMap { range.contains($0) ? $0 : nil }
+  }
+
+  private static func isPrintable(_ text: String) -> Bool {
+    text.rangeOfCharacter(from: .controlCharacters.union(.newlines)) == nil
+  }
+}
+
+extension Quantity {
+  /// Formats a duration in the largest unit that divides it.
+  static func text(seconds: Int) -> String {
+    text(seconds, units: [(86_400, "d"), (3_600, "h"), (60, "m")]) ?? "\(seconds)s"
+  }
+
+  /// Formats a size in the largest binary unit that divides it.
+  static func text(bytes: Int) -> String {
+    text(bytes, units: [(1 << 30, "GiB"), (1 << 20, "MiB")]) ?? String(bytes)
+  }
+
+  private static func text(_ value: Int, units: [(size: Int, name: String)]) -> String? {
+    units.first { value > 0 && value.isMultiple(of: $0.size) }.map {
+      "\(value / $0.size)\($0.name)"
+    }
+  }
+}

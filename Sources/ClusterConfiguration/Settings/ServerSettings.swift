@@ -1,0 +1,96 @@
+/// The settings of a server that do not depend on its address.
+///
+/// They are top-level keys of `cluster.conf` and of the cluster-wide configuration of hosts. A
+/// server reads them at startup. `ServerSetting.all` describes each key.
+public struct ServerSettings: Sendable, Hashable {
+  /// Scheduled backups. Each server backs up its own replica.
+  public struct Backups: Sendable, Hashable {
+    /// 0 disables scheduled backups.
+    public var intervalSeconds: Int = 0
+    /// The number of scheduled backups that each server retains.
+    public var keep: Int = 5
+    /// Relative to the data directory.
+    public var directory: String = "backups"
+    /// Relative to the data directory. If empty, the keys in a backup are not sealed.
+    public var passphraseFile: String = ""
+  }
+
+  /// `all`, `none`, or names to enable; a name prefixed with `-` is disabled.
+  public var controllers: [String] = ["all"]
+  public var disabledAdmissionPlugins: [String] = []
+  public var allowPrivileged: Bool = true
+  /// The time without a Lease renewal after which a node is marked unreachable.
+  public var nodeGracePeriodSeconds: Int = 50
+  /// The default `tolerationSeconds` for the not-ready and unreachable taints.
+  public var defaultTolerationSeconds: Int = 300
+  /// Whether Services of type LoadBalancer get the addresses of nodes.
+  public var loadBalancer: Bool = true
+  /// Whether an administrator may kill or pause the server through the API.
+  public var drills: Bool = false
+  public var backups: Backups = Backups()
+  public var logRetention: ClusterConfiguration.LogRetention = .init(
+    timeSeconds: 7 * 86_400, bytes: 4 << 30)
+  public var quota: ClusterConfiguration.Quota = .init()
+  /// Whether the leader serves linearizable reads from its lease instead of ReadIndex.
+  public var leaseReads: Bool = false
+  /// The lifetime of the leaf certificates that the cluster issues for itself.
+  public var certificateLifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds
+
+  /// Creates the defaults of `cluster.conf` and of a standalone server.
+  public init() {}
+
+  /// The defaults of a host set up by `init` or `join`, which add scheduled backups.
+  public static var hostDefaults: ServerSettings {
+    var settings = ServerSettings()
+    settings.backups.intervalSeconds = 12 * 3_600
+    return settings
+  }
+
+  /// Returns the members of `known` that `controllers` enables. A list that only disables
+  /// controllers starts from all of them.
+  public func enabledControllers(among known: [String]) -> Set<String> {
+    let disabled = controllers.filter { $0.hasPrefix("-") }.map { String($0.dropFirst()) }
+    let startsFromAll =
+      controllers.contains("all") || controllers.contains("*")
+      || (!disabled.isEmpty && disabled.count == controllers.count)
+    return Set(known.filter { startsFromAll || controllers.contains($0) }).subtracting(disabled)
+  }
+
+  /// Returns the names in `controllers` that are not in `known`.
+  public func unknownControllers(among known: [String]) -> [String] {
+    controllers.filter { !["all", "*", "none"].contains($0) }
+      .map { $0.hasPrefix("-") ? String($0.dropFirst()) : $0 }
+      .filter { !known.contains($0) }
+  }
+}
+
+/// An unknown setting or an invalid value.
+public struct SettingError: Error, Hashable, CustomStringConvertible {
+  public var description: String
+
+  public init(_ description: String) { self.description = description }
+}
+
+extension ServerSettings {
+  /// Sets the value of a key such as `backups.keep` from its text.
+  ///
+  /// - Parameter flag: Names the setting in an error, in place of `key`.
+  public mutating func set(_ key: String, to text: String, flag: String? = nil) throws(SettingError)
+  {
+    guard let setting = ServerSetting.all.first(where: { $0.key == key }) else {
+      let keys = ServerSetting.all.map(\.key)
+      let hint =
+        Suggestion.nearest(to: key, among: keys).map { "did you mean \($0)?" }
+        ?? "use one of \(keys.joined(separator: ", "))"
+      throw SettingError("unknown setting \(key.debugDescription); \(hint)")
+    }
+    guard setting.assign(&self, text) else {
+      throw SettingError("\(flag ?? key) must be \(setting.expected), not \(text.debugDescription)")
+    }
+  }
+
+  /// Every key with its value as text, in the order of `ServerSetting.all`.
+  public var values: [(key: String, text: String)] {
+    ServerSetting.all.map { ($0.key, $0.text(self)) }
+  }
+}

@@ -1,0 +1,61 @@
+import APIServer
+import ClusterConfiguration
+import ControllerManager
+import EventStore
+
+// Checks the names in the settings, and passes the settings to the components of a server.
+
+extension ServerSettings {
+  static let scheduler: String = "scheduler"
+
+  /// The names that `controllers` accepts.
+  public static var reconcilerNames: [String] { ControllerManager.names + [scheduler] }
+
+  var enabledReconcilers: Set<String> { enabledControllers(among: Self.reconcilerNames) }
+
+  /// Describes the first unknown name in `controllers`, if there is one.
+  public var controllerError: String? {
+    let known = Self.reconcilerNames
+    return unknownControllers(among: known).first.map {
+      "unknown controller \(Self.describe($0, among: known)); use all, none, or a list of "
+        + known.joined(separator: ", ")
+    }
+  }
+
+  /// One line for each name that the server ignores because it does not know it.
+  public var warnings: [String] {
+    controllerError.map { ["ignoring \($0)"] } ?? []
+  }
+
+  private static func describe(_ name: String, among known: [String]) -> String {
+    name.debugDescription
+      + (Suggestion.nearest(to: name, among: known).map { ", did you mean \($0)?" } ?? "")
+  }
+}
+
+extension ClusterConfiguration {
+  /// - Throws: `ConfigurationError` if `controllers` has an unknown name.
+  public func checkControllers() throws(ConfigurationError) {
+    guard let error = settings.controllerError else { return }
+    throw ConfigurationError(
+      path: path, problems: [.init(line: 0, key: "controllers", message: error)])
+  }
+}
+
+extension APIServerConfiguration {
+  mutating func apply(_ settings: ServerSettings) {
+    disabledAdmissionPlugins = Set(settings.disabledAdmissionPlugins)
+    allowPrivileged = settings.allowPrivileged
+  }
+}
+
+extension ReplicaConfiguration {
+  mutating func apply(_ settings: ServerSettings) {
+    retention = Retention(
+      milliseconds: UInt64(settings.logRetention.timeSeconds) * 1_000,
+      bytes: UInt64(settings.logRetention.bytes))
+    maximumObjects = settings.quota.objects
+    maximumStateBytes = settings.quota.bytes
+    leaseReads = settings.leaseReads
+  }
+}

@@ -1,0 +1,63 @@
+import ArgumentParser
+import ClusterConfiguration
+import ControlPlane
+
+/// Flags that override `ServerSettings`.
+struct SettingsOptions: ParsableArguments {
+  @Option(
+    parsing: .unconditional,
+    help: ArgumentHelp(
+      """
+      Controllers to run: all (default), none, or a comma-separated list, in which -NAME disables \
+      one. The names are \(ServerSettings.reconcilerNames.joined(separator: ", ")).
+      """, valueName: "all|none|LIST"))
+  var controllers: String?
+
+  @Option(help: ArgumentHelp("Comma-separated admission plugins to disable.", valueName: "list"))
+  var disableAdmissionPlugins: String?
+
+  @Option(help: ArgumentHelp("Allow privileged containers (default: true).", valueName: "bool"))
+  var allowPrivileged: Bool?
+
+  @Option(
+    help: ArgumentHelp(
+      "Certificate lifetime, from 10s to 1825d (default: 365d). Renewal starts at half of it.",
+      valueName: "duration"))
+  var certificateLifetime: String?
+
+  @Option(
+    help: ArgumentHelp(
+      """
+      Override a setting, such as drills=true or backups.interval=6h. Repeatable. The keys are \
+      \(ServerSettings().values.map(\.key).joined(separator: ", ")).
+      """, valueName: "KEY=VALUE"))
+  var set: [String] = []
+
+  func validate() throws {
+    if let error = try applied(to: ServerSettings()).controllerError {
+      throw ValidationError("--controllers: \(error)")
+    }
+  }
+
+  /// Returns `settings` with the values of the flags that were given.
+  func applied(to settings: ServerSettings) throws -> ServerSettings {
+    var overrides: [(flag: String?, key: String, text: String?)] = [
+      ("--controllers", "controllers", controllers),
+      ("--disable-admission-plugins", "disableAdmissionPlugins", disableAdmissionPlugins),
+      ("--allow-privileged", "allowPrivileged", allowPrivileged.map { String($0) }),
+      ("--certificate-lifetime", "certificateLifetime", certificateLifetime),
+    ]
+    for assignment in set {
+      guard let equals = assignment.firstIndex(of: "=") else {
+        throw ValidationError("--set must be KEY=VALUE, not \(assignment.debugDescription)")
+      }
+      overrides.append(
+        (nil, String(assignment[..<equals]), String(assignment[equals...].dropFirst())))
+    }
+    var settings = settings
+    for case (let flag, let key, let text?) in overrides {
+      do { try settings.set(key, to: text, flag: flag) } catch { throw ValidationError("\(error)") }
+    }
+    return settings
+  }
+}

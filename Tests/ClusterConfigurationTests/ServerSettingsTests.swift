@@ -1,0 +1,57 @@
+import Testing
+
+@testable import ClusterConfiguration
+
+struct ServerSettingsTests {
+  private static func parse(_ yaml: String) throws -> ServerSettings {
+    let cluster = """
+      name: test
+      servers: [{id: 1, peerAddress: "127.0.0.1:1", apiAddress: "127.0.0.1:2"}]
+      endpointAddress: 127.0.0.1:3
+      podRange: 10.244.0.0/16
+      serviceRange: 10.96.0.0/16
+      nodeNetwork: 172.29.66.0/24
+
+      """
+    return try ClusterConfiguration.parse(yaml: cluster + yaml, path: "c").settings
+  }
+
+  @Test func everySettingSurvivesYAML() throws {
+    let values = [
+      "controllers": "*,-job", "disableAdmissionPlugins": "Priority,it's: #odd",
+      "allowPrivileged": "false", "nodeGracePeriod": "90s", "defaultToleration": "0s",
+      "loadBalancer": "false", "drills": "true", "backups.interval": "36h", "backups.keep": "2",
+      "backups.directory": "null", "backups.passphraseFile": "/a b/'\"#: c",
+      "logRetention.time": "2d", "logRetention.bytes": "20000000", "quota.objects": "1000",
+      "quota.bytes": "512MiB", "leaseReads": "true", "certificateLifetime": "10m",
+    ]
+    var settings = ServerSettings()
+    for (key, text) in values { try settings.set(key, to: text) }
+    #expect(Dictionary(uniqueKeysWithValues: settings.values.map { ($0.key, $0.text) }) == values)
+    for expected in [settings, ServerSettings(), .hostDefaults] {
+      #expect(try Self.parse(expected.yaml) == expected)
+    }
+  }
+
+  @Test(arguments: [
+    ("all", "abc"), ("none", ""), ("a, c", "ac"), ("[all, -b]", "ac"), ("[-a, -b]", "c"),
+    ("[a, b, -b]", "a"), ("'*'", "abc"),
+  ])
+  func selectsControllers(text: String, enabled: String) throws {
+    let settings = try Self.parse("controllers: \(text)")
+    #expect(settings.enabledControllers(among: ["a", "b", "c"]).sorted().joined() == enabled)
+    #expect(settings.unknownControllers(among: ["a", "b", "c"]).isEmpty)
+  }
+
+  @Test(arguments: [
+    ("nodeGracePeriod: 5s", "c:7: nodeGracePeriod: \"5s\" is not allowed; expected a duration"),
+    ("backups: {kep: 1}", "backups.kep: unknown key; did you mean keep?"),
+    ("backups: {keep: 0}", "a number from 1 to 1000"), ("backups: 12h", "expected a mapping"),
+    ("drills: yes", "true or false"), ("controllers: []", "all, none or a list"),
+    ("disableAdmissionPlugins: [[a]]", "a list of admission plugin names"),
+  ])
+  func rejectsInvalidValues(yaml: String, message: String) {
+    let error = #expect(throws: ConfigurationError.self) { try Self.parse(yaml) }
+    #expect(error?.description.contains(message) == true)
+  }
+}
