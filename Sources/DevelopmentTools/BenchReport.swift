@@ -1,3 +1,4 @@
+import ClusterTools
 import JSONDocument
 
 /// Figures of a benchmark run: printed as a table, beside those of an earlier run and of what others

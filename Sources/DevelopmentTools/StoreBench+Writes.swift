@@ -1,3 +1,4 @@
+import ClusterTools
 import EventStore
 import Foundation
 import Keyspace

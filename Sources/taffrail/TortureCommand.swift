@@ -1,5 +1,6 @@
 import ArgumentParser
 import ChildProcesses
+import ClusterTools
 import DevelopmentTools
 import Foundation
 import LogTools

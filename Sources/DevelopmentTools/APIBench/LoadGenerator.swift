@@ -1,3 +1,4 @@
+import ClusterTools
 import KubernetesClient
 import NIOCore
 import NIOPosix

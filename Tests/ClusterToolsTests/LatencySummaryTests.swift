@@ -1,6 +1,6 @@
 import Testing
 
-@testable import DevelopmentTools
+@testable import ClusterTools
 
 struct LatencySummaryTests {
   @Test func ranksByPosition() {
