@@ -114,7 +114,7 @@ import Testing
     AutoscalerConversion.toV1(&old)
     var new = old
     new.set(nil, at: "metadata", "annotations")
-    Preparation.update(&new, old: old, info, subresource: subresource)
+    info.strategy.prepareForUpdate(&new, old: old, subresource: subresource, info)
     AutoscalerConversion.toV2(&new)
     let isStatus = subresource == "status"
     #expect((new.at("spec", "behavior") != nil) == isStatus)

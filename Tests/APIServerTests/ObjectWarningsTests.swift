@@ -109,7 +109,7 @@ import Testing
   @Test(arguments: pods)
   func ofPods(spec: String, warnings: [String]) throws {
     let pod: JSONValue = ["metadata": ["name": "a"], "spec": try JSONValue(parsing: spec)]
-    #expect(ObjectWarnings.of(pod, try info("", "pods")) == warnings)
+    #expect(try info("", "pods").strategy.warnings(for: pod, old: nil) == warnings)
   }
 
   @Test func claimsAskForWholeBytes() throws {
@@ -123,17 +123,17 @@ import Testing
       }
     }
     #expect(
-      ObjectWarnings.of(["spec": spec], try info("", "persistentvolumeclaims")) == warnings("spec"))
+      try info("", "persistentvolumeclaims").strategy.warnings(for: ["spec": spec], old: nil) == warnings("spec"))
     let set: JSONValue = ["spec": ["volumeClaimTemplates": [["spec": spec]]]]
     #expect(
-      ObjectWarnings.of(set, try info("apps", "statefulsets"))
+      try info("apps", "statefulsets").strategy.warnings(for: set, old: nil)
         == warnings("spec.volumeClaimTemplates[0]"))
   }
 
   @Test func manyPortsAreWarnedOfOnlySoOften() throws {
     let ports = JSONValue.array(Array(repeating: ["containerPort": 80], count: 1000))
     let pod: JSONValue = ["spec": ["containers": [["name": "c", "ports": ports]]]]
-    let warnings = ObjectWarnings.of(pod, try info("", "pods"))
+    let warnings = try info("", "pods").strategy.warnings(for: pod, old: nil)
     #expect(warnings.count == WarningCollector.maximumCount)
   }
 
@@ -305,7 +305,7 @@ import Testing
     let warning =
       "status.\(field): IPv6 address \"2001:DB8::1\" should be in RFC 5952 canonical format "
       + "(\"2001:db8::1\")"
-    #expect(ObjectWarnings.ofStatus(["status": status], try info(group, resource)) == [warning])
+    #expect(try info(group, resource).strategy.statusWarnings(for: ["status": status]) == [warning])
   }
 
   /// What some kinds are warned of once only.
@@ -323,15 +323,15 @@ import Testing
     ] as [(String, String, JSONValue, Int)])
   func ofWrites(group: String, resource: String, object: JSONValue, whenItComes: Int) throws {
     let resource = try info(group, resource)
-    #expect(ObjectWarnings.ofWrite(object, old: nil, resource).count == 1)
-    #expect(ObjectWarnings.ofWrite(object, old: [:], resource).count == whenItComes)
-    #expect(ObjectWarnings.ofWrite(object, old: object, resource) == [])
+    #expect(resource.strategy.warnings(for: object, old: nil).count == 1)
+    #expect(resource.strategy.warnings(for: object, old: [:]).count == whenItComes)
+    #expect(resource.strategy.warnings(for: object, old: object) == [])
   }
 
   @Test(arguments: others)
   func ofOtherKinds(group: String, resource: String, object: String, warnings: [String]) throws {
     #expect(
-      ObjectWarnings.of(try JSONValue(parsing: object), try info(group, resource)) == warnings)
+      try info(group, resource).strategy.warnings(for: try JSONValue(parsing: object), old: nil) == warnings)
   }
 
   @Test func ofScales() async throws {
@@ -376,7 +376,7 @@ import Testing
     let old = object(1, 1)
     let changes = [(old, old), (object(2, 2), old), (object(1, 2), object(1, 1, hasSecret: false))]
     #expect(
-      changes.map { ObjectWarnings.ofWrite($0, old: $1, info).count } == counts)
+      changes.map { info.strategy.warnings(for: $0, old: $1).count } == counts)
   }
 
   private func info(_ group: String, _ resource: String) throws -> ResourceInfo {

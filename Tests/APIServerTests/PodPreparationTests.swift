@@ -49,7 +49,7 @@ import Testing
   func addressesAgree(status: JSONValue, first: String?, all: [String]) throws {
     let pods = try #require(Catalogue.shared.resource(group: "", version: "v1", resource: "pods"))
     var pod: JSONValue = ["status": status]
-    Preparation.update(&pod, old: ["status": [:]], pods, subresource: "status")
+    pods.strategy.prepareForUpdate(&pod, old: ["status": [:]], subresource: "status", pods)
     #expect(pod.at("status", "podIP")?.stringValue == first)
     let found = pod.at("status", "podIPs")?.arrayValue ?? []
     #expect(found.compactMap { $0["ip"]?.stringValue } == all)
@@ -66,7 +66,7 @@ import Testing
     Defaulting.apply(to: &old, resource: sets)
     for (image, generation) in [("x", "1"), ("y", "2")] as [(JSONValue, JSONValue)] {
       var new = set(image)
-      Preparation.update(&new, old: old, sets, subresource: "")
+      sets.strategy.prepareForUpdate(&new, old: old, subresource: "", sets)
       #expect(
         new.at("metadata", "annotations", "deprecated.daemonset.template.generation")
           == generation)

@@ -54,10 +54,10 @@ import Testing
   ) throws {
     let info = try Self.resource(name, group)
     var new = object
-    DisabledFields.drop(from: &new, old: nil, info)
+    DisabledFields.drop(info.strategy.disabledFields, from: &new, old: nil)
     #expect(new == left)
     var kept = object
-    DisabledFields.drop(from: &kept, old: object, info)
+    DisabledFields.drop(info.strategy.disabledFields, from: &kept, old: object)
     #expect(kept == object)
   }
 
@@ -72,7 +72,7 @@ import Testing
     ] as [(JSONValue, JSONValue)])
   func aNodesRangesAgree(spec: JSONValue, agreed: JSONValue) {
     var node: JSONValue = ["spec": spec]
-    Preparation.agreeOnRanges(&node)
+    NodeStrategy.syncPodCIDRs(of: &node)
     #expect(node == ["spec": agreed])
   }
 
@@ -103,8 +103,8 @@ import Testing
     tracked: JSONValue
   ) throws {
     var object = given
-    Preparation.restoreSent(
-      in: &object, from: sent, try Self.resource(resource, group), subresource: subresource)
+    let info = try Self.resource(resource, group)
+    info.strategy.restoreSentFields(in: &object, from: sent, subresource: subresource, info)
     #expect(object == tracked)
   }
 
@@ -114,8 +114,8 @@ import Testing
     let time: JSONValue = "2020-01-01T00:00:00Z"
     let old: JSONValue = ["status": ["phase": .string(phase), "lastPhaseTransitionTime": time]]
     var new: JSONValue = ["status": ["lastPhaseTransitionTime": time]]
-    Preparation.update(
-      &new, old: old, try Self.resource("persistentvolumes", ""), subresource: "status")
+    let info = try Self.resource("persistentvolumes", "")
+    info.strategy.prepareForUpdate(&new, old: old, subresource: "status", info)
     #expect((new.at("status", "lastPhaseTransitionTime") == time) == isKept)
   }
 
@@ -143,25 +143,25 @@ import Testing
     ] as [(JSONValue?, JSONValue, JSONValue)])
   func aClaimsSourcesAgree(old: JSONValue?, spec: JSONValue, agreed: JSONValue) {
     var claim: JSONValue = ["spec": spec]
-    Preparation.agreeOnSources(&claim, old: old.map { ["spec": $0] })
+    PersistentVolumeClaimStrategy.syncDataSources(of: &claim, old: old.map { ["spec": $0] })
     #expect(claim == ["spec": agreed])
   }
 
   @Test func accountsKeepTheNamesOfTheirSecretsOnly() {
     var account: JSONValue = ["secrets": [["name": "a", "kind": "Secret"], ["kind": "Secret"]]]
-    Preparation.keepNamesOfSecrets(&account)
+    ServiceAccountStrategy.trimSecretReferences(of: &account)
     #expect(account == ["secrets": [["name": "a"], [:]]])
   }
 
   @Test func limitRangesNeedNoName() throws {
     let ranges = try Self.resource("limitranges")
     var object: JSONValue = ["metadata": ["generateName": "a-"]]
-    Preparation.nameUnnamed(&object, ranges)
+    ranges.strategy.assignName(to: &object)
     #expect(object.name.isEmpty)
     object = [:]
-    Preparation.nameUnnamed(&object, try Self.resource("configmaps"))
+    try Self.resource("configmaps").strategy.assignName(to: &object)
     #expect(object.name.isEmpty)
-    Preparation.nameUnnamed(&object, ranges)
+    ranges.strategy.assignName(to: &object)
     #expect(!object.name.isEmpty)
   }
 
@@ -181,7 +181,7 @@ import Testing
         ],
       ],
     ]
-    Preparation.mergeLabelKeys(&pod)
+    MatchLabelKeys.merge(in: &pod)
     #expect(
       pod.at("spec", "topologySpreadConstraints")?[0]?["labelSelector"] == [
         "matchLabels": ["a": "b"],
@@ -200,9 +200,9 @@ import Testing
   @Test func aDriverIsWarnedOfTokensOnce() throws {
     let info = try Self.resource("csidrivers", "storage.k8s.io")
     let driver: JSONValue = ["spec": ["tokenRequests": [["audience": "a"]]]]
-    #expect(ObjectWarnings.ofWrite(driver, old: nil, info).count == 1)
-    #expect(ObjectWarnings.ofWrite(driver, old: ["spec": [:]], info).count == 1)
-    #expect(ObjectWarnings.ofWrite(driver, old: driver, info) == [])
+    #expect(info.strategy.warnings(for: driver, old: nil).count == 1)
+    #expect(info.strategy.warnings(for: driver, old: ["spec": [:]]).count == 1)
+    #expect(info.strategy.warnings(for: driver, old: driver) == [])
   }
 
   @Test func memoryComesInWholeBytes() throws {
@@ -211,7 +211,7 @@ import Testing
       "spec": ["containers": [["resources": ["requests": ["memory": "500m", "cpu": "500m"]]]]]
     ]
     #expect(
-      ObjectWarnings.ofWrite(pod, old: nil, info) == [
+      info.strategy.warnings(for: pod, old: nil) == [
         "spec.containers[0].resources.requests[memory]: fractional byte value \"500m\" is invalid, "
           + "must be an integer"
       ])
@@ -316,7 +316,7 @@ import Testing
   func emptyLifecyclesStay(given: JSONValue, kept: JSONValue?) throws {
     let info = try #require(Catalogue.shared.resource(group: "", version: "v1", resource: "pods"))
     var pod: JSONValue = ["spec": ["containers": [["name": "c", "lifecycle": given]]]]
-    DisabledFields.drop(from: &pod, old: nil, info)
+    DisabledFields.drop(info.strategy.disabledFields, from: &pod, old: nil)
     #expect(pod.at("spec", "containers")?[0]?["lifecycle"] == kept)
   }
 }

@@ -97,7 +97,7 @@ import Testing
   func whatReplacementsCreate(resource: String, isCreated: Bool) throws {
     let info = try #require(
       Catalogue.shared.resources.first { $0.group.isEmpty && $0.resource == resource })
-    #expect(info.isCreatedByUpdate == isCreated)
+    #expect(info.strategy.traits.contains(.createsOnUpdate) == isCreated)
   }
 
   @Test(arguments: [

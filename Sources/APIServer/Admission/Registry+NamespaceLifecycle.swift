@@ -2,19 +2,6 @@ import JSONDocument
 import Keyspace
 import KubernetesAPI
 
-/// A key for each namespace that is written whenever what creations in it rest on changes: the
-/// namespace begins to go, or a quota comes. Every creation compares it.
-enum NamespaceGuard {
-  static let prefix = "namespaceguards/"
-  static func key(_ namespace: String) -> Key { Key(prefix + namespace) }
-  static func owns(_ key: Key) -> Bool { key.hasPrefix(Key(prefix)) }
-
-  /// Makes creations that have not committed yet look again.
-  static func touch(_ namespace: String) -> Mutation {
-    .put(key: key(namespace), value: Array("{}".utf8), revisionOffset: nil)
-  }
-}
-
 extension Registry {
   private static let phasePath = [Array("status".utf8), Array("phase".utf8)]
   private static let deletionPath = [Array("metadata".utf8), Array("deletionTimestamp".utf8)]

@@ -60,17 +60,17 @@ extension Registry {
 
   /// Checks a node's status update as it was sent, so that a forbidden change outside `status` is
   /// denied rather than dropped.
-  func checkNodeRestriction(sentStatus sent: JSONValue, _ change: Change, _ context: RequestContext)
+  func checkNodeRestriction(sentStatus sent: JSONValue, old: JSONValue, _ write: WriteRequest)
     throws(APIStatus)
   {
-    guard change.subresource == "status", NodeIdentity.nodeName(of: context.user) != nil else {
+    guard write.subresource == "status", NodeIdentity.nodeName(of: write.context.user) != nil else {
       return
     }
     var sent = sent
     // No rule for pods reads a default, and their status updates are frequent.
-    if !change.info.isPods { Defaulting.apply(to: &sent, resource: change.info, stored: change.old) }
+    if !write.info.isPods { Defaulting.apply(to: &sent, resource: write.info, stored: old) }
     try checkNodeRestriction(
-      .update, sent, old: change.old, change.info, subresource: "status", context)
+      .update, sent, old: old, write.info, subresource: "status", write.context)
   }
 
   /// The owner of a mirror pod is the node that is there, not one that was of this name.

@@ -1,11 +1,6 @@
 import Keyspace
 import KubernetesAPI
 
-extension ResourceInfo {
-  /// Whether `HistoryRestriction` applies to superseded and deleted versions of this resource.
-  var hasRestrictedHistory: Bool { group.isEmpty && resource == "secrets" }
-}
-
 /// The limit on past versions of a sensitive resource for callers outside `system:masters`.
 ///
 /// Upstream compacts its history every five minutes, so permission to list or watch Secrets does

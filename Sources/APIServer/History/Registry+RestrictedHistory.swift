@@ -4,7 +4,8 @@ import KubernetesAPI
 extension Registry {
   /// The restriction on a list or watch that begins now; `nil` if it may read all history.
   func historyRestriction(_ info: ResourceInfo, _ selection: ListSelection) -> HistoryRestriction? {
-    guard info.hasRestrictedHistory, !selection.mayReadRestrictedHistory else { return nil }
+    guard info.strategy.traits.contains(.restrictsHistory), !selection.mayReadRestrictedHistory
+    else { return nil }
     // Not the state itself: a watch would keep that snapshot in memory for as long as it runs.
     return HistoryRestriction(revision: store.current().revision, nowMilliseconds: clock()) {
       [store] name in

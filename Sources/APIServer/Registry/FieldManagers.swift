@@ -22,12 +22,12 @@ final class FieldManagers: Sendable {
       let versions = catalogue.groups.first { $0.group == info.group }?.versions ?? []
       // Who wrote an event through its other group is forgotten: upstream can't tell the fields.
       let names = Set(versions.map { info.group.isEmpty ? $0 : "\(info.group)/\($0)" })
-      for subresource in ["", "status", "approval", "ephemeralcontainers", "resize"]
-      where subresource.isEmpty || info.subresource(subresource) != nil {
+      for subresource in [""] + info.subresources.map(\.name) {
+        guard let untracked = info.strategy.subresource(subresource, of: info).untrackedFields
+        else { continue }
         managers[Name(typeName: info.typeName, subresource: subresource)] = FieldManager(
           schema: schema, kind: info.kind, apiVersion: info.gvr.apiVersion, versions: names,
-          others: Self.otherVersions(of: info),
-          ignoredFields: Self.unreached(info, subresource: subresource))
+          others: Self.otherVersions(of: info), ignoredFields: untracked)
       }
     }
     // What subresources take that is of a kind of its own, such as an Eviction.
@@ -70,31 +70,4 @@ final class FieldManagers: Sendable {
     }
     return others
   }
-
-  // MARK: What writes don't reach
-
-  /// Fields that a write through a path leaves as they are, whatever it says of them.
-  private static func unreached(_ info: ResourceInfo, subresource: String) -> [[String]] {
-    let path =
-      subresource.isEmpty ? info.groupResource : "\(info.groupResource)/\(subresource)"
-    if let fields = special[path] { return fields }
-    guard subresource == "status" else {
-      return info.subresource("status") == nil || info.writesStatus ? [] : [["status"]]
-    }
-    let scope = MetadataScope(info, subresource: subresource)
-    return scope.preservesUserMetadata ? [["spec"], ["metadata"]] : [["spec"]]
-  }
-
-  private static let special: [String: [[String]]] = [
-    "certificatesigningrequests.certificates.k8s.io": [["spec"], ["status"]],
-    "certificatesigningrequests.certificates.k8s.io/approval": [
-      ["spec"], ["status", "certificate"],
-    ],
-    "certificatesigningrequests.certificates.k8s.io/status": [["spec"], ["status", "conditions"]],
-    "pods/ephemeralcontainers": [], "pods/resize": [],
-    "deployments.apps/status": [["spec"], ["metadata", "labels"]],
-    "pods/status": [
-      ["spec"], ["metadata", "deletionTimestamp"], ["metadata", "ownerReferences"],
-    ],
-  ]
 }

@@ -223,19 +223,17 @@ extension Registry {
   /// `managedFields` of an object that is created: what was asked for and its defaults, not what
   /// admission adds.
   func managedFieldsOfCreation(
-    _ object: JSONValue, sent: JSONValue?, _ info: ResourceInfo, _ context: RequestContext,
-    _ known: PodSpecs.Known? = nil
+    _ object: JSONValue, sent: JSONValue?, _ request: WriteRequest, _ known: CachedSpec?
   ) -> JSONValue? {
-    guard let manager = fieldManager(info, subresource: "") else { return nil }
+    guard let manager = fieldManager(request.info, subresource: "") else { return nil }
     var asked = object
-    if info.gvr == .daemonSets { Preparation.noteTemplateGeneration(of: &asked) }
-    if info.gvr == .nodes { Preparation.agreeOnRanges(&asked) }
+    request.strategy.addOwnedFields(toCreated: &asked)
     let isReset = FieldManager.isReset(sent)
     let owned = known?[\.owned]
     let managedFields = manager.update(
       from: nil, to: asked,
       managedFields: !isReset && FieldManager.isUsable(sent) ? sent : nil,
-      write(info, subresource: "", context), ownedSpec: owned)
+      write(request.info, subresource: "", request.context), ownedSpec: owned)
     if owned == nil, sent == nil { known?[\.owned] = managedFields?[0]?["fieldsV1"]?["f:spec"] }
     return managedFields
   }

@@ -4,47 +4,37 @@ import KubernetesAPI
 
 // How creations and changes reach the store, with what else is written in the same transaction.
 extension Registry {
-  /// One write: the object, and what goes with it in the same transaction.
-  struct WritePlan {
-    var key: Key
-    var object: JSONValue
-    var compares: [Compare]
-    var mutations: [Mutation]
-    var verb: String
-    var subresource = ""
-    /// Holds while the namespace is as it was when the write was admitted.
-    var guardCompare: Compare?
-    /// What quotas are asked for.
-    var quotaDemand: QuotaCheck.Demand?
-    /// Addresses and ports that the server chose for a Service.
-    var given: Set<Key> = []
-  }
-
   /// The largest object that is stored: etcd's bound on a request.
   static let maximumObjectBytes = 1536 * 1024
 
-  /// Commits a plan, giving out cluster IPs and node ports with it; another address is tried
-  /// where a different server took it first.
-  func commitWithAllocations(
-    _ plan: inout WritePlan, _ info: ResourceInfo, old: JSONValue?, _ context: RequestContext
+  /// Commits a plan together with its allocations and quota usage, and retries a lost race for them.
+  ///
+  /// - Parameter old: The stored object, whose unused allocations are released.
+  func commit(
+    _ plan: inout WritePlan, _ info: ResourceInfo, allocator: (any ResourceAllocator)?,
+    old: JSONValue?, _ context: RequestContext
   ) async throws(APIStatus) -> StoredObject {
     guard !context.dryRun, let namespace = plan.quotaDemand?.new.namespace,
       !quotas(namespace: namespace).isEmpty
-    else { return try await commitInTurn(&plan, info, old: old, context) }
+    else { return try await commitInTurn(&plan, info, allocator, old: old, context) }
     var counted = plan
     return try await queues.run(namespace) { () async throws(APIStatus) -> StoredObject in
-      try await self.commitInTurn(&counted, info, old: old, context)
+      try await self.commitInTurn(&counted, info, allocator, old: old, context)
     }
   }
 
   private func commitInTurn(
-    _ plan: inout WritePlan, _ info: ResourceInfo, old: JSONValue?, _ context: RequestContext
+    _ plan: inout WritePlan, _ info: ResourceInfo, _ allocator: (any ResourceAllocator)?,
+    old: JSONValue?, _ context: RequestContext
   ) async throws(APIStatus) -> StoredObject {
     for _ in 0..<64 {
       var attempt = plan
       if let guardCompare = plan.guardCompare { attempt.compares.append(guardCompare) }
       if let demand = plan.quotaDemand { try count(demand, in: &attempt, info) }
-      if info.isServices, !context.dryRun { try claimAllocations(&attempt, old: old) }
+      if plan.carriesResourceVersion, !context.dryRun {
+        throw .withoutReason("resourceVersion should not be set on objects to be created")
+      }
+      if !context.dryRun { try allocator?.claim(in: &attempt, old: old, in: self) }
       let encoded = ObjectCodec.encode(attempt.object)
       guard encoded.bytes.count <= Self.maximumObjectBytes else {
         // Clients know this message.
@@ -74,11 +64,12 @@ extension Registry {
         return StoredObject(
           key: plan.key, bytes: encoded.bytes(at: revision), revision: revision)
       case .conflict(let key, let actual):
-        if key != plan.key, Allocations.owns(key) || addressObject(of: key) != nil {
+        if key != plan.key, let allocator, allocator.isAllocation(key, in: self) {
           // Somebody else was faster: something else is given out, or what was asked for is refused.
           try await barrier()
-          ServiceAllocator.withdraw(plan.given, from: &plan.object)
-          plan.given = try await provide(&plan.object, old: old, dryRun: false)
+          allocator.withdraw(plan.allocated, from: &plan.object)
+          plan.allocated = try await allocator.allocate(
+            for: &plan.object, old: old, dryRun: false, in: self)
           continue
         }
         if key != plan.key, NamespaceGuard.owns(key) || Self.isQuota(key) {
@@ -93,7 +84,7 @@ extension Registry {
         throw conflict(info, plan: attempt, key: key, actual: actual)
       }
     }
-    if plan.quotaDemand != nil, !info.isServices {
+    if plan.quotaDemand != nil, allocator == nil {
       throw .conflict(
         GroupVersionResource(resource: "resourcequotas"), name: plan.object.namespace,
         APIStatus.modified)

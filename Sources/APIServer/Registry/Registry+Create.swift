@@ -2,6 +2,8 @@ import JSONDocument
 import Keyspace
 import KubernetesAPI
 
+// The path of a create: defaulting, mutating admission, preparation by the strategy, validation,
+// validating admission, commit.
 extension Registry {
   /// Creates an object.
   ///
@@ -9,7 +11,7 @@ extension Registry {
   ///   - isApply: the request is a server-side apply, so the user needs `create` as well.
   ///   - isUpdate: the request is a PUT, so the user needs `create` as well.
   /// - Returns: the object as stored, with its uid and resourceVersion.
-  /// - Throws: 409 where the name is taken, 422 where it is invalid, 403 where admission refuses.
+  /// - Throws: 409 if the name is taken, 422 if the object is invalid, 403 if admission denies it.
   public func create(
     _ info: ResourceInfo, namespace: String?, object: JSONValue, context: RequestContext,
     isApply: Bool = false, isUpdate: Bool = false
@@ -17,14 +19,14 @@ extension Registry {
     var object = object
     try checkType(of: object, info)
     try checkNamespace(of: &object, info, requested: namespace)
-    if let version = Revision(object.resourceVersion), version != 0, !context.dryRun {
-      throw .withoutReason("resourceVersion should not be set on objects to be created")
-    }
-    Preparation.nameUnnamed(&object, info)
+    var write = WriteRequest(
+      registry: self, info: info, strategy: info.strategy, context: context, requestName: "")
+    write.strategy.assignName(to: &object)
     uniteOwners(of: &object, context)
-    let new = try await admitted(
-      info, namespace: namespace, object: object, context, isApply: isApply,
-      isCreateOnUpdate: isApply || isUpdate)
+    let new = try await admitted(object, namespace: namespace, write, isApply: isApply)
+    let isCreateOnUpdate = isApply || isUpdate
+    if isCreateOnUpdate { write.requestName = new.object.name }
+    try write.strategy.authorize(new.object, write)
     let prefix = new.object.name.isEmpty ? new.object.shownName : ""
     for attempt in 0..<8 {
       var candidate = new
@@ -33,11 +35,11 @@ extension Registry {
         candidate.object.set(.string(candidate.subject.name), at: "metadata", "name")
       }
       do throws(APIStatus) {
-        return try await store(candidate, info, namespace: namespace, context)
+        return try await store(
+          candidate, namespace: namespace, write, isCreateOnUpdate: isCreateOnUpdate)
       } catch {
-        // A generated name that is taken is nobody's fault: try another one.
         let isCollision = error.reason == "AlreadyExists" && error.name == candidate.object.name
-        // Its definition changed, or went away.
+        // The CRD of a custom resource changed or was removed.
         let isOvertaken = info.custom != nil && error.reason == "Conflict"
         guard attempt < 7, isOvertaken || isCollision && !prefix.isEmpty else { throw error }
       }
@@ -45,85 +47,111 @@ extension Registry {
     throw .internalError("cannot generate a unique name; try again")
   }
 
-  private func store(
-    _ new: AdmittedObject, _ info: ResourceInfo, namespace: String?, _ context: RequestContext
-  ) async throws(APIStatus) -> StoredObject {
-    var object = new.object
-    let known = new.known
-    giveMetadata(to: &object, info)
-    if info.isPods {
-      for key in PodProfiles.apply(to: &object) {
-        context.warnings.add(ObjectWarnings.annotatedProfile("metadata.annotations[\(key)]"))
-      }
-      prepare(&object, info, asked: new.asked, known)
-    } else {
-      fillIn(&object, info, asked: new.asked)
-      if info.gvr == .jobs { Self.generateSelector(of: &object) }
-      if info.isCertificateRequests { CertificateRequests.note(context.user, in: &object) }
-      Preparation.afterCreate(&object, info)
-    }
-    object.set(new.managedFields, at: "metadata", "managedFields")
-    let given =
-      info.isServices ? try await provide(&object, old: nil, dryRun: context.dryRun) : []
-    let isKnownValid = known.map { isValid(&object, as: $0) } ?? false
-    var errors =
-      problemsOfCreation(object, info, context, isKnownValid: isKnownValid)
-      + problemsOfDeviceAccess(object, info)
-    if info.isCertificateRequests { errors += CertificateRequests.problems(of: object) }
-    if errors.isEmpty, info.isAdmissionPolicyOrBinding {
-      errors = try await parameterAuthorizationErrors(object, old: nil, info, context.user)
-    }
-    if !errors.isEmpty {
-      throw APIStatus.invalid(
-        kind: info.kind, group: info.errorGroup, name: object.name, errors: errors)
-    }
-    let warnings = ObjectWarnings.ofWrite(object, old: nil, info, isKnownGood: isKnownValid)
-    for warning in warnings { context.warnings.add(warning) }
-    var subject = new.subject
-    subject.name = object.name
-    if new.isCreateOnUpdate { try authorizeCreateOnUpdate(subject, context.user) }
-    try await validateCreate(object, subject, context)
-    Preparation.afterAdmission(&object, info)
-    if let known, !isKnownValid, warnings.isEmpty { noteValid(object, known) }
-    let key = key(info, namespace: namespace, name: object.name)
-    var compares = [Compare(key: key, revision: 0)]
-    if let guardKey = try definitionGuard(info, object: object) { compares.append(guardKey) }
-    let stored = try await storedForm(object, info)
-    var plan = WritePlan(
-      key: key, object: stored, compares: compares, mutations: [], verb: "create",
-      guardCompare: new.guardCompare,
-      quotaDemand: quotaDemand(object, old: nil, info, subresource: ""), given: given)
-    if info.group.isEmpty, info.resource == "resourcequotas" {
-      plan.mutations.append(NamespaceGuard.touch(object.namespace))
-    }
-    return try await shown(
-      try await commitWithAllocations(&plan, info, old: nil, context), info)
+  /// A new object after mutating admission, without the fields that the server assigns.
+  private struct AdmittedObject {
+    var object: JSONValue
+    /// The object before admission, with its defaults.
+    var defaulted: JSONValue
+    var managedFields: JSONValue?
+    var cachedSpec: CachedSpec?
+    var subject: AdmissionSubject
+    /// The compare that holds while the namespace is unchanged.
+    var guardCompare: Compare?
   }
 
-  /// Creates objects in one transaction, e.g. those that every cluster has. Nothing but their
-  /// metadata, defaults and first status is added, and all or none are made.
+  /// Applies defaults and mutating admission.
+  private func admitted(
+    _ object: JSONValue, namespace: String?, _ write: WriteRequest, isApply: Bool
+  ) async throws(APIStatus) -> AdmittedObject {
+    var object = object
+    let subject = AdmissionSubject(.create, write.info, name: object.name, namespace: namespace)
+    let guardCompare = try await namespaceGuard(
+      write.info, namespace: namespace, name: object.shownName)
+    let sent = object.at("metadata", "managedFields")
+    object.dropSystemMetadata()
+    let cachedSpec = write.strategy.cachedSpec(of: object, in: self)
+    applyDefaults(to: &object, write.info, cachedSpec)
+    var managedFields =
+      isApply ? sent : managedFieldsOfCreation(object, sent: sent, write, cachedSpec)
+    let defaulted = object
+    let mutators = try mutators(of: subject)
+    if mutators != nil { object.set(managedFields, at: "metadata", "managedFields") }
+    try await mutate(
+      &object, old: nil, subject, by: mutators, write.context
+    ) { (object: inout JSONValue) async throws(APIStatus) in
+      if mutators != nil { try self.checkNamespace(of: &object, write.info, requested: namespace) }
+      try await self.admitCreate(&object, write.info, write.context, cachedSpec)
+    }
+    if mutators != nil {
+      try checkNamespace(of: &object, write.info, requested: namespace)
+      managedFields = object.at("metadata", "managedFields")
+      object.dropSystemMetadata()
+      uniteOwners(of: &object, write.context, isAfterAdmission: true)
+    }
+    return AdmittedObject(
+      object: object, defaulted: defaulted, managedFields: managedFields,
+      cachedSpec: cachedSpec?.applies(to: object) == true ? cachedSpec : nil, subject: subject,
+      guardCompare: guardCompare)
+  }
+
+  /// Prepares, validates and commits an admitted object that has its final name.
+  private func store(
+    _ new: AdmittedObject, namespace: String?, _ write: WriteRequest, isCreateOnUpdate: Bool
+  ) async throws(APIStatus) -> StoredObject {
+    var object = new.object
+    prepareForCreate(&object, defaulted: new.defaulted, new.cachedSpec, write)
+    object.set(new.managedFields, at: "metadata", "managedFields")
+    let allocated = try await write.strategy.allocator?.allocate(
+      for: &object, old: nil, dryRun: write.context.dryRun, in: self)
+
+    let isSpecValid = new.cachedSpec?.isValid(&object) ?? false
+    try await validate(object, write, isSpecValid: isSpecValid)
+    let warnings =
+      (isSpecValid ? new.cachedSpec?.warnings(forValid: object) : nil)
+      ?? write.strategy.warnings(for: object, old: nil)
+    for warning in warnings { write.context.warnings.add(warning) }
+
+    var subject = new.subject
+    subject.name = object.name
+    if isCreateOnUpdate { try authorizeCreateOnUpdate(subject, write.context.user) }
+    try await validateCreate(object, subject, write.context)
+    write.strategy.prepareForStorage(&object)
+    if !isSpecValid, warnings.isEmpty { new.cachedSpec?.noteValid(object) }
+
+    let key = key(write.info, namespace: namespace, name: object.name)
+    var plan = WritePlan(
+      key: key, object: object, compares: [Compare(key: key, revision: 0)], verb: "create",
+      guardCompare: new.guardCompare,
+      quotaDemand: quotaDemand(object, old: nil, write.info, subresource: ""),
+      allocated: allocated ?? [],
+      carriesResourceVersion: Revision(object.resourceVersion) ?? 0 != 0)
+    try write.strategy.extend(&plan, write)
+    plan.object = try await storedForm(object, write.info)
+    let stored = try await commit(
+      &plan, write.info, allocator: write.strategy.allocator, old: nil, write.context)
+    return try await shown(stored, write.info)
+  }
+
+  /// Creates all of the server's own objects or none, in one transaction and without admission.
   func createAll(
     _ objects: [(info: ResourceInfo, object: JSONValue)], context: RequestContext
   ) async throws(APIStatus) {
     var compares: [Compare] = []
     var mutations: [Mutation] = []
+    var targets: [Key: (resource: GroupVersionResource, name: String)] = [:]
     for (info, object) in objects {
+      let write = WriteRequest(
+        registry: self, info: info, strategy: info.strategy, context: context, requestName: "")
       var object = object
-      dropGivenByServer(from: &object)
-      takeAsAsked(&object, info)
-      let managedFields = managedFieldsOfCreation(object, sent: nil, info, context)
-      giveMetadata(to: &object, info)
-      prepareForCreate(&object, info)
-      Defaulting.apply(to: &object, resource: info)
-      Preparation.afterCreate(&object, info)
+      object.dropSystemMetadata()
+      applyDefaults(to: &object, info, nil)
+      let managedFields = managedFieldsOfCreation(object, sent: nil, write, nil)
+      prepareForCreate(&object, defaulted: nil, nil, write)
       object.set(managedFields, at: "metadata", "managedFields")
-      let errors = Validation.create(object, resource: info)
-      if !errors.isEmpty {
-        throw APIStatus.invalid(
-          kind: info.kind, group: info.errorGroup, name: object.name, errors: errors)
-      }
+      try await validate(object, write)
       let key = key(info, namespace: object.namespace, name: object.name)
       let encoded = ObjectCodec.encode(storageForm(object, info))
+      targets[key] = (info.gvr, object.name)
       compares.append(Compare(key: key, revision: 0))
       mutations.append(
         .put(key: key, value: encoded.bytes, revisionOffset: encoded.revisionOffset))
@@ -131,86 +159,52 @@ extension Registry {
     let result = try await commit(
       transaction(compares: compares, mutations: mutations, context: context, verb: "create"))
     if case .conflict(let key, _) = result {
-      throw .conflict(.namespaces, name: key.description, APIStatus.modified)
+      let target = targets[key] ?? (GroupVersionResource(resource: ""), key.description)
+      throw .conflict(target.resource, name: target.name, APIStatus.modified)
     }
   }
 
-  // MARK: Preparation
-
-  func dropGivenByServer(from object: inout JSONValue) {
-    object.editMetadata { metadata in
-      metadata.editAll { name, value in
-        !Self.givenByServer.contains(name) && !JSONValue.isEmptyMetadata(name, value)
-      }
-    }
-  }
-
-  /// What a new object does not bring with it.
-  private static let givenByServer: Set<String> = [
-    "selfLink", "deletionTimestamp", "deletionGracePeriodSeconds", "managedFields",
-    "resourceVersion", "uid", "creationTimestamp",
-  ]
-
-  private func giveMetadata(to object: inout JSONValue, _ info: ResourceInfo) {
-    object.editMetadata { metadata in
-      metadata["uid"] = .string(Identifier.uuid())
-      if info.tracksGeneration { metadata["generation"] = 1 }
-      metadata["creationTimestamp"] = .string(WallClock.now())
-    }
-  }
-
-  /// The object as upstream decodes it: with its defaults, before anything else is done to it.
-  func takeAsAsked(
-    _ object: inout JSONValue, _ info: ResourceInfo, _ known: PodSpecs.Known? = nil
+  /// Applies the defaults that kube-apiserver applies while decoding.
+  private func applyDefaults(
+    to object: inout JSONValue, _ info: ResourceInfo, _ cachedSpec: CachedSpec?
   ) {
-    let complete = known?[\.complete]
+    let complete = cachedSpec?[\.complete]
     if let complete { object["spec"] = complete }
     Defaulting.apply(to: &object, resource: info, stored: complete.map { ["spec": $0] })
-    if complete == nil { known?[\.complete] = object["spec"] }
+    if complete == nil { cachedSpec?[\.complete] = object["spec"] }
   }
 
-  func dropStatus(of object: inout JSONValue, _ info: ResourceInfo) {
-    if info.subresource("status") != nil, !info.keepsStatusOnCreate { object["status"] = nil }
-  }
-
-  /// What each kind wipes or fills before it is defaulted.
-  private func prepareForCreate(_ object: inout JSONValue, _ info: ResourceInfo) {
-    dropStatus(of: &object, info)
-    Preparation.forgetEmptyLists(of: &object, info)
-    if info.isDefinitions { Self.prepareDefinition(&object) }
-    if info.isNamespaces {
-      object.set(.string(object.name), at: "metadata", "labels", "kubernetes.io/metadata.name")
-      var finalizers = object.at("spec", "finalizers")?.arrayValue ?? []
-      if !finalizers.contains("kubernetes") { finalizers.append("kubernetes") }
-      object.set(.array(finalizers), at: "spec", "finalizers")
-      object["status"] = ["phase": "Active"]
+  /// Assigns system metadata, clears the status and runs the strategy around defaulting.
+  ///
+  /// - Parameter defaulted: An earlier state with its defaults; shared subtrees are skipped.
+  private func prepareForCreate(
+    _ object: inout JSONValue, defaulted: JSONValue?, _ cachedSpec: CachedSpec?,
+    _ write: WriteRequest
+  ) {
+    let (strategy, traits) = (write.strategy, write.strategy.traits)
+    object.editMetadata { metadata in
+      metadata["uid"] = .string(Identifier.uuid())
+      if traits.contains(.initializesGeneration) { metadata["generation"] = 1 }
+      metadata["creationTimestamp"] = .string(WallClock.now())
     }
-  }
-
-  /// Fills in what a new object goes without, but for what depends on others.
-  func fillIn(_ object: inout JSONValue, _ info: ResourceInfo, asked: JSONValue) {
-    prepareForCreate(&object, info)
-    Preparation.beforeCreate(&object, info)
-    Defaulting.apply(to: &object, resource: info, stored: asked)
-  }
-
-  /// Jobs find their pods by a label that nobody else can have.
-  private static func generateSelector(of job: inout JSONValue) {
-    guard job.at("spec", "manualSelector") != true else { return }
-    let labels = [
-      ("batch.kubernetes.io/controller-uid", job.uid),
-      ("batch.kubernetes.io/job-name", job.name), ("controller-uid", job.uid),
-      ("job-name", job.name),
-    ]
-    // Others that are there already are for the validation to refuse.
-    func fill(_ path: [String], _ value: String) {
-      if job.at(path: path) == nil { job.set(.string(value), path: path[...]) }
+    if write.info.subresource("status") != nil, !traits.contains(.keepsStatusOnCreate) {
+      object["status"] = nil
     }
-    for (key, value) in labels { fill(["spec", "template", "metadata", "labels", key], value) }
-    fill(["spec", "selector", "matchLabels", "batch.kubernetes.io/controller-uid"], job.uid)
+    let admittedSpec = cachedSpec == nil ? nil : object["spec"]
+    if let admittedSpec, let spec = cachedSpec?.preparedSpec(for: admittedSpec) {
+      object["spec"] = spec
+      Defaulting.apply(to: &object, resource: write.info, stored: object)
+    } else {
+      object.nullify(emptyLists: strategy.nullableLists)
+      strategy.prepareForCreate(&object, write.context)
+      DisabledFields.drop(strategy.disabledFields, from: &object, old: nil)
+      Defaulting.apply(to: &object, resource: write.info, stored: defaulted)
+      if let admittedSpec { cachedSpec?.notePrepared(object, admitted: admittedSpec) }
+    }
+    strategy.completeCreate(&object, cachedSpec: cachedSpec, write.context)
   }
 
-  /// The object as it is stored: in the storage version of its resource.
+  /// Returns the object in the storage version of its resource, without a conversion webhook.
   func storageForm(_ object: JSONValue, _ info: ResourceInfo) -> JSONValue {
     var object = object
     if let custom = info.custom {
@@ -219,34 +213,5 @@ extension Registry {
     }
     Conversion.convert(&object, from: info.gvr, to: info.storageGVR)
     return object
-  }
-}
-
-extension JSONValue {
-  /// Edits the metadata in place, where nobody else holds them.
-  mutating func editMetadata(_ change: (inout JSONObject) -> Void) {
-    var metadata = self["metadata"]?.objectValue ?? [:]
-    self["metadata"] = .null  // The tree gives up its reference.
-    change(&metadata)
-    self["metadata"] = .object(metadata)
-  }
-
-  /// Empty maps and lists of metadata are not kept, as with `omitempty`.
-  mutating func dropEmptyMetadata() {
-    guard let metadata = self["metadata"]?.objectValue,
-      metadata.contains(where: Self.isEmptyMetadata)
-    else { return }
-    editMetadata { $0.editAll { !Self.isEmptyMetadata($0, $1) } }
-  }
-
-  fileprivate static func isEmptyMetadata(_ name: String, _ value: JSONValue) -> Bool {
-    switch value {
-    case .null: true
-    case .array(let values): values.isEmpty
-    case .object(let members): members.isEmpty
-    case .string(let text): text.isEmpty
-    case .int(let number): number == 0 && name == "generation"
-    default: false
-    }
   }
 }

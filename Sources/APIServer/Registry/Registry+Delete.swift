@@ -10,20 +10,12 @@ public struct DeletionResult: Sendable {
 }
 
 extension Registry {
-  static let orphanFinalizer = "orphan"
-  static let foregroundFinalizer = "foregroundDeletion"
-
   /// Deletes an object: at once, or after its grace period and its finalizers.
   public func delete(
     _ info: ResourceInfo, namespace: String?, name: String, options: DeletionOptions = .init(),
     context: RequestContext
   ) async throws(APIStatus) -> DeletionResult {
-    if info.resource == "priorityclasses", info.group == "scheduling.k8s.io",
-      Validation.systemPriorities[name] != nil
-    {
-      throw .forbidden(
-        info.gvr, name: name, "this is a system priority class and cannot be deleted")
-    }
+    try info.strategy.checkDeletion(ofName: name, info)
     return try await delete(
       info, namespace: namespace, name: name, options: options, context: context,
       isOfCollection: false)
@@ -40,12 +32,8 @@ extension Registry {
     if let orphan = asked.orphanDependents {
       options.propagationPolicy = orphan ? "Orphan" : "Background"
     }
-    if info.gvr == .jobs, options.propagationPolicy == nil {
-      context.warnings.add(
-        "child pods are preserved by default when jobs are deleted; set "
-          + "propagationPolicy=Background to remove them or set propagationPolicy=Orphan to "
-          + "suppress this warning")
-    }
+    let strategy = info.strategy
+    if let warning = strategy.deletionWarning(options) { context.warnings.add(warning) }
     let key = key(info, namespace: namespace, name: name)
     var failure: APIStatus = .conflict(info.gvr, name: name, APIStatus.modified)
     for attempt in 0..<8 {
@@ -53,7 +41,7 @@ extension Registry {
       guard let entry = try await entry(key) else { throw .notFound(info.gvr, name: name) }
       do throws(APIStatus) {
         let result = try await deleteOnce(
-          info, entry: entry, options: options, subject, context)
+          info, strategy, entry: entry, options: options, subject, context)
         let wrote = result.isGone || result.object.revision != entry.modRevision
         if !wrote, attempt == 0, try await isBehind(entry) { continue }
         return result
@@ -68,29 +56,29 @@ extension Registry {
   }
 
   private func deleteOnce(
-    _ info: ResourceInfo, entry: Entry, options: DeletionOptions, _ subject: AdmissionSubject,
-    _ context: RequestContext
+    _ info: ResourceInfo, _ strategy: any ResourceStrategy, entry: Entry, options: DeletionOptions,
+    _ subject: AdmissionSubject, _ context: RequestContext
   ) async throws(APIStatus) -> DeletionResult {
     let old = try ObjectCodec.parse(entry.value, key: entry.key)
-    try checkPreconditions(options, old, info)
+    let traits = strategy.traits
+    try checkPreconditions(options, old, info, traits)
     // What can't be shown in the version that is asked for stays: its answer could not tell what became
     // of it.
     if info.custom?.conversion != nil { _ = try await shown(StoredObject(entry), info) }
-    let grace = gracePeriod(of: old, info, options)
+    let grace = strategy.gracePeriod(of: old, options)
     if !context.isPartOfAdmitted {
       var subject = subject
       if let grace { subject.options?["gracePeriodSeconds"] = .int(grace) }
-      if info.isNamespaces || info.isDefinitions {
+      if traits.contains(.deletesByUID) {
         subject.options?.set(.string(old.uid), at: "preconditions", "uid")
       }
       try await validateDelete(old, subject, context)
     }
-    let new = marked(old, info, options, grace: grace)
-    let isHeld =
-      !new.finalizers.isEmpty
-      || info.isNamespaces && !(old.at("spec", "finalizers")?.arrayValue?.isEmpty ?? true)
-    let remaining = new.at("metadata", "deletionGracePeriodSeconds")?.intValue ?? 0
-    if isHeld || remaining > 0 {
+    let deletion = Deletion(
+      traits: traits, propagationPolicy: options.propagationPolicy, gracePeriod: grace,
+      now: WallClock.seconds())
+    let new = strategy.markDeleted(old, deletion)
+    if !Self.isRemovable(new, strategy) {
       if new == old {
         return DeletionResult(
           isGone: false, object: try await shown(StoredObject(entry), info))
@@ -98,8 +86,8 @@ extension Registry {
       var plan = WritePlan(
         key: entry.key, object: new,
         compares: [Compare(key: entry.key, revision: entry.modRevision)],
-        mutations: info.isNamespaces ? [NamespaceGuard.touch(old.name)] : [], verb: "delete")
-      let stored = try await commitWithAllocations(&plan, info, old: old, context)
+        mutations: strategy.mutations(onMarking: old), verb: "delete")
+      let stored = try await commit(&plan, info, allocator: strategy.allocator, old: old, context)
       return DeletionResult(isGone: false, object: try await shown(stored, info))
     }
     let gone = try await remove(
@@ -108,115 +96,17 @@ extension Registry {
     return DeletionResult(isGone: true, object: gone)
   }
 
-  /// The object as its deletion leaves it while somebody holds it or its grace period lasts.
-  private func marked(
-    _ old: JSONValue, _ info: ResourceInfo, _ options: DeletionOptions, grace: Int64?
-  ) -> JSONValue {
-    // A namespace that goes already goes as was said first, until it is empty.
-    if info.isNamespaces, old.isBeingDeleted,
-      old.at("spec", "finalizers")?.arrayValue?.isEmpty == false
-    {
-      return old
-    }
-    // So does a pod, unless it is to go sooner.
-    if info.isPods, old.isBeingDeleted, let grace, let before = Self.graceLeft(old), grace >= before
-    {
-      return old
-    }
-    var new = old
-    let finalizers = finalizers(of: old, info, options)
-    new.set(
-      finalizers.isEmpty ? nil : .array(finalizers.map { .string($0) }), at: "metadata",
-      "finalizers")
-    let now = WallClock.seconds()
-    if !old.isBeingDeleted {
-      new.set(
-        .string(WallClock.timestamp(seconds: now + (grace ?? 0))), at: "metadata",
-        "deletionTimestamp")
-      if info.isDefinitions {
-        DefinitionPlanner.mark(&new, .pending, now: WallClock.now())
-      } else if !info.isNamespaces {
-        new.set(.int(grace ?? 0), at: "metadata", "deletionGracePeriodSeconds")
-      }
-      if !info.isDefinitions, let generation = old.at("metadata", "generation")?.intValue,
-        generation > 0
-      {
-        new.set(.int(generation &+ 1), at: "metadata", "generation")
-      }
-      if info.isNamespaces { new.set("Terminating", at: "status", "phase") }
-    } else if info.isDefinitions {
-      new.set(.int(0), at: "metadata", "deletionGracePeriodSeconds")
-    } else if let grace {
-      // A grace period may be made shorter, never longer. It counts from the first deletion.
-      let before = old.at("metadata", "deletionGracePeriodSeconds")?.intValue ?? 0
-      if grace < before {
-        let end = old.at("metadata", "deletionTimestamp")?.stringValue
-          .flatMap { Timestamp(parsing: $0) }
-        new.set(.int(grace), at: "metadata", "deletionGracePeriodSeconds")
-        new.set(
-          .string(WallClock.timestamp(seconds: (end?.seconds ?? now + before) - before + grace)),
-          at: "metadata", "deletionTimestamp")
-      }
-    }
-    return new
+  /// Whether nothing delays the removal of an object that is being deleted.
+  static func isRemovable(_ object: JSONValue, _ strategy: any ResourceStrategy) -> Bool {
+    object.finalizers.isEmpty && !strategy.delaysRemoval(of: object)
+      && (object.at("metadata", "deletionGracePeriodSeconds")?.intValue ?? 0) <= 0
   }
 
-  /// Who is to see to an object before it goes, with those who see to its dependents.
-  private func finalizers(of old: JSONValue, _ info: ResourceInfo, _ options: DeletionOptions)
-    -> [String]
-  {
-    var finalizers = old.finalizers.filter {
-      $0 != Self.orphanFinalizer && $0 != Self.foregroundFinalizer
-    }
-    // A definition's objects go with it, whatever is said of dependents.
-    let isHeeded = info.hasDependents && (!info.isDefinitions || old.isBeingDeleted)
-    var policy = options.propagationPolicy
-    // Who deleted it before may have said otherwise.
-    if policy == nil, info.orphansByDefault, finalizers.count == old.finalizers.count {
-      policy = "Orphan"
-    }
-    switch isHeeded ? policy : nil {
-    case "Orphan": finalizers.append(Self.orphanFinalizer)
-    case "Foreground": finalizers.append(Self.foregroundFinalizer)
-    case nil: finalizers = old.finalizers
-    default: break
-    }
-    if info.isDefinitions, !old.isBeingDeleted, !finalizers.contains(DefinitionPlanner.finalizer) {
-      finalizers.append(DefinitionPlanner.finalizer)
-    }
-    return finalizers
-  }
-
-  private static func graceLeft(_ object: JSONValue) -> Int64? {
-    object.isBeingDeleted ? object.at("metadata", "deletionGracePeriodSeconds")?.intValue : nil
-  }
-
-  /// `nil` for kinds that are deleted at once.
-  private func gracePeriod(of old: JSONValue, _ info: ResourceInfo, _ options: DeletionOptions)
-    -> Int64?
-  {
-    guard info.isPods else { return nil }
-    let before = Self.graceLeft(old)
-    var grace =
-      options.gracePeriodSeconds ?? before
-      ?? old.at("spec", "terminationGracePeriodSeconds")?.intValue ?? 30
-    if grace < 0 { grace = 1 }
-    // Whoever sees to the end of a pod says so, also of one that has nothing left to do.
-    if let before { return min(grace, before) }
-    let phase = old.at("status", "phase")?.stringValue
-    let isBound = !(old.at("spec", "nodeName")?.stringValue ?? "").isEmpty
-    // Nobody runs it: there is nothing to wait for.
-    if !isBound || phase == "Succeeded" || phase == "Failed" { grace = 0 }
-    return min(grace, 1 << 40)
-  }
-
-  func checkPreconditions(_ options: DeletionOptions, _ old: JSONValue, _ info: ResourceInfo)
-    throws(APIStatus)
-  {
-    // Upstream deletes some kinds in their own way, and says so in its own words.
-    let isSpecial = info.isNamespaces || info.isDefinitions
+  private func checkPreconditions(
+    _ options: DeletionOptions, _ old: JSONValue, _ info: ResourceInfo, _ traits: ResourceTraits
+  ) throws(APIStatus) {
     func conflict(_ what: String, asked: String, found: String, _ message: String) -> APIStatus {
-      guard !isSpecial else {
+      guard !traits.contains(.deletesByUID) else {
         return .conflict(
           info.gvr, name: old.name,
           "Precondition failed: \(what) in precondition: \(asked), \(what) in object meta: \(found)"
@@ -251,7 +141,8 @@ extension Registry {
     }
     guard !context.dryRun else { return try await shown(last(at: entry.modRevision), info) }
     var mutations: [Mutation] = [.delete(key: entry.key)]
-    for key in companions(of: old, info) where store.current().get(key) != nil {
+    for key in info.strategy.keysRemoved(with: old, in: self)
+    where store.current().get(key) != nil {
       mutations.append(.delete(key: key))
     }
     let transaction = transaction(
@@ -266,15 +157,6 @@ extension Registry {
         ? .notFound(info.gvr, name: object.name)
         : .conflict(info.gvr, name: object.name, APIStatus.modified)
     }
-  }
-
-  /// What has no use without an object, and may be there: it goes in the same transaction.
-  private func companions(of object: JSONValue, _ info: ResourceInfo) -> [Key] {
-    if info.isNamespaces { return [NamespaceGuard.key(object.name)] }
-    guard info.isServices else { return [] }
-    return Allocations.keys(of: object)
-      + (Allocations.clusterAddress(of: object).map { [addressObjectKey($0)] } ?? [])
-      + [Key(resource: "endpoints", group: "", namespace: object.namespace, name: object.name)]
   }
 
   /// Deletes what the selection holds, one object after the other.

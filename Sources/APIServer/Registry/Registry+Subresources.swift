@@ -172,14 +172,3 @@ extension Scale {
     return updated
   }
 }
-
-extension Registry {
-  /// Replaces a namespace's finalizers; the last one gone while it is terminating removes it.
-  public func finalize(name: String, object: JSONValue, context: RequestContext)
-    async throws(APIStatus) -> StoredObject
-  {
-    try await update(
-      try resource(.namespaces), namespace: nil, name: name, object: object,
-      subresource: "finalize", context: context)
-  }
-}

@@ -35,8 +35,8 @@ extension Registry {
         info, namespace: namespace, name: name, object: object, context: context)
       return (updated, false)
     } catch {
-      guard info.isCreatedByUpdate, error.code == 404, error.reason == "NotFound",
-        error.name == name
+      guard error.code == 404, error.reason == "NotFound", error.name == name,
+        info.strategy.traits.contains(.createsOnUpdate)
       else { throw error }
       guard object.uid.isEmpty else {
         throw .preconditionFailed(
@@ -58,6 +58,10 @@ extension Registry {
     transform: (JSONValue) throws(APIStatus) -> JSONValue
   ) async throws(APIStatus) -> StoredObject {
     let key = key(info, namespace: namespace, name: name)
+    var write = WriteRequest(
+      registry: self, info: info, strategy: info.strategy, context: context, requestName: name,
+      subresource: subresource, isPatch: verb == "patch" || isApply)
+    let rules = write.strategy.subresource(subresource, of: info)
     var failure: APIStatus = .conflict(info.gvr, name: name, APIStatus.modified)
     var isFresh = false
     var attempt = 0
@@ -72,11 +76,15 @@ extension Registry {
       // A replacement is compared with all that was there.
       let (stored, old) = try await read(entry, info, readsAll: verb == "update")
       let new: JSONValue
-      var given: Set<Key> = []
+      var allocated: Set<Key> = []
+      write.old = old
       do throws(APIStatus) {
+        var sent = try transform(old)
+        // A patch leaves most of the object alone; so do most who send all of it.
+        if verb != "patch" { sent.share(with: old) }
         new = try await changed(
-          old, entry, info, name: name, subresource: subresource, context: context,
-          isApply: isApply, isPatch: verb == "patch", given: &given, transform: transform)
+          old, revision: entry.modRevision, sent: &sent, rules, write, isApply: isApply,
+          allocated: &allocated)
       } catch {
         if !isFresh {
           isFresh = true
@@ -94,21 +102,20 @@ extension Registry {
       }
       attempt += 1
       do throws(APIStatus) {
-        if new.isBeingDeleted, isReadyToVanish(new, info) {
+        if new.isBeingDeleted, Self.isRemovable(new, write.strategy) {
           return try await remove(
             info, entry: entry, object: new, old: stored, verb: verb, subresource: subresource,
             context: context)
         }
         var plan = WritePlan(
-          key: key, object: try await storedForm(new, info),
-          compares: [Compare(key: key, revision: entry.modRevision)], mutations: [], verb: verb,
-          subresource: subresource,
-          quotaDemand: quotaDemand(new, old: old, info, subresource: subresource), given: given)
-        if info.group.isEmpty, info.resource == "resourcequotas", new["spec"] != old["spec"] {
-          // Creations that this quota did not concern before must look at it again.
-          plan.mutations.append(NamespaceGuard.touch(new.namespace))
-        }
-        let result = try await commitWithAllocations(&plan, info, old: stored, context)
+          key: key, object: new, compares: [Compare(key: key, revision: entry.modRevision)],
+          verb: verb, subresource: subresource,
+          quotaDemand: quotaDemand(new, old: old, info, subresource: subresource),
+          allocated: allocated)
+        try write.strategy.extend(&plan, write)
+        plan.object = try await storedForm(new, info)
+        let result = try await commit(
+          &plan, info, allocator: write.strategy.allocator, old: stored, context)
         return try await shown(result, info)
       } catch {
         guard error.reason == "Conflict", error.code == 409 else { throw error }
@@ -152,93 +159,125 @@ extension Registry {
     return dated["metadata"] == old["metadata"]
   }
 
-  /// What an object becomes: transformed, prepared, admitted and found valid.
+  /// Returns the object to store for an update: admitted, prepared and validated.
   ///
-  /// - Parameter given: what a Service is given for it.
+  /// - Parameters:
+  ///   - sent: The object that the request asks for; mutating admission may change it.
+  ///   - allocated: Receives the keys of the values that the allocator chose.
   private func changed(
-    _ old: JSONValue, _ entry: Entry, _ info: ResourceInfo, name: String, subresource: String,
-    context: RequestContext, isApply: Bool, isPatch: Bool, given: inout Set<Key>,
-    transform: (JSONValue) throws(APIStatus) -> JSONValue
+    _ old: JSONValue, revision: Revision, sent: inout JSONValue, _ rules: Subresource,
+    _ write: WriteRequest, isApply: Bool, allocated: inout Set<Key>
   ) async throws(APIStatus) -> JSONValue {
-    var sent = try transform(old)
-    // A patch leaves most of the object alone; so do most who send all of it.
-    if !isPatch { sent.share(with: old) }
-    let write = Change(
-      old: old, entry: entry, info: info, name: name, subresource: subresource,
-      isPatch: isPatch || isApply)
-    var new = try prepared(sent, write)
-    if isApply {
-      new.set(sent.at("metadata", "managedFields"), at: "metadata", "managedFields")
-    } else {
+    let (strategy, subresource) = (write.strategy, write.subresource)
+    var new = try prepared(sent, old: old, rules, write)
+    var managedFields = sent.at("metadata", "managedFields")
+    if !isApply {
       var tracked = new
-      Preparation.restoreSent(in: &tracked, from: sent, info, subresource: subresource)
-      let managedFields = managedFieldsOfUpdate(
-        tracked, old: old, sent: sent.at("metadata", "managedFields"), info,
-        subresource: subresource, context)
+      strategy.restoreSentFields(in: &tracked, from: sent, subresource: subresource, write.info)
+      managedFields = managedFieldsOfUpdate(
+        tracked, old: old, sent: managedFields, write.info, subresource: subresource, write.context)
       tracked = .null  // So that the object is edited in place.
-      new.set(managedFields, at: "metadata", "managedFields")
     }
+    new.set(managedFields, at: "metadata", "managedFields")
     let subject = AdmissionSubject(
-      .update, info, subresource: subresource, name: name, namespace: old.namespace)
-    if !context.isPartOfAdmitted { try await admit(&new, sent: &sent, write, subject, context) }
-    try checkVersion(of: sent, write, isApply: isApply)
-    Preparation.forgetEmptyLists(of: &new, info)
+      .update, write.info, subresource: subresource, name: write.requestName,
+      namespace: old.namespace)
+    if !write.context.isPartOfAdmitted {
+      try await admit(&new, sent: &sent, old: old, rules, write, subject)
+    }
+    try checkVersion(of: sent, is: revision, write, isApply: isApply)
+
+    new.nullify(emptyLists: strategy.nullableLists)
     if subresource.isEmpty {
-      try checkEscalation(of: new, old: old, info, requestName: name, context)
-    }
-    if info.isServices, subresource.isEmpty {
-      given = try await provide(&new, old: old, dryRun: context.dryRun)
-    }
-    let known =
-      subresource == "status" ? old : EqualAmounts.restate(old, as: new, resource: info)
-    bumpGeneration(&new, old: known, info, subresource: subresource)
-    var errors = problemsOfUpdate(new, old: known, info, subresource: subresource, context)
-    if subresource == "resize", let before = old.at("status", "qosClass"),
-      before.stringValue != QualityOfService.of(pod: new)
-    {
-      errors.append(
-        .invalid("spec", before, "Pod QOS Class may not change as a result of resizing"))
-    }
-    if subresource == "status", info.gvr == .resourceClaims {
-      let verb = write.isPatch ? "patch" : "update"
-      errors = claimStatusAuthorizationErrors(new, old: old, verb: verb, context.user) + errors
-    }
-    if errors.isEmpty, subresource.isEmpty, info.isAdmissionPolicyOrBinding {
-      errors = try await parameterAuthorizationErrors(new, old: old, info, context.user)
-    }
-    if !errors.isEmpty {
-      throw APIStatus.invalid(kind: info.kind, group: info.errorGroup, name: name, errors: errors)
-    }
-    let warnings =
-      switch subresource {
-      // Upstream warns of what is scaled as of what is replaced.
-      case "", "scale": ObjectWarnings.ofWrite(new, old: old, info)
-      case "status": ObjectWarnings.ofStatus(new, info)
-      default: [] as [String]
+      try strategy.authorize(new, write)
+      if let allocator = strategy.allocator {
+        allocated = try await allocator.allocate(
+          for: &new, old: old, dryRun: write.context.dryRun, in: self)
       }
-    for warning in warnings { context.warnings.add(warning) }
-    if !context.isPartOfAdmitted {
-      try await validateUpdate(new, old: old, subject, context)
+    }
+    let restated =
+      subresource == "status" ? old : EqualAmounts.restate(old, as: new, resource: write.info)
+    if rules.incrementsGeneration { incrementGeneration(of: &new, old: restated, write) }
+
+    try await validate(new, old: restated, write)
+    let warnings: [String] =
+      switch subresource {
+      case "", "scale": strategy.warnings(for: new, old: old)
+      case "status": strategy.statusWarnings(for: new)
+      default: []
+      }
+    for warning in warnings { write.context.warnings.add(warning) }
+    if !write.context.isPartOfAdmitted {
+      try await validateUpdate(new, old: old, subject, write.context)
     }
     return new
   }
 
+  /// Runs mutating admission on an update.
+  ///
+  /// Policies and webhooks see the object as it was sent. If they change it, it is prepared again.
+  ///
+  /// - Parameter new: The prepared object, with its `managedFields`.
+  private func admit(
+    _ new: inout JSONValue, sent: inout JSONValue, old: JSONValue, _ rules: Subresource,
+    _ write: WriteRequest, _ subject: AdmissionSubject
+  ) async throws(APIStatus) {
+    let (subresource, context) = (write.subresource, write.context)
+    guard let mutators = try mutators(of: subject) else {
+      try checkNodeRestriction(sentStatus: sent, old: old, write)
+      return try admitUpdate(&new, old: old, write.info, subresource: subresource, context)
+    }
+    let info = write.info
+    let isScale = rules.handler == .scale
+    var shown = sent
+    Defaulting.apply(to: &shown, resource: info, stored: old)
+    shown.set(new.at("metadata", "managedFields"), at: "metadata", "managedFields")
+    if isScale { shown = try Scale.withOwners(of: shown, info) }
+    let before = shown
+    try await mutate(
+      &shown, old: isScale ? try Scale.withOwners(of: old, info) : old, subject, by: mutators,
+      context
+    ) { (object: inout JSONValue) throws(APIStatus) in
+      guard !isScale else { return }
+      try self.admitUpdate(&object, old: old, info, subresource: subresource, context)
+    }
+    guard shown != before else { return }
+    var managedFields = new.at("metadata", "managedFields")
+    if isScale {
+      shown = try Scale.put(shown, into: sent, info, name: write.requestName)
+    } else {
+      managedFields = shown.at("metadata", "managedFields")
+      try checkNamespace(of: &shown, info, requested: old.namespace)
+      guard shown.name == write.requestName else {
+        let error = FieldError.invalid("metadata.name", .string(shown.name), "field is immutable")
+        throw APIStatus.invalid(
+          kind: info.kind, group: info.errorGroup, name: shown.name, errors: [error, error])
+      }
+    }
+    sent = shown
+    new = try prepared(shown, old: old, rules, write)
+    new.set(managedFields, at: "metadata", "managedFields")
+  }
+
   /// - Throws: 409 where the object is not any more what its sender saw.
-  private func checkVersion(of sent: JSONValue, _ change: Change, isApply: Bool)
-    throws(APIStatus)
-  {
-    let (info, text) = (change.info, sent.resourceVersion)
-    guard !text.isEmpty, text != "0" || !info.needsResourceVersionOnUpdate else {
-      guard info.needsResourceVersionOnUpdate, !isApply else { return }
+  private func checkVersion(
+    of sent: JSONValue, is revision: Revision, _ write: WriteRequest, isApply: Bool
+  ) throws(APIStatus) {
+    let text = sent.resourceVersion
+    let isRequired = write.strategy.traits.contains(.requiresResourceVersion)
+    guard !text.isEmpty, text != "0" || !isRequired else {
+      guard isRequired, !isApply else { return }
       let error = FieldError.invalid(
         "metadata.resourceVersion", 0, "must be specified for an update")
-      throw .invalid(kind: info.resource, group: info.group, name: change.name, errors: [error])
+      throw .invalid(
+        kind: write.info.resource, group: write.info.group, name: write.requestName,
+        errors: [error])
     }
     guard let asked = Revision(text) else {
       throw .withoutReason(APIStatus.numberProblem(text))
     }
-    if asked != 0, asked != change.entry.modRevision {
-      throw .conflict(info.gvr, name: change.name, APIStatus.modified)
+    if asked != 0, asked != revision {
+      throw .conflict(write.info.gvr, name: write.requestName, APIStatus.modified)
     }
   }
 
@@ -259,14 +298,5 @@ extension Registry {
   private func encoded(_ object: JSONValue, as info: ResourceInfo) -> [UInt8] {
     guard let revision = Revision(object.resourceVersion) else { return object.serialized() }
     return ObjectCodec.encode(object).bytes(at: revision)
-  }
-
-  /// An object that is being deleted goes once nobody holds it any more.
-  private func isReadyToVanish(_ object: JSONValue, _ info: ResourceInfo) -> Bool {
-    guard object.finalizers.isEmpty else { return false }
-    if info.isNamespaces {
-      return object.at("spec", "finalizers")?.arrayValue?.isEmpty ?? true
-    }
-    return (object.at("metadata", "deletionGracePeriodSeconds")?.intValue ?? 0) == 0
   }
 }

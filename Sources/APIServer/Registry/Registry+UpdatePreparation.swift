@@ -3,57 +3,37 @@ import KubernetesAPI
 
 // What a change may change: which parts of an object come from its sender, and which stay.
 extension Registry {
-  /// What becomes of an object that is sent: of what the subresource may write, with defaults.
-  func prepared(_ sent: JSONValue, _ change: Change) throws(APIStatus) -> JSONValue {
-    let (old, info) = (change.old, change.info)
+  /// Restricts a sent object to the subresource's scope, and runs the strategy and defaulting.
+  func prepared(_ sent: JSONValue, old: JSONValue, _ rules: Subresource, _ write: WriteRequest)
+    throws(APIStatus) -> JSONValue
+  {
+    try checkUID(of: sent, old: old, write)
     var new = sent
-    try prepareForUpdate(
-      &new, old: old, info, name: change.name, subresource: change.subresource,
-      isPatch: change.isPatch)
-    Preparation.update(&new, old: old, info, subresource: change.subresource)
-    Defaulting.apply(to: &new, resource: info, stored: old)
+    rules.scope.restrict(&new, old: old)
+    preserveMetadata(of: &new, old: old, rules)
+    DisabledFields.drop(write.strategy.disabledFields, from: &new, old: old)
+    write.strategy.prepareForUpdate(&new, old: old, subresource: write.subresource, write.info)
+    Defaulting.apply(to: &new, resource: write.info, stored: old)
     return new
   }
 
-  private func prepareForUpdate(
-    _ new: inout JSONValue, old: JSONValue, _ info: ResourceInfo, name: String,
-    subresource: String, isPatch: Bool
-  ) throws(APIStatus) {
+  private func checkUID(of new: JSONValue, old: JSONValue, _ write: WriteRequest) throws(APIStatus)
+  {
     let uid = new.uid
-    if !uid.isEmpty, uid != old.uid, isPatch {
+    guard !uid.isEmpty, uid != old.uid else { return }
+    let (info, name) = (write.info, write.requestName)
+    if write.isPatch {
       let error = FieldError.invalid("metadata.uid", .string(uid), "field is immutable")
       throw APIStatus.invalid(
         kind: info.kind, group: info.errorGroup, name: name, errors: [error, error])
     }
-    if !uid.isEmpty, uid != old.uid {
-      throw .preconditionFailed(
-        "UID", info.gvr, namespace: old.namespace, name: name, asked: uid, found: old.uid)
-    }
+    throw .preconditionFailed(
+      "UID", info.gvr, namespace: old.namespace, name: name, asked: uid, found: old.uid)
+  }
+
+  private func preserveMetadata(of new: inout JSONValue, old: JSONValue, _ rules: Subresource) {
     let kept =
-      ["uid", "creationTimestamp", "generation", "resourceVersion"]
-      + MetadataScope(info, subresource: subresource).preserved
-    switch subresource {
-    case _ where info.isCertificateRequests:
-      CertificateRequests.prepareUpdate(
-        &new, old: old, subresource: subresource, now: WallClock.now())
-    case "":
-      if info.subresource("status") != nil, !info.writesStatus { new["status"] = old["status"] }
-      if info.isNamespaces { new.set(old.at("spec", "finalizers"), at: "spec", "finalizers") }
-      if info.isDefinitions { Self.noteStorageVersion(&new) }
-    case "status":
-      // Only status and metadata come from the caller.
-      var merged = old
-      merged["metadata"] = new["metadata"]
-      merged["status"] = new["status"]
-      if info.isPods, merged.at("status", "qosClass") == nil {
-        merged.set(old.at("status", "qosClass"), at: "status", "qosClass")
-      }
-      new = merged
-    case "finalize": new["status"] = old["status"]
-    case "ephemeralcontainers", "resize":
-      new = PodParts.replacing(subresource, of: old, from: new)
-    default: break
-    }
+      ["uid", "creationTimestamp", "generation", "resourceVersion"] + rules.preservedMetadata
     new["kind"] = old["kind"]
     new["apiVersion"] = old["apiVersion"]
     let before = old["metadata"]?.objectValue ?? [:]
@@ -73,17 +53,10 @@ extension Registry {
     if metadata[seconds]?.isNull ?? true { metadata[seconds] = before[seconds] }
   }
 
-  func bumpGeneration(
-    _ new: inout JSONValue, old: JSONValue, _ info: ResourceInfo, subresource: String
-  ) {
-    // Where a pod runs is not what its owner wants of it.
-    guard info.tracksGeneration || info.countsChanges,
-      info.groupResource != "priorityclasses.scheduling.k8s.io",
-      subresource != "status", subresource != "binding"
-    else { return }
-    var ignored: Set<String> = ["metadata", "status", "kind", "apiVersion"]
-    // Without a subresource of its own the status is part of what is wanted.
-    if let custom = info.custom, !custom.hasStatus { ignored.remove("status") }
+  /// Increments `metadata.generation` if the kind tracks it and the desired state changes.
+  func incrementGeneration(of new: inout JSONValue, old: JSONValue, _ write: WriteRequest) {
+    guard write.strategy.traits.contains(.incrementsGeneration) else { return }
+    let ignored: Set<String> = ["metadata", "status", "kind", "apiVersion"]
     var isChanged = false
     for (name, value) in new.objectValue ?? JSONObject() where !ignored.contains(name) {
       if old[name] != value { isChanged = true }
@@ -91,11 +64,7 @@ extension Registry {
     for (name, _) in old.objectValue ?? JSONObject() where !ignored.contains(name) {
       if new[name] == nil { isChanged = true }
     }
-    // A deployment hands its annotations on, so that they count as desired state; what a slice is
-    // part of is in its labels.
-    if info.gvr == .deployments, new.annotations != old.annotations { isChanged = true }
-    if info.gvr == .endpointSlices, new.labels != old.labels { isChanged = true }
-    guard isChanged else { return }
+    guard isChanged || write.strategy.changesDesiredState(new, old: old, write.info) else { return }
     let generation = old.at("metadata", "generation")?.intValue ?? 0
     new.set(.int(generation &+ 1), at: "metadata", "generation")
   }

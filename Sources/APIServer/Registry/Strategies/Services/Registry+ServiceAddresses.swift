@@ -23,10 +23,10 @@ extension Registry {
   /// An address in use is an IPAddress too, written together with what it belongs to.
   func addAddressObject(_ address: String, to plan: inout WritePlan) throws(APIStatus) {
     let info = try resource(Self.addresses)
-    var object: JSONValue = [
+    let object: JSONValue = [
       "kind": "IPAddress", "apiVersion": .string(info.gvr.apiVersion),
       "metadata": [
-        "name": .string(address), "uid": .string(Identifier.uuid()), "generation": 1,
+        "name": .string(address), "uid": .string(Identifier.uuid()),
         "creationTimestamp": .string(WallClock.now()),
         "labels": [
           "ipaddress.kubernetes.io/ip-family": "IPv4",
@@ -40,7 +40,6 @@ extension Registry {
         ]
       ],
     ]
-    if !info.tracksGeneration { object.set(nil, at: "metadata", "generation") }
     let encoded = ObjectCodec.encode(object)
     let key = addressObjectKey(address)
     plan.compares.append(Compare(key: key, revision: 0))

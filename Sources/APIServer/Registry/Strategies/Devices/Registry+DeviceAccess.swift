@@ -6,14 +6,8 @@ extension Registry {
   private static let adminLabel = "resource.kubernetes.io/admin-access"
 
   /// Devices that others use are handed out in namespaces that are marked for it (KEP-5018).
-  func problemsOfDeviceAccess(_ object: JSONValue, _ info: ResourceInfo) -> [FieldError] {
-    guard info.group == "resource.k8s.io", info.custom == nil else { return [] }
-    let requests: JSONValue? =
-      switch info.resource {
-      case "resourceclaims": object.at("spec", "devices", "requests")
-      case "resourceclaimtemplates": object.at("spec", "spec", "devices", "requests")
-      default: nil
-      }
+  func adminAccessErrors(in claimSpec: JSONValue?, namespace: String) -> [FieldError] {
+    let requests = claimSpec?.at("devices", "requests")
     guard
       let index = (requests?.arrayValue ?? []).firstIndex(where: {
         $0.at("exactly", "adminAccess") == true
@@ -21,7 +15,7 @@ extension Registry {
     else { return [] }
     // Upstream names this place for templates as well.
     return adminAccessErrors(
-      namespace: object.namespace, field: "spec.devices.requests[\(index)].adminAccess")
+      namespace: namespace, field: "spec.devices.requests[\(index)].adminAccess")
   }
 
   /// Returns an error for `field` unless the namespace is labelled for admin access to devices.

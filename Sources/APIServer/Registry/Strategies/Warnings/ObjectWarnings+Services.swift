@@ -2,22 +2,18 @@ import JSONDocument
 import KubernetesAPI
 
 extension ObjectWarnings {
-  /// Addresses that those who write a status report.
-  static func ofStatus(_ object: JSONValue, _ info: ResourceInfo) -> [String] {
-    let status = object["status"]
-    switch info.groupResource {
-    case "pods":
-      return ["podIPs", "hostIPs"].flatMap { list in
-        (status?[list]?.arrayValue ?? []).enumerated().flatMap { index, entry in
-          address(entry["ip"] ?? "", "status.\(list)[\(index)].ip")
-        }
+  static func podStatus(_ status: JSONValue?) -> [String] {
+    ["podIPs", "hostIPs"].flatMap { list in
+      (status?[list]?.arrayValue ?? []).enumerated().flatMap { index, entry in
+        address(entry["ip"] ?? "", "status.\(list)[\(index)].ip")
       }
-    case "services", "ingresses.networking.k8s.io":
-      let balancers = status?.at("loadBalancer", "ingress")?.arrayValue ?? []
-      return balancers.enumerated().flatMap { index, entry in
-        address(entry["ip"] ?? "", "status.loadBalancer.ingress[\(index)]")
-      }
-    default: return []
+    }
+  }
+
+  static func loadBalancerStatus(_ status: JSONValue?) -> [String] {
+    let balancers = status?.at("loadBalancer", "ingress")?.arrayValue ?? []
+    return balancers.enumerated().flatMap { index, entry in
+      address(entry["ip"] ?? "", "status.loadBalancer.ingress[\(index)]")
     }
   }
 

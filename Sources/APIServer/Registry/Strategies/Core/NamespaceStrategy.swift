@@ -1,0 +1,64 @@
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+
+final class NamespaceStrategy: ResourceStrategy {
+  let traits: ResourceTraits = .deletesByUID
+  let subresources: [String: Subresource] = ["finalize": Subresource(scope: .allExceptStatus)]
+
+  func prepareForCreate(_ namespace: inout JSONValue, _ context: RequestContext) {
+    namespace.set(.string(namespace.name), at: "metadata", "labels", "kubernetes.io/metadata.name")
+    var finalizers = namespace.at("spec", "finalizers")?.arrayValue ?? []
+    if !finalizers.contains("kubernetes") { finalizers.append("kubernetes") }
+    namespace.set(.array(finalizers), at: "spec", "finalizers")
+    namespace["status"] = ["phase": "Active"]
+  }
+
+  func prepareForUpdate(
+    _ new: inout JSONValue, old: JSONValue, subresource: String, _ info: ResourceInfo
+  ) {
+    // Only the `finalize` subresource changes `spec.finalizers`.
+    if subresource.isEmpty { new.set(old.at("spec", "finalizers"), at: "spec", "finalizers") }
+  }
+
+  func restoreSentFields(
+    in object: inout JSONValue, from sent: JSONValue, subresource: String, _ info: ResourceInfo
+  ) {
+    if subresource.isEmpty { object.set(sent.at("spec", "finalizers"), at: "spec", "finalizers") }
+  }
+
+  func markDeleted(_ namespace: JSONValue, _ deletion: Deletion) -> JSONValue {
+    // The first propagation policy holds until the namespace is empty.
+    if namespace.isBeingDeleted, delaysRemoval(of: namespace) { return namespace }
+    var marked = namespace
+    deletion.setFinalizers(of: &marked)
+    guard !namespace.isBeingDeleted else { return marked }
+    deletion.setTimestamp(of: &marked)
+    Deletion.incrementGeneration(of: &marked)
+    marked.set("Terminating", at: "status", "phase")
+    return marked
+  }
+
+  func delaysRemoval(of namespace: JSONValue) -> Bool {
+    namespace.at("spec", "finalizers")?.arrayValue?.isEmpty == false
+  }
+
+  func mutations(onMarking namespace: JSONValue) -> [Mutation] {
+    [NamespaceGuard.touch(namespace.name)]
+  }
+
+  func keysRemoved(with namespace: JSONValue, in registry: Registry) -> [Key] {
+    [NamespaceGuard.key(namespace.name)]
+  }
+}
+
+extension Registry {
+  /// Replaces a namespace's `spec.finalizers`. Removing the last one removes a terminating namespace.
+  public func finalize(name: String, object: JSONValue, context: RequestContext)
+    async throws(APIStatus) -> StoredObject
+  {
+    try await update(
+      try resource(.namespaces), namespace: nil, name: name, object: object,
+      subresource: "finalize", context: context)
+  }
+}

@@ -1,0 +1,2 @@
+/// The warnings for valid objects, in kube-apiserver's wording. Strategies select among them.
+enum ObjectWarnings {}

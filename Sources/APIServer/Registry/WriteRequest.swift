@@ -1,0 +1,38 @@
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+
+/// One attempt to create or update an object, as the generic operations and the strategy see it.
+struct WriteRequest: Sendable {
+  let registry: Registry
+  let info: ResourceInfo
+  let strategy: any ResourceStrategy
+  let context: RequestContext
+  /// The name in the request's URL; empty for a POST.
+  var requestName: String
+  /// Empty for the main resource.
+  var subresource: String = ""
+  /// The stored object in the requested version; `nil` for a create.
+  var old: JSONValue?
+  /// Whether the request is a patch, including a server-side apply.
+  var isPatch: Bool = false
+}
+
+/// The content of the transaction that stores one object.
+struct WritePlan {
+  var key: Key
+  /// The object. It is converted to its storage version after the strategy has seen the plan.
+  var object: JSONValue
+  var compares: [Compare]
+  /// The mutations besides the put of the object.
+  var mutations: [Mutation] = []
+  var verb: String
+  var subresource: String = ""
+  /// The compare that holds while the namespace is as it was when the write was admitted.
+  var guardCompare: Compare?
+  var quotaDemand: QuotaCheck.Demand?
+  /// The keys of the values that the allocator chose.
+  var allocated: Set<Key> = []
+  /// Whether a create carries a `resourceVersion`, which is an error after all admission.
+  var carriesResourceVersion: Bool = false
+}
