@@ -1,3 +1,5 @@
+import ChildProcesses
+
 extension NodeRuntime {
   /// A string of TOML and of JSON: both escape alike what a path may hold.
   static func quoted(_ text: String) -> String {
@@ -31,6 +33,7 @@ extension NodeRuntime {
     return """
       version = 2
       imports = []
+      oom_score = \(canLowerOOMScores ? OOMProtection.scoreAdjustment : 0)
       root = \(Self.quoted("\(directory)/containerd"))
       state = \(Self.quoted("\(runDirectory)/containerd"))
       disabled_plugins = [
@@ -53,7 +56,7 @@ extension NodeRuntime {
 
       [\(cri)]
         sandbox_image = \(Self.quoted(Self.sandboxImage))
-        restrict_oom_score_adj = true
+        restrict_oom_score_adj = \(!canLowerOOMScores)
         disable_apparmor = \(!AppArmor.isEnabled)
         netns_mounts_under_state_dir = true
         enable_unprivileged_ports = true
@@ -71,7 +74,7 @@ extension NodeRuntime {
 
       [\(runc).options]
         Root = \(Self.quoted("\(runDirectory)/runc"))
-        SystemdCgroup = false
+        SystemdCgroup = \(cgroupDriver == .systemd)
 
       """
   }
@@ -79,31 +82,11 @@ extension NodeRuntime {
   /// The name under which the plugins keep what they gave out.
   public var networkName: String { "taffrail-\(cluster)-\(node)" }
 
-  /// The chain of CNI plugins of this node's pods.
-  ///
-  /// Each pod is joined to the node by a pair of its own (`ptp`) and not by a bridge: traffic
-  /// between two pods of a node is then routed, so that a service's answer passes the same
-  /// connection tracking as its question without br_netfilter.
-  public var networkConfiguration: String {
-    """
-    {
-      "cniVersion": "0.4.0",
-      "name": \(Self.quoted(networkName)),
-      "plugins": [
-        {
-          "type": "ptp",
-          "ipMasq": false,
-          "mtu": \(mtu),
-          "ipam": {
-            "type": "host-local",
-            "dataDir": \(Self.quoted("\(directory)/ipam")),
-            "ranges": [[{"subnet": "\(podRange)"}]],
-            "routes": [{"dst": "0.0.0.0/0"}]
-          }
-        }
-      ]
-    }
-
-    """
+  /// The CNI configuration of a node in a namespace. Nil on a host, where the kubelet writes it
+  /// once the Node has a pod CIDR.
+  public var networkConfiguration: CNIConfiguration? {
+    guard case .namespace(let podRange, let mtu) = placement else { return nil }
+    return CNIConfiguration(
+      name: networkName, ipamDirectory: ipamDirectory, podRange: podRange, mtu: mtu)
   }
 }

@@ -29,6 +29,7 @@ extension NodeRuntime {
     end(processes(withArguments: ["-address", socketPath]))
     removeShimSockets()
     try unmount()
+    removeSlices()
     removeCgroups()
     removeNetworkRecords()
     try remove(runDirectory)
@@ -41,7 +42,7 @@ extension NodeRuntime {
       PodLogs().remove(pods: Set(pods ?? []))
       try remove(directory)
     } else {
-      try remove("\(directory)/ipam")
+      try remove(ipamDirectory)
     }
   }
 
@@ -82,12 +83,13 @@ extension NodeRuntime {
     return !text[end...].dropFirst(2).hasPrefix("Z")
   }
 
-  /// The node's folder in each cgroup hierarchy (one with cgroup v2).
+  /// The node's folder in each cgroup hierarchy (one with cgroup v2), for both drivers: pods
+  /// keep the driver they were started with.
   private func cgroupFolders() -> [String] {
     let base = "/sys/fs/cgroup"
     let controllers = (try? FileManager.default.contentsOfDirectory(atPath: base)) ?? []
     return ([base] + controllers.map { "\(base)/\($0)" })
-      .map { $0 + cgroupParent }
+      .flatMap { [$0 + cgroupParent, $0 + CgroupDriver.systemd.directory(of: cgroupParent)] }
       .filter { FileManager.default.fileExists(atPath: $0) }
   }
 
@@ -120,11 +122,20 @@ extension NodeRuntime {
     return Array(ids)
   }
 
+  /// Stops the node's slice and, with the last node of a local cluster, the cluster's slice.
+  private func removeSlices() {
+    guard CgroupDriver.isSystemdRunning else { return }
+    SystemdSlice(path: cgroupParent).remove()
+    guard placement != .host else { return }
+    let parent = SystemdSlice(path: "/taffrail-\(cluster)")
+    if foldersBelow(CgroupDriver.mountPoint + parent.directory).count == 1 { parent.remove() }
+  }
+
   private func removeCgroups() {
     for root in cgroupFolders() {
       for folder in foldersBelow(root) { rmdir(folder) }
       // The cluster's folder goes with its last node.
-      rmdir((root as NSString).deletingLastPathComponent)
+      if placement != .host { rmdir((root as NSString).deletingLastPathComponent) }
     }
   }
 
@@ -132,14 +143,12 @@ extension NodeRuntime {
   private func removeShimSockets() {
     let tasks = "\(runDirectory)/containerd/io.containerd.runtime.v2.task/k8s.io"
     for id in (try? FileManager.default.contentsOfDirectory(atPath: tasks)) ?? [] {
-      guard let data = FileManager.default.contents(atPath: "\(tasks)/\(id)/address") else {
-        continue
+      // containerd 1.x writes the address as text, 2.x inside a JSON object.
+      for file in ["address", "bootstrap.json"] {
+        let text = KernelFile.text("\(tasks)/\(id)/\(file)")
+        guard let prefix = text.range(of: "unix:///run/containerd/s/") else { continue }
+        unlink("/run/containerd/s/\(text[prefix.upperBound...].prefix(while: \.isHexDigit))")
       }
-      let address = String(decoding: data, as: UTF8.self)
-      let prefix = "unix:///run/containerd/s/"
-      guard address.hasPrefix(prefix) else { continue }
-      let name = address.dropFirst(prefix.count)
-      if !name.contains("/") { unlink("/run/containerd/s/\(name)") }
     }
   }
 
@@ -151,18 +160,16 @@ extension NodeRuntime {
   }
 
   /// libcni keeps a result per pod and plugin chain in one folder of the machine. Ours carry the
-  /// network's name; those of the loopback device, the id of a sandbox that containerd knows.
+  /// network's name or the id of a sandbox that containerd knows.
   private func removeNetworkRecords() {
     let folder = "/var/lib/cni/results"
-    for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-    where name.hasPrefix("\(networkName)-") {
-      unlink("\(folder)/\(name)")
-    }
-    for root in ["\(directory)/containerd", "\(runDirectory)/containerd"] {
+    let ids = ["\(directory)/containerd", "\(runDirectory)/containerd"].flatMap { root in
       let sandboxes = "\(root)/io.containerd.grpc.v1.cri/sandboxes"
-      for id in (try? FileManager.default.contentsOfDirectory(atPath: sandboxes)) ?? [] {
-        unlink("\(folder)/cni-loopback-\(id)-lo")
-      }
+      return (try? FileManager.default.contentsOfDirectory(atPath: sandboxes)) ?? []
+    }
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    where name.hasPrefix("\(networkName)-") || ids.contains(where: { name.contains("-\($0)-") }) {
+      unlink("\(folder)/\(name)")
     }
   }
 }

@@ -150,7 +150,8 @@ private func plan() throws -> NodeNetworkPlan {
       cluster: "a1b2c3", node: "worker-1", directory: "/x/\"y", podRange: try network("10.1.0.0/24")
     )
     #expect(runtime.containerdConfiguration.contains("root = \"/x/\\\"y/containerd\""))
-    let network = try JSONValue(parsing: Array(runtime.networkConfiguration.utf8))
+    let text = try #require(runtime.networkConfiguration).text
+    let network = try JSONValue(parsing: Array(text.utf8))
     #expect(network["name"] == "taffrail-a1b2c3-worker-1")
     let ipam = network["plugins"]?[0]?["ipam"]
     #expect(ipam?["ranges"]?[0]?[0]?["subnet"] == "10.1.0.0/24")
