@@ -15,6 +15,14 @@ public final class ContainerRuntimeClient: RuntimeService {
   /// unpacking a snapshot on a loaded machine takes seconds, and minutes mean a hung runtime.
   static let callTimeout = Duration.seconds(120)
 
+  /// The largest message in either direction.
+  static let maximumMessageBytes: Int = 64 << 20
+
+  /// The delay between connection attempts. gRPC's default grows to two minutes, for which the
+  /// kubelet would ignore a runtime that is back.
+  static let reconnectBackoff = HTTP2ClientTransport.Config.Backoff(
+    initial: .milliseconds(100), max: .seconds(3), multiplier: 1.6, jitter: 0.2)
+
   /// - Parameter endpoint: `unix:///run/containerd/containerd.sock`, or the path alone.
   public init(endpoint: String) throws(ContainerRuntimeError) {
     let path = endpoint.hasPrefix("unix://") ? String(endpoint.dropFirst(7)) : endpoint
@@ -44,7 +52,7 @@ public final class ContainerRuntimeClient: RuntimeService {
       target: .unixDomainSocket(path: path, authority: "localhost"),
       transportSecurity: .plaintext,
       config: .defaults { config in
-        // Lists of all containers and the output of exec probes exceed the default of 4 MB.
+        config.backoff = reconnectBackoff
         config.http2.targetWindowSize = 1 << 20
         config.channelDebuggingCallbacks.onCreateTCPConnection = { channel in
           channel.eventLoop.makeCompletedFuture {
@@ -63,7 +71,10 @@ public final class ContainerRuntimeClient: RuntimeService {
     var options = CallOptions.defaults
     options.timeout = timeout
     options.waitForReady = true
-    options.maxResponseMessageBytes = 64 << 20
+    // Lists of all containers and the output of exec probes exceed the default of 4 MiB. The
+    // transport applies the request limit to responses too.
+    options.maxRequestMessageBytes = Self.maximumMessageBytes
+    options.maxResponseMessageBytes = Self.maximumMessageBytes
     return options
   }
 
@@ -105,6 +116,25 @@ public final class ContainerRuntimeClient: RuntimeService {
       let answer = try await runtime.status(.init(), options: options(.seconds(10)))
       return answer.status.conditions.first { !$0.status }
         .map { "\($0.type) is false: \($0.reason): \($0.message)" }
+    }
+  }
+
+  public func usesSystemdCgroups() async throws(ContainerRuntimeError) -> Bool? {
+    try await idempotent("RuntimeConfig") { () async throws -> Bool? in
+      do {
+        let response = try await runtime.runtimeConfig(.init(), options: options(.seconds(10)))
+        return response.hasLinux ? response.linux.cgroupDriver == .systemd : nil
+      } catch let error as RPCError where error.code == .unimplemented {
+        return nil
+      }
+    }
+  }
+
+  public func statusInfo() async throws(ContainerRuntimeError) -> [String: String] {
+    try await idempotent("Status") {
+      var request = Runtime_V1_StatusRequest()
+      request.verbose = true
+      return try await runtime.status(request, options: options(.seconds(10))).info
     }
   }
 

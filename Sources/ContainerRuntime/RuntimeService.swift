@@ -8,6 +8,13 @@ public protocol RuntimeService: Sendable {
   /// Nil when the runtime and its network are ready; otherwise what is missing.
   func readiness() async throws -> String?
 
+  /// Whether the runtime uses the systemd cgroup driver. Nil if it does not implement
+  /// `RuntimeConfig`, like containerd before 2.0.
+  func usesSystemdCgroups() async throws -> Bool?
+
+  /// The runtime-specific details of a verbose `Status` call; each value is JSON.
+  func statusInfo() async throws -> [String: String]
+
   /// - Parameter handler: the runtime that runs the pod, by the name in the runtime service's own
   ///   configuration; empty for the default.
   func runPodSandbox(_ config: PodSandboxConfig, handler: String) async throws -> String

@@ -1,5 +1,6 @@
 import ChildProcesses
 import Foundation
+import GRPCNIOTransportHTTP2
 import NIOCore
 import PodNetwork
 import Testing
@@ -16,6 +17,10 @@ import Testing
     #expect(throws: ContainerRuntimeError.self) {
       try ContainerRuntimeClient(endpoint: "unix:///" + String(repeating: "x", count: 107))
     }
+  }
+
+  @Test func reconnectsAsOftenAsUpstream() {
+    #expect(ContainerRuntimeClient.reconnectBackoff.max == .seconds(3))
   }
 
   @Test func aRuntimeThatIsNotThereIsUnavailable() async throws {
@@ -140,7 +145,8 @@ struct TestNode {
       config.metadata.uid = "u-1"
       config.hostname = "web"
       config.logDirectory = "\(node.directory)/logs"
-      config.linux.cgroupParent = "\(node.runtime.cgroupParent)/pod-u-1"
+      config.linux.cgroupParent = node.runtime.cgroupDriver.directory(
+        of: "\(node.runtime.cgroupParent)/pod-u-1")
       try FileManager.default.createDirectory(
         atPath: config.logDirectory, withIntermediateDirectories: true)
       let sandbox = try await client.runPodSandbox(config)
@@ -165,6 +171,20 @@ struct TestNode {
         id: id, command: ["sh", "-c", "echo out; echo err >&2; exit 7"], timeoutSeconds: 30)
       #expect(executed.exitCode == 7)
       #expect(String(decoding: executed.stdout, as: UTF8.self) == "out\n")
+
+      // More than gRPC's default limit of 4 MiB.
+      let large = try await client.execSync(
+        id: id, command: ["head", "-c", "5000000", "/dev/zero"], timeoutSeconds: 30)
+      #expect(large.stdout.count == 5_000_000)
+
+      // containerd 2.x reports its cgroup driver; 1.x shows it only in its configuration.
+      let usesSystemd = node.runtime.cgroupDriver == .systemd
+      if let reported = try await client.usesSystemdCgroups() {
+        #expect(reported == usesSystemd)
+      } else {
+        let info = try await client.statusInfo()
+        #expect(info["config"]?.contains("\"SystemdCgroup\":\(usesSystemd)") == true)
+      }
 
       // A call that is not repeated shows that the connection outlives many of them.
       let streams = ContainerStreams(stdin: false, stdout: true, stderr: true, isTerminal: false)

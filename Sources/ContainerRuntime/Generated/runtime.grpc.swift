@@ -285,6 +285,19 @@ public enum Runtime_V1_RuntimeService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "RuntimeConfig" metadata.
+        public enum RuntimeConfig: Sendable {
+            /// Request type for "RuntimeConfig".
+            public typealias Input = Runtime_V1_RuntimeConfigRequest
+            /// Response type for "RuntimeConfig".
+            public typealias Output = Runtime_V1_RuntimeConfigResponse
+            /// Descriptor for "RuntimeConfig".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "runtime.v1.RuntimeService"),
+                method: "RuntimeConfig",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "runtime.v1.RuntimeService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             Version.descriptor,
@@ -306,7 +319,8 @@ public enum Runtime_V1_RuntimeService: Sendable {
             Attach.descriptor,
             PortForward.descriptor,
             ListContainerStats.descriptor,
-            Status.descriptor
+            Status.descriptor,
+            RuntimeConfig.descriptor
         ]
     }
 }
@@ -708,6 +722,25 @@ extension Runtime_V1_RuntimeService {
             deserializer: some GRPCCore.MessageDeserializer<Runtime_V1_StatusResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Runtime_V1_StatusResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "RuntimeConfig" method.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Runtime_V1_RuntimeConfigRequest` message.
+        ///   - serializer: A serializer for `Runtime_V1_RuntimeConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Runtime_V1_RuntimeConfigResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func runtimeConfig<Result>(
+            request: GRPCCore.ClientRequest<Runtime_V1_RuntimeConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Runtime_V1_RuntimeConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Runtime_V1_RuntimeConfigResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Runtime_V1_RuntimeConfigResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -1330,6 +1363,36 @@ extension Runtime_V1_RuntimeService {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "RuntimeConfig" method.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Runtime_V1_RuntimeConfigRequest` message.
+        ///   - serializer: A serializer for `Runtime_V1_RuntimeConfigRequest` messages.
+        ///   - deserializer: A deserializer for `Runtime_V1_RuntimeConfigResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func runtimeConfig<Result>(
+            request: GRPCCore.ClientRequest<Runtime_V1_RuntimeConfigRequest>,
+            serializer: some GRPCCore.MessageSerializer<Runtime_V1_RuntimeConfigRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Runtime_V1_RuntimeConfigResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Runtime_V1_RuntimeConfigResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Runtime_V1_RuntimeService.Method.RuntimeConfig.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1831,6 +1894,31 @@ extension Runtime_V1_RuntimeService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Runtime_V1_StatusRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Runtime_V1_StatusResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "RuntimeConfig" method.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Runtime_V1_RuntimeConfigRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func runtimeConfig<Result>(
+        request: GRPCCore.ClientRequest<Runtime_V1_RuntimeConfigRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Runtime_V1_RuntimeConfigResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.runtimeConfig(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Runtime_V1_RuntimeConfigRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Runtime_V1_RuntimeConfigResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -2414,6 +2502,35 @@ extension Runtime_V1_RuntimeService.ClientProtocol {
             metadata: metadata
         )
         return try await self.status(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "RuntimeConfig" method.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func runtimeConfig<Result>(
+        _ message: Runtime_V1_RuntimeConfigRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Runtime_V1_RuntimeConfigResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Runtime_V1_RuntimeConfigRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.runtimeConfig(
             request: request,
             options: options,
             onResponse: handleResponse
