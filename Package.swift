@@ -288,6 +288,7 @@ let package = Package(
       name: "KubeletTests",
       dependencies: [
         "Kubelet", "ClusterConfiguration", "ContainerRuntime", "PodNetwork", "KubernetesClient",
+        "ChildProcesses",
         "KubernetesAPI", "JSONDocument", "ClusterDNS", nioHTTP1, x509, asn1, nio, nioPosix, nioSSL,
       ]),
     .testTarget(

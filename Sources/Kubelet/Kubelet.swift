@@ -13,6 +13,7 @@ public final class Kubelet: Sendable {
   private let configuration: KubeletConfiguration
   private let client: HTTPSClient
   private let runtime: ContainerRuntimeClient
+  private let cgroups: NodeCgroups
   private let logger: Logger
   private let hostPorts = HostPorts()
   private let policies: NetworkPolicies
@@ -24,6 +25,7 @@ public final class Kubelet: Sendable {
       configuration: try KubeConfiguration.load(path: configuration.kubeconfig),
       options: HTTPSClient.Options(userAgent: "kubelet/\(configuration.nodeName)"))
     runtime = try ContainerRuntimeClient(endpoint: configuration.runtimeEndpoint)
+    cgroups = NodeCgroups(root: configuration.cgroupRoot)
     policies = NetworkPolicies(client: client, nodeName: configuration.nodeName)
     logger = Logger(label: "taffrail.kubelet")
   }
@@ -37,6 +39,8 @@ public final class Kubelet: Sendable {
     try FileManager.default.createDirectory(
       atPath: configuration.rootDirectory, withIntermediateDirectories: true)
     let facts = MachineFacts.read(storagePath: configuration.rootDirectory)
+    let allocatable = NodeAllocatable(facts: facts, configuration: configuration)
+    try allocatable.validate()
     let node = Informer(
       client: client, resource: .nodes,
       options: ListOptions(fieldSelector: "metadata.name=\(configuration.nodeName)"))
@@ -52,6 +56,11 @@ public final class Kubelet: Sendable {
       configuration: configuration, client: client, node: node, logger: logger)
     let podServices = podServices(facts, node: node, services: services, events)
     let manager = PodManager(node: podServices)
+    let pressure = PressureMonitor(
+      configuration: configuration, cgroups: cgroups, allocatable: allocatable)
+    let images = ImageCollector(runtime: runtime, logger: logger)
+    let eviction = EvictionManager(
+      node: podServices, monitor: pressure, pods: manager, images: images)
     let pods = Informer(
       client: client, resource: .pods,
       options: ListOptions(fieldSelector: "spec.nodeName=\(configuration.nodeName)"))
@@ -62,13 +71,13 @@ public final class Kubelet: Sendable {
     reported.servesDNS = dns != nil
     let reporter = NodeReporter(
       configuration: reported, client: client, runtime: runtime, facts: facts,
+      sandboxCheck: SandboxCheck(runtime: runtime, cgroups: cgroups), pressure: pressure,
       knownNode: { [configuration] in node.get(name: configuration.nodeName) }, logger: logger)
     await withTaskGroup(of: Void.self) { group in
       group.addTask { [runtime] in try? await runtime.run() }
       group.addTask { await events.run() }
-      group.addTask { [runtime, logger] in
-        await ImageCollector(runtime: runtime, logger: logger).run()
-      }
+      group.addTask { await images.run() }
+      group.addTask { await eviction.run() }
       group.addTask { await node.run() }
       group.addTask { await proxy.run() }
       group.addTask { [policies] in await policies.run() }
@@ -102,8 +111,7 @@ public final class Kubelet: Sendable {
   private func podServices(
     _ facts: MachineFacts, node: Informer, services: Informer, _ events: EventRecorder
   ) -> NodeServices {
-    let allocatable = facts.resources(maximumPods: configuration.maximumPods)
-      .compactMapValues { Quantity(parsing: $0) }
+    let allocatable = NodeAllocatable(facts: facts, configuration: configuration)
     let allocations = PodAllocations(
       configuration: configuration,
       knownNode: { [configuration] in
@@ -117,9 +125,10 @@ public final class Kubelet: Sendable {
       configuration: configuration, client: client, runtime: runtime, events: events,
       puller: ImagePuller(runtime: runtime, folder: configuration.rootDirectory),
       serviceObjects: { services.list() },
-      allocatable: allocatable, allocations: allocations, hostPorts: hostPorts,
+      allocatable: allocatable, cgroups: cgroups, allocations: allocations, hostPorts: hostPorts,
       policies: policies, logger: logger,
-      volumes: PodVolumes(client: client, configuration: configuration, allocatable: allocatable))
+      volumes: PodVolumes(
+        client: client, configuration: configuration, allocatable: allocatable.resources))
   }
 
   /// Answers at the agent's port.
@@ -127,7 +136,7 @@ public final class Kubelet: Sendable {
     _ facts: MachineFacts, _ manager: PodManager, _ pods: Informer, claims: ClaimedVolumes
   ) async throws -> KubeletServer {
     let pages = NodePages(
-      configuration: configuration, facts: facts,
+      configuration: configuration, facts: facts, cgroups: cgroups,
       sampler: UsageSampler(
         runtime: runtime, configuration: configuration, claims: claims,
         pods: { pods.list() }), pods: { pods.list() },

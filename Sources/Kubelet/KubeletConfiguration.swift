@@ -32,6 +32,11 @@ public struct KubeletConfiguration: Sendable {
   /// The cgroup below which those of pods are made.
   public var cgroupRoot: String
   public var maximumPods: Int
+  /// Resources for the operating system's daemons.
+  public var systemReserved: ResourceReservation = ResourceReservation()
+  /// Resources for the kubelet, containerd and a server on the same host.
+  public var kubeReserved: ResourceReservation = ResourceReservation()
+  public var evictionThresholds: EvictionThresholds = .standard
 
   public init(
     nodeName: String, address: String, kubeconfig: String, rootDirectory: String,

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChildProcesses
 import Foundation
 import Kubelet
 import KubernetesClient
@@ -41,6 +42,21 @@ struct KubeletCommand: AsyncParsableCommand {
       of its resolver if that is on loopback.
       """)
   var resolvConf: String?
+
+  @Option(
+    help: "Resources to keep free for the operating system: cpu=100m,memory=256Mi.",
+    transform: { try ResourceReservation(parsing: $0) })
+  var systemReserved: ResourceReservation?
+  @Option(
+    help: "Resources to keep free for the kubelet, containerd and a server on this host.",
+    transform: { try ResourceReservation(parsing: $0) })
+  var kubeReserved: ResourceReservation?
+  @Option(
+    help: """
+      Evict pods below these thresholds: memory.available<100Mi,nodefs.available<10%. Replaces all \
+      default thresholds; an empty value turns eviction off.
+      """, transform: { try EvictionThresholds(parsing: $0) })
+  var evictionHard: EvictionThresholds?
 
   func validate() throws {
     if let hollow {
@@ -87,15 +103,19 @@ struct KubeletCommand: AsyncParsableCommand {
     guard let name, let root, let runtime, let podRange, let servingCert, let servingKey,
       let clientCa
     else { return }
-    let kubelet = try Kubelet(
-      configuration: KubeletConfiguration(
+    OOMProtection.protectCurrentProcess()
+    var configuration = KubeletConfiguration(
         nodeName: name, address: address, kubeconfig: kubeconfig,
         rootDirectory: URL(fileURLWithPath: root).standardizedFileURL.path,
         runtimeEndpoint: runtime, podRange: podRange, clusterPodRange: clusterPodRange,
         servingCertificate: servingCert, servingKey: servingKey, clientAuthority: clientCa,
         port: port, labels: try labels(), clusterDNS: clusterDNS, clusterDomain: clusterDomain,
         servesDNS: serveDNS, cgroupRoot: cgroupRoot, maximumPods: maxPods,
-        resolverPath: resolvConf))
+        resolverPath: resolvConf)
+    configuration.systemReserved = systemReserved ?? configuration.systemReserved
+    configuration.kubeReserved = kubeReserved ?? configuration.kubeReserved
+    configuration.evictionThresholds = evictionHard ?? configuration.evictionThresholds
+    let kubelet = try Kubelet(configuration: configuration)
     try await Signals.untilStopped { try await kubelet.run() }
   }
 }

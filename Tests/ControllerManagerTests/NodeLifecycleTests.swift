@@ -72,6 +72,17 @@ import Testing
         == ["node.kubernetes.io/unschedulable:NoSchedule"])
   }
 
+  @Test(arguments: [("MemoryPressure", "memory-pressure"), ("DiskPressure", "disk-pressure")])
+  func pressureTaintsTheNode(condition: String, key: String) {
+    var node = node(ready: nil)
+    node.set(
+      [["type": "Ready", "status": "True"], ["type": .string(condition), "status": "True"]],
+      at: "status", "conditions")
+    let taints = NodeLifecyclePlanner.taints(node, now: "t")
+    #expect(keys(taints) == ["node.kubernetes.io/\(key):NoSchedule"])
+    #expect(NodeLifecyclePlanner.taints(self.node(ready: "True", taints: taints ?? []), now: "t") == [])
+  }
+
   @Test func nodesHaveTheirOldLabelsToo() {
     var node = node(ready: "True")
     #expect(NodeLifecyclePlanner.missingLabels(node).isEmpty)

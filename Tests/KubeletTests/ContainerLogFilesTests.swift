@@ -56,6 +56,14 @@ struct ContainerLogFilesTests {
     }
   }
 
+  @Test func reopensALogThatWasDeletedWithItsDirectory() async throws {
+    let (log, folder) = try Self.log()
+    defer { TestFolder.remove(folder) }
+    TestFolder.remove(folder)
+    try await log.rotate(now: Sample.at(1)) { try Self.write("reopened", log.path) }
+    #expect(try await Self.read(log) == "reopened\n")
+  }
+
   @Test func aFileThatTheRuntimeGoesOnWithKeepsItsName() async throws {
     let (log, folder) = try Self.log()
     defer { TestFolder.remove(folder) }

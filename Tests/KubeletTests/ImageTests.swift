@@ -181,6 +181,16 @@ import Testing
     #expect(surplus(used: used) == expected)
   }
 
+  @Test func keepsPinnedImagesAndThePauseImage() {
+    var images = [image("pinned", 5), image("pause", 5), image("other", 5)]
+    images[0].pinned = true
+    images[1].repoTags = ["docker.io/taffrail/pause:1"]
+    var collection = ImageCollection()
+    collection.observe(images, inUse: [], seconds: 1)
+    let disk = ImageCollection.Disk(capacityBytes: 100, availableBytes: 0)
+    #expect(collection.surplus(images, disk: disk, seconds: 500) == ["other"])
+  }
+
   @Test func stopsWhenThereIsRoom() {
     var collection = ImageCollection()
     let images = [image("a", 5), image("b", 5)]

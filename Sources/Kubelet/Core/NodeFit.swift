@@ -26,6 +26,7 @@ struct NodeFit: Sendable {
         message: "Failed to admit pod as the OS field doesn't match node OS")
     }
     if let refusal = PodRefusal.reason(pod, hasAppArmor: hasAppArmor) { return refusal }
+    if let rejection = PressureCondition.rejection(of: pod, by: node) { return rejection }
     if let shortage = shortage(for: pod) { return shortage }
     if !matchesAffinity(pod.view) {
       return unmet("NodeAffinity", "node(s) didn't match Pod's node affinity/selector")

@@ -5,6 +5,8 @@ import KubernetesAPI
 struct PodFailure: Sendable, Hashable {
   var reason: String
   var message: String
+  /// Whether the node is the cause and not the pod, which the `DisruptionTarget` condition reports.
+  var isDisruption: Bool = false
 
   /// When the pod has been active for as long as it may; nil: it may forever.
   static func activeDeadline(_ pod: PodSpecification) -> Timestamp? {

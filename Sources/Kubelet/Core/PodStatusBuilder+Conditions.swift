@@ -12,9 +12,17 @@ extension PodStatusBuilder {
   }
 
   func conditions(_ phase: PodPhase) -> [JSONValue] {
-    let wanted = lifeConditions(phase) + resizeConditions(phase)
+    var wanted = lifeConditions(phase) + resizeConditions(phase)
+    var others = othersConditions
+    if let failure, failure.isDisruption {
+      wanted.append(
+        Condition(
+          type: "DisruptionTarget", holds: true, reason: "TerminationByKubelet",
+          message: failure.message))
+      others.removeAll { $0["type"] == "DisruptionTarget" }
+    }
     let existing = pod.view.conditions
-    return wanted.map { written($0, existing) } + othersConditions
+    return wanted.map { written($0, existing) } + others
   }
 
   /// What others than the node say of the pod.

@@ -1,4 +1,5 @@
 import ContainerRuntime
+import PodNetwork
 
 /// Which images go when the disk that holds them is full. Pure.
 struct ImageCollection: Sendable {
@@ -35,16 +36,28 @@ struct ImageCollection: Sendable {
   }
 
   /// The ids to remove: least recently used first, until enough is free.
-  ///
-  /// An image without a digest among its names was brought in from a file; no registry may have
-  /// it, so it stays.
   func surplus(_ images: [Image], disk: Disk, seconds: Int64) -> [String] {
     guard disk.capacityBytes > 0 else { return [] }
     let used = disk.capacityBytes - disk.availableBytes
     guard used >= disk.capacityBytes / 100 * Self.highPercent else { return [] }
     var missing = used - disk.capacityBytes / 100 * Self.lowPercent
-    let candidates = images.filter { image in
-      guard !image.repoDigests.isEmpty, let use = uses[image.id] else { return false }
+    var result: [String] = []
+    for image in removable(images, seconds: seconds) where missing > 0 {
+      result.append(image.id)
+      missing -= Int64(clamping: image.size)
+    }
+    return result
+  }
+
+  /// The unused images that may be removed, least recently used first.
+  ///
+  /// An image without a digest among its names was brought in from a file; no registry may have
+  /// it, so it stays. So do pinned images and the pause image, which containerd 1.6 does not pin.
+  func removable(_ images: [Image], seconds: Int64) -> [Image] {
+    images.filter { image in
+      guard !image.pinned, !image.repoTags.contains(NodeRuntime.sandboxImage),
+        !image.repoDigests.isEmpty, let use = uses[image.id]
+      else { return false }
       return use.usedAt < seconds && seconds - use.seenAt >= Self.minimumAgeSeconds
     }
     .sorted { first, second in
@@ -52,11 +65,5 @@ struct ImageCollection: Sendable {
       return (one?.usedAt ?? 0, one?.seenAt ?? 0, first.id)
         < (other?.usedAt ?? 0, other?.seenAt ?? 0, second.id)
     }
-    var result: [String] = []
-    for image in candidates where missing > 0 {
-      result.append(image.id)
-      missing -= Int64(clamping: image.size)
-    }
-    return result
   }
 }

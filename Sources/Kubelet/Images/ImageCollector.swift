@@ -2,21 +2,24 @@ import ContainerRuntime
 import Logging
 
 /// Makes room on the disk of the node's images.
-struct ImageCollector: Sendable {
-  var runtime: any RuntimeService
-  var logger: Logger
+actor ImageCollector {
+  private let runtime: any RuntimeService
+  private let logger: Logger
+  private let start = ContinuousClock.now
+  private var collection = ImageCollection()
 
   static let periodSeconds = 60
 
+  init(runtime: any RuntimeService, logger: Logger) {
+    self.runtime = runtime
+    self.logger = logger
+  }
+
   /// Runs until cancelled.
   func run() async {
-    var collection = ImageCollection()
-    let start = ContinuousClock.now
     while !Task.isCancelled {
       do {
-        // Counted from 1, since 0 stands for never.
-        try await collect(
-          &collection, seconds: (ContinuousClock.now - start).components.seconds + 1)
+        try await collect()
       } catch {
         logger.debug("image garbage collection failed: \(error)")
       }
@@ -24,7 +27,23 @@ struct ImageCollector: Sendable {
     }
   }
 
-  private func collect(_ collection: inout ImageCollection, seconds: Int64) async throws {
+  /// Removes every unused image, to relieve disk pressure. Returns how many were removed.
+  func removeUnused() async -> Int {
+    guard let (images, seconds) = try? await observe() else { return 0 }
+    return await remove(collection.removable(images, seconds: seconds).map(\.id), of: images)
+  }
+
+  private func collect() async throws {
+    let (images, seconds) = try await observe()
+    guard let folder = try await runtime.imageFolder(), let usage = FilesystemUsage.read(folder)
+    else { return }
+    let disk = ImageCollection.Disk(
+      capacityBytes: Int64(clamping: usage.capacityBytes),
+      availableBytes: Int64(clamping: usage.availableBytes))
+    _ = await remove(collection.surplus(images, disk: disk, seconds: seconds), of: images)
+  }
+
+  private func observe() async throws -> (images: [Image], seconds: Int64) {
     let images = try await runtime.listImages()
     let containers = try await runtime.listContainers(podUID: nil)
     let inUse = Set(
@@ -33,20 +52,24 @@ struct ImageCollector: Sendable {
         return [container.image.image, container.imageRef]
           + volumes.split(separator: ",").map(String.init)
       })
+    // Counted from 1, since 0 stands for never.
+    let seconds = (ContinuousClock.now - start).components.seconds + 1
     collection.observe(images, inUse: inUse, seconds: seconds)
-    guard let folder = try await runtime.imageFolder(), let usage = FilesystemUsage.read(folder)
-    else { return }
-    let disk = ImageCollection.Disk(
-      capacityBytes: Int64(clamping: usage.capacityBytes),
-      availableBytes: Int64(clamping: usage.availableBytes))
-    for id in collection.surplus(images, disk: disk, seconds: seconds) {
+    return (images, seconds)
+  }
+
+  private func remove(_ ids: [String], of images: [Image]) async -> Int {
+    var removed = 0
+    for id in ids {
       let names = images.first { $0.id == id }?.repoTags ?? []
       logger.info("removing unused image \(names.first ?? id) to free disk space")
       do {
         try await runtime.removeImage(id)
+        removed += 1
       } catch {
         logger.warning("cannot remove image \(names.first ?? id): \(error)")
       }
     }
+    return removed
   }
 }

@@ -21,7 +21,8 @@ struct ContainerLog: Sendable {
 
   // MARK: Splitting
 
-  /// Begins a new file when the present one is large, and removes the oldest of too many.
+  /// Begins a new file when the present one is large, and removes the oldest of too many. Recreates
+  /// a file that was deleted, since the runtime would go on writing to the unlinked one.
   ///
   /// - Parameter reopen: has the runtime write to the path anew.
   func rotate(
@@ -29,7 +30,13 @@ struct ContainerLog: Sendable {
     reopen: @Sendable () async throws -> Void
   ) async throws {
     var status = stat()
-    guard stat(path, &status) == 0, Int64(status.st_size) >= maximumBytes else { return }
+    guard stat(path, &status) == 0 else {
+      guard errno == ENOENT, !path.isEmpty else { return }
+      try FileManager.default.createDirectory(
+        atPath: (path as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
+      return try await reopen()
+    }
+    guard Int64(status.st_size) >= maximumBytes else { return }
     for old in files.dropLast().dropLast(Self.maximumFiles - 2) { unlink(old) }
     let time = now.rfc3339().filter { $0 != "-" && $0 != ":" && $0 != "Z" }
     let old = "\(path).\(time.replacing("T", with: "-"))"

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 import Glibc
 import JSONDocument
@@ -16,8 +17,7 @@ struct MachineFacts: Sendable, Hashable {
 
   static func read(storagePath: String) -> MachineFacts {
     func text(_ path: String) -> String {
-      (try? String(contentsOfFile: path, encoding: .utf8))?
-        .trimmingCharacters(in: .whitespacesAndNewlines) ?? ""
+      KernelFile.text(path).trimmingCharacters(in: .whitespacesAndNewlines)
     }
     var memory: Int64 = 0
     for line in text("/proc/meminfo").split(separator: "\n") where line.hasPrefix("MemTotal:") {
@@ -54,6 +54,7 @@ struct NodeObject: Sendable {
   /// Nil: ready; otherwise why not.
   var problem: String?
   var images: JSONValue = []
+  var pressure: Set<PressureCondition> = []
   var now: Timestamp
 
   static var architecture: String {
@@ -119,6 +120,9 @@ struct NodeObject: Sendable {
       resources[key] = .string(value)
     }
     var allocatable = resources
+    for (key, amount) in NodeAllocatable(facts: facts, configuration: configuration).resources {
+      allocatable[key] = .string(amount.description)
+    }
     for (key, value) in ExtendedResources.changes(of: old) { allocatable[key] = value }
     let conditions = conditions(old)
     let own = Set(conditions.map { $0["type"] })
@@ -151,12 +155,12 @@ struct NodeObject: Sendable {
 
   private func conditions(_ old: JSONValue?) -> [JSONValue] {
     let isReady = problem == nil
-    return [
-      condition(
-        "MemoryPressure", "False", "KubeletHasSufficientMemory",
-        "kubelet has sufficient memory available", old),
-      condition(
-        "DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure", old),
+    let pressures = PressureCondition.allCases.map { type in
+      let isTrue = pressure.contains(type)
+      let (reason, message) = type.explanation(isTrue: isTrue)
+      return condition(type.rawValue, isTrue ? "True" : "False", reason, message, old)
+    }
+    return pressures + [
       condition(
         "PIDPressure", "False", "KubeletHasSufficientPID",
         "kubelet has sufficient PID available", old),

@@ -10,6 +10,8 @@ struct NodeReporter: Sendable {
   var client: any KubernetesClient
   var runtime: any RuntimeService
   var facts: MachineFacts
+  var sandboxCheck: SandboxCheck
+  var pressure: PressureMonitor
   /// The Node as it was last seen; nil before that.
   var knownNode: @Sendable () -> JSONValue? = { nil }
   var logger: Logger
@@ -26,10 +28,14 @@ struct NodeReporter: Sendable {
       let version = try await runtime.version()
       node.runtimeVersion = "\(version.name)://\(version.version)"
       node.problem = try await runtime.readiness()
+      if node.problem == nil { node.problem = await sandboxCheck.failure() }
       node.images = NodeImages.status(try await runtime.listImages())
     } catch {
       node.problem = "the container runtime is not responding: \(error)"
     }
+    node.pressure = pressure.observe().conditions
+    // The calls above can take seconds.
+    node.now = .now
     return node
   }
 
@@ -100,12 +106,13 @@ struct NodeReporter: Sendable {
   }
 
   private func keepStatus() async {
-    var written: (problem: String?, images: JSONValue, time: ContinuousClock.Instant)?
+    var written: (node: NodeObject, time: ContinuousClock.Instant)?
     while !Task.isCancelled {
       try? await Task.sleep(for: .seconds(2))
       if Task.isCancelled { return }
       let node = await node()
-      if let written, written.problem == node.problem, written.images == node.images,
+      if let written, written.node.problem == node.problem, written.node.images == node.images,
+        written.node.pressure == node.pressure,
         ExtendedResources.changes(of: knownNode()?["status"]).isEmpty,
         ContinuousClock.now - written.time < .seconds(Self.statusSeconds)
       {
@@ -113,7 +120,7 @@ struct NodeReporter: Sendable {
       }
       do {
         try await writeStatus(node)
-        written = (node.problem, node.images, .now)
+        written = (node, .now)
       } catch let status as APIStatus where status.code == 404 {
         await register()
       } catch {

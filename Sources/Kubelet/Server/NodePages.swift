@@ -2,11 +2,13 @@ import ClusterDNS
 import JSONDocument
 import KubernetesAPI
 import MetricFamilies
+import PodNetwork
 
 /// Writes the pages about the node.
 struct NodePages: Sendable {
   var configuration: KubeletConfiguration
   var facts: MachineFacts
+  var cgroups: NodeCgroups
   var sampler: UsageSampler
   /// Those that are bound to the node.
   var pods: @Sendable () -> [JSONValue]
@@ -18,16 +20,23 @@ struct NodePages: Sendable {
       return try await sampler.report(withRates: true).summary(isShort: isShort).text
     case .resourceMetrics: return try await sampler.report(withRates: false).resourceMetrics
     case .containerMetrics:
-      let root = configuration.cgroupRoot
+      let classes = Dictionary(
+        pods().map(PodSpecification.init).map { ($0.view.uid, QOSClass($0)) },
+        uniquingKeysWith: { first, _ in first })
       return try await sampler.report(withRates: false)
-        .containerMetrics(facts) { PodCgroup(root: root, uid: $0).path }
+        .containerMetrics(facts, driver: cgroups.driver) {
+          cgroups.cgroup(ofPod: $0, classes[$0] ?? .burstable).directory
+        }
     case .probeMetrics: return ProbeCount.metrics(await probes())
     case .agentMetrics:
       let report = try await sampler.report(withRates: false)
       return AgentMetrics(
         report: report, process: ProcessUsage.read().families, desiredPods: pods().count
       ).text
-    case .configuration: return (["kubeletconfig": configuration.upstream] as JSONValue).text
+    case .configuration:
+      var settings = configuration.upstream
+      settings["cgroupDriver"] = .string(cgroups.driver.rawValue)
+      return (["kubeletconfig": settings] as JSONValue).text
     case .pods: return Self.list(pods()).text
     case .runningPods: return Self.list(try await running()).text
     }
@@ -80,8 +89,11 @@ extension KubeletConfiguration {
       "imageMinimumGCAge": .string("\(ImageCollection.minimumAgeSeconds / 60)m0s"),
       "imageGCHighThresholdPercent": .int(ImageCollection.highPercent),
       "imageGCLowThresholdPercent": .int(ImageCollection.lowPercent),
-      "volumeStatsAggPeriod": "1m0s", "cgroupRoot": .string(cgroupRoot), "cgroupsPerQOS": false,
-      "cgroupDriver": "cgroupfs", "cpuManagerPolicy": "none", "memoryManagerPolicy": "None",
+      "volumeStatsAggPeriod": "1m0s", "cgroupRoot": .string(cgroupRoot), "cgroupsPerQOS": true,
+      "evictionHard": Self.object(evictionThresholds.upstream),
+      "systemReserved": Self.object(systemReserved.amounts.mapValues(\.description)),
+      "kubeReserved": Self.object(kubeReserved.amounts.mapValues(\.description)),
+      "cpuManagerPolicy": "none", "memoryManagerPolicy": "None",
       "topologyManagerPolicy": "none", "maxPods": JSONValue(maximumPods), "podPidsLimit": -1,
       "podCIDR": .string(podRange), "resolvConf": .string(resolverPath),
       "cpuCFSQuota": true, "cpuCFSQuotaPeriod": "100ms",
@@ -94,5 +106,9 @@ extension KubeletConfiguration {
       "containerLogMaxFiles": JSONValue(ContainerLog.maximumFiles),
       "containerLogMonitorInterval": .string("\(PodManager.logSeconds)s"),
     ]
+  }
+
+  private static func object(_ values: [String: String]) -> JSONValue {
+    .object(JSONObject(values.sorted { $0.key < $1.key }.map { ($0.key, .string($0.value)) }))
   }
 }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import JSONDocument
 import KubernetesAPI
 
@@ -13,6 +14,11 @@ struct NetworkUsage: Sendable, Hashable {
   var name: String
   var received = Direction()
   var sent = Direction()
+
+  /// Reads the interfaces in the network namespace of a process.
+  static func read(process: String = "self") -> [NetworkUsage] {
+    interfaces(KernelFile.text("/proc/\(process)/net/dev"))
+  }
 
   /// - Parameter text: of /proc/net/dev, as proc(5) describes it. Without the loopback device.
   static func interfaces(_ text: String) -> [NetworkUsage] {

@@ -1,5 +1,6 @@
 import KubernetesAPI
 import MetricFamilies
+import PodNetwork
 
 /// `/metrics/resource` and `/metrics/cadvisor`. Names and labels are upstream's: dashboards ask for them.
 extension UsageReport {
@@ -71,7 +72,9 @@ extension UsageReport {
   }
 
   /// - Parameter cgroup: of a pod, by its UID.
-  func containerMetrics(_ facts: MachineFacts, cgroup: (String) -> String) -> String {
+  func containerMetrics(
+    _ facts: MachineFacts, driver: CgroupDriver = .cgroupfs, cgroup: (String) -> String
+  ) -> String {
     var families: [MetricFamily] = []
     func labels(_ id: String, _ container: UsageSnapshot.Container?, pod: Bool = false) -> Labels {
       [
@@ -97,7 +100,8 @@ extension UsageReport {
     addUsage(groups, to: &families)
     addNetwork(network, to: &families)
     let containers = snapshot.sorted.map { container in
-      (labels("\(cgroup(container.podUID))/\(container.id)", container), container)
+      let name = driver.directoryName(ofContainer: container.id)
+      return (labels("\(cgroup(container.podUID))/\(name)", container), container)
     }
     addContainers(containers, to: &families)
     Self.addMachine(facts, to: &families)

@@ -1,3 +1,4 @@
+import ChildProcesses
 import ContainerRuntime
 import Foundation
 import JSONDocument
@@ -59,32 +60,28 @@ actor UsageSampler {
             inodes: stats.writableLayer.inodesUsed.value) : nil)
     }
     let now = Timestamp.now
-    let interfaces = NetworkUsage.interfaces(Self.text("/proc/net/dev"))
+    let interfaces = NetworkUsage.read()
     let (disk, images) = (await disk.usage(), try? await runtime.imageFolder())
     let imageBytes = (try? await runtime.listImages())?.reduce(0) { $0 &+ $1.size } ?? 0
     return UsageSnapshot(
       time: now,
       node: MachineUsage.usage(
-        stat: Self.text("/proc/stat"), meminfo: Self.text("/proc/meminfo"),
-        vmstat: Self.text("/proc/vmstat"),
+        stat: KernelFile.text("/proc/stat"), meminfo: KernelFile.text("/proc/meminfo"),
+        vmstat: KernelFile.text("/proc/vmstat"),
         ticksPerSecond: UInt64(max(1, sysconf(Int32(_SC_CLK_TCK)))), now: now),
       containers: containers, pods: facts(interfaces, disk),
       machine: MachineUsage.machine(
-        stat: Self.text("/proc/stat"), meminfo: Self.text("/proc/meminfo"),
-        loadavg: Self.text("/proc/loadavg"), pidMax: Self.text("/proc/sys/kernel/pid_max"),
+        stat: KernelFile.text("/proc/stat"), meminfo: KernelFile.text("/proc/meminfo"),
+        loadavg: KernelFile.text("/proc/loadavg"), pidMax: KernelFile.text("/proc/sys/kernel/pid_max"),
         network: interfaces, filesystem: .read(configuration.rootDirectory),
         imageFilesystem: .read(images.flatMap(\.self) ?? ""), imageBytes: imageBytes))
-  }
-
-  private static func text(_ path: String) -> String {
-    (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
   }
 
   /// What is known of pods beside their containers.
   private func facts(_ interfaces: [NetworkUsage], _ disk: [String: DiskSurvey.Pod])
     -> [String: UsageSnapshot.Pod]
   {
-    let routes = NetworkUsage.hostRoutes(Self.text("/proc/net/route"))
+    let routes = NetworkUsage.hostRoutes(KernelFile.text("/proc/net/route"))
     var result: [String: UsageSnapshot.Pod] = [:]
     for pod in pods().map(PodView.init) {
       let device = pod.hostNetwork ? nil : routes[pod.podIP]

@@ -1,26 +1,32 @@
+import ChildProcesses
 import Foundation
 import Glibc
+import PodNetwork
 
-/// A pod's own cgroup, below which the runtime makes those of its containers. The runtime neither
-/// bounds it nor takes it away.
-struct PodCgroup: Sendable {
-  private static let base = "/sys/fs/cgroup"
+/// The cgroup of a pod or of a group of pods. The runtime creates it, but neither limits nor
+/// removes it.
+struct PodCgroup: Sendable, Hashable {
+  private static let base = CgroupDriver.mountPoint
 
-  /// Below the base of each hierarchy.
+  /// The driver-independent path.
   var path: String
+  var driver: CgroupDriver
 
-  init(root: String, uid: String) { path = "\(root)/pod\(uid)" }
+  /// Below the base of each hierarchy; also a sandbox's `cgroup_parent`.
+  var directory: String { driver.directory(of: path) }
 
-  static var isUnified: Bool { access("\(base)/cgroup.controllers", F_OK) == 0 }
+  var exists: Bool { access(file("cpu", "cgroup.procs"), F_OK) == 0 }
+
+  static var isUnified: Bool { CgroupDriver.isUnified }
 
   /// With separate hierarchies one may be named after several controllers.
   private func file(_ controller: String, _ name: String) -> String {
-    if Self.isUnified { return "\(Self.base)\(path)/\(name)" }
-    return "\(Self.base)/\(controller)\(path)/\(name)"
+    if Self.isUnified { return "\(Self.base)\(directory)/\(name)" }
+    return "\(Self.base)/\(controller)\(directory)/\(name)"
   }
 
   private func read(_ controller: String, _ name: String) -> String? {
-    FileManager.default.contents(atPath: file(controller, name)).map {
+    KernelFile.read(file(controller, name)).map {
       String(decoding: $0, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
     }
   }
@@ -67,8 +73,33 @@ struct PodCgroup: Sendable {
     return result
   }
 
+  /// Applies limits that differ from the present ones; does nothing if the cgroup does not exist.
+  func hold(to wanted: ContainerResources) async throws(PodError) {
+    guard exists, resources() != Self.readBack(wanted) else { return }
+    if driver == .systemd {
+      // systemd overwrites the files of its units, for example on `daemon-reload`.
+      do {
+        try await SystemdSlice(path: path).setProperties(Self.systemdProperties(wanted))
+      } catch {
+        throw PodError("ResizeError", "\(error)")
+      }
+    }
+    try write(wanted)
+  }
+
+  /// systemd stores a quota in whole percent of a CPU, so it is rounded up here. `write` then sets
+  /// the exact value.
+  static func systemdProperties(_ wanted: ContainerResources) -> [String] {
+    let (percent, memory) = ((wanted.cpuLimitMilli + 9) / 10, wanted.memoryLimitBytes)
+    return [
+      "CPUWeight=\(weight(shares: wanted.cpuShares))",
+      "CPUQuota=\(percent == 0 ? "" : "\(percent)%")",
+      "MemoryMax=\(memory == 0 ? "infinity" : String(memory))",
+    ]
+  }
+
   /// Writes what differs.
-  func hold(to wanted: ContainerResources) throws(PodError) {
+  private func write(_ wanted: ContainerResources) throws(PodError) {
     guard let current = resources() else { return }
     let (quota, memory) = (wanted.cpuQuotaMicroseconds, wanted.memoryLimitBytes)
     let isUnified = Self.isUnified
@@ -104,23 +135,33 @@ struct PodCgroup: Sendable {
   ///
   /// - Parameter id: of a container; empty: of the whole pod.
   func memoryInUse(container id: String) -> Int64? {
-    let folder = id.isEmpty ? "" : "\(id)/"
+    let folder = id.isEmpty ? "" : "\(driver.directoryName(ofContainer: id))/"
+    return memory(in: folder, excluding: ["inactive_file"])
+  }
+
+  /// The bytes in use without any page cache; nil if the cgroup does not exist.
+  func unreclaimableMemory() -> Int64? {
+    memory(in: "", excluding: ["inactive_file", "active_file"])
+  }
+
+  private func memory(in folder: String, excluding statistics: [String]) -> Int64? {
     let usage = read(
       "memory", "\(folder)\(Self.isUnified ? "memory.current" : "memory.usage_in_bytes")")
     guard let usage = usage.flatMap({ Int64($0) }) else { return nil }
-    let name = Self.isUnified ? "inactive_file " : "total_inactive_file "
-    let cached = read("memory", "\(folder)memory.stat")?.split(separator: "\n")
-      .first { $0.hasPrefix(name) }.flatMap { Int64($0.dropFirst(name.count)) }
-    return usage - (cached ?? 0)
+    let lines = read("memory", "\(folder)memory.stat")?.split(separator: "\n") ?? []
+    return statistics.map { Self.isUnified ? "\($0) " : "total_\($0) " }.reduce(usage) { rest, name in
+      rest - (lines.first { $0.hasPrefix(name) }.flatMap { Int64($0.dropFirst(name.count)) } ?? 0)
+    }
   }
 
   // MARK: End
 
-  func remove() {
+  func remove() async {
+    if driver == .systemd { await OwnThread.value { SystemdSlice(path: path).remove() } }
     let hierarchies = (try? FileManager.default.contentsOfDirectory(atPath: Self.base)) ?? []
     for hierarchy in [""] + hierarchies {
       // Fails where there is none, or where something still runs: then it is not ours to end.
-      rmdir("\(Self.base)/\(hierarchy)\(path)")
+      rmdir("\(Self.base)/\(hierarchy)\(directory)")
     }
   }
 }

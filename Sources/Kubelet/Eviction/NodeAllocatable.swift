@@ -1,0 +1,87 @@
+import KubernetesAPI
+
+/// An invalid kubelet setting.
+public struct KubeletSettingError: Error, Sendable, CustomStringConvertible {
+  /// The cause, and what to write instead.
+  public let description: String
+
+  init(_ description: String) { self.description = description }
+}
+
+/// Resources kept free for processes outside pods, as in `cpu=100m,memory=256Mi`.
+public struct ResourceReservation: Sendable, Hashable {
+  static let resources: [String] = ["cpu", "memory", "ephemeral-storage"]
+
+  private(set) var amounts: [String: Quantity] = [:]
+
+  /// Parses a comma-separated list; an empty one reserves nothing.
+  public init(parsing text: String) throws(KubeletSettingError) {
+    for entry in text.split(separator: ",") {
+      let parts = entry.filter { $0 != " " }.split(separator: "=", omittingEmptySubsequences: false)
+      guard parts.count == 2, let amount = Quantity(parsing: String(parts[1])), !amount.isNegative
+      else {
+        throw KubeletSettingError("'\(entry)' is not of the form RESOURCE=QUANTITY, as in cpu=100m")
+      }
+      guard Self.resources.contains(String(parts[0])) else {
+        throw KubeletSettingError(
+          "cannot reserve '\(parts[0])'; use one of \(Self.resources.joined(separator: ", "))")
+      }
+      amounts[String(parts[0])] = amount
+    }
+  }
+
+  /// Creates an empty reservation.
+  public init() {}
+}
+
+/// The share of a node that pods may request: capacity less reservations and eviction thresholds.
+struct NodeAllocatable: Sendable {
+  /// Capacity less reservations, which the cgroup of all pods enforces.
+  struct PodCapacity: Sendable, Hashable {
+    var milliCPU: Int64
+    /// Nil if no memory is reserved; the cgroup has no limit then.
+    var memoryBytes: Int64?
+  }
+
+  let capacity: [String: Quantity]
+  /// The Node's `status.allocatable`; never negative.
+  let resources: [String: Quantity]
+  let podCapacity: PodCapacity
+  private let reserved: [String: Quantity]
+
+  init(facts: MachineFacts, configuration: KubeletConfiguration) {
+    let capacity = facts.resources(maximumPods: configuration.maximumPods)
+      .compactMapValues { Quantity(parsing: $0) }
+    let reserved = configuration.systemReserved.amounts.merging(
+      configuration.kubeReserved.amounts, uniquingKeysWith: +)
+    func unreserved(_ name: String) -> Quantity {
+      max((capacity[name] ?? .zero) - (reserved[name] ?? .zero), .zero)
+    }
+    var resources = capacity
+    resources["cpu"] = unreserved("cpu")
+    for (name, signal) in [("memory", EvictionSignal.memory), ("ephemeral-storage", .nodeFS)] {
+      let threshold = configuration.evictionThresholds.amount(
+        signal, capacity: capacity[name]?.value ?? 0)
+      let bytes = max(unreserved(name).value - threshold, 0)
+      resources[name] = Quantity(bytes - bytes % 1024, format: .binary)
+    }
+    self.capacity = capacity
+    self.resources = resources
+    self.reserved = reserved
+    podCapacity = PodCapacity(
+      milliCPU: unreserved("cpu").milliValue,
+      memoryBytes: reserved["memory"]?.isZero == false ? unreserved("memory").value : nil)
+  }
+
+  /// Checks that the reservations leave something for pods.
+  func validate() throws(KubeletSettingError) {
+    for name in ResourceReservation.resources {
+      guard let amount = reserved[name], !amount.isZero, resources[name]?.isZero == true else {
+        continue
+      }
+      throw KubeletSettingError(
+        "reserving \(amount) of the node's \(capacity[name] ?? .zero) \(name) leaves none for pods; "
+          + "lower kube-reserved or system-reserved")
+    }
+  }
+}

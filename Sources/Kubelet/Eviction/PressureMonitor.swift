@@ -1,0 +1,58 @@
+import ChildProcesses
+import Synchronization
+
+/// Reads the eviction signals from the kernel. Each call takes a fresh reading.
+final class PressureMonitor: Sendable {
+  private let configuration: KubeletConfiguration
+  private let cgroups: NodeCgroups
+  private let podMemoryLimit: Int64?
+  private let start: ContinuousClock.Instant = .now
+  private let history: Mutex<PressureHistory> = Mutex(PressureHistory())
+  /// A path on the runtime's image file system; nil until the runtime has reported it.
+  let imageDirectory: Mutex<String?> = Mutex(nil)
+
+  init(configuration: KubeletConfiguration, cgroups: NodeCgroups, allocatable: NodeAllocatable) {
+    self.configuration = configuration
+    self.cgroups = cgroups
+    podMemoryLimit = allocatable.podCapacity.memoryBytes
+  }
+
+  /// Returns the crossed thresholds, most urgent first, and the node conditions that are true.
+  func observe() -> (shortages: [EvictionThresholds.Shortage], conditions: Set<PressureCondition>) {
+    let shortages = configuration.evictionThresholds.shortages(observations())
+    return (shortages, history.withLock { $0.record(shortages, now: .now - start) })
+  }
+
+  private func observations() -> [EvictionSignal: EvictionSignal.Observation] {
+    var signals: [EvictionSignal: EvictionSignal.Observation] = [:]
+    signals[.memory] = Self.memory(meminfo: KernelFile.text("/proc/meminfo"))
+    if let podMemoryLimit, let used = cgroups.root.unreclaimableMemory() {
+      signals[.allocatableMemory] = .init(
+        available: podMemoryLimit - used, capacity: podMemoryLimit)
+    }
+    let fileSystems: [(path: String?, bytes: EvictionSignal, inodes: EvictionSignal)] = [
+      (configuration.rootDirectory, .nodeFS, .nodeFSInodes),
+      (imageDirectory.withLock { $0 }, .imageFS, .imageFSInodes),
+    ]
+    for fileSystem in fileSystems {
+      guard let usage = fileSystem.path.flatMap(FilesystemUsage.read) else { continue }
+      signals[fileSystem.bytes] = .init(
+        available: Int64(clamping: usage.availableBytes),
+        capacity: Int64(clamping: usage.capacityBytes))
+      signals[fileSystem.inodes] = .init(
+        available: Int64(clamping: usage.inodesFree), capacity: Int64(clamping: usage.inodes))
+    }
+    return signals
+  }
+
+  /// Reads `MemAvailable`, which counts all reclaimable page cache as free. Upstream counts the
+  /// active part as used, and so evicts pods that merely read large files.
+  static func memory(meminfo: String) -> EvictionSignal.Observation? {
+    func bytes(_ name: String) -> Int64? {
+      meminfo.split(separator: "\n").first { $0.hasPrefix("\(name):") }?
+        .split(separator: " ").dropFirst().first.flatMap { Int64($0) }.map { $0 &* 1024 }
+    }
+    guard let available = bytes("MemAvailable"), let total = bytes("MemTotal") else { return nil }
+    return .init(available: available, capacity: total)
+  }
+}
