@@ -43,6 +43,12 @@ public struct APIServerConfiguration: Sendable {
   /// Signs it, for aggregated APIs to know.
   public var frontProxyCAPath = ""
   public var disabledAdmissionPlugins: Set<String>
+  /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for a node that is not ready.
+  public var defaultNotReadyTolerationSeconds: Int64 = 300
+  /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for an unreachable node.
+  public var defaultUnreachableTolerationSeconds: Int64 = 300
+  /// Plugins that run before the built-in ones in each phase.
+  package var additionalAdmissionPlugins: [any AdmissionStage] = []
   public var allowPrivileged: Bool
   public var anonymousAuth: Bool
   /// Reads and writes in flight; watches do not count.
@@ -96,7 +102,7 @@ extension RegistryConfiguration {
     }
     self.init(
       serviceRange: range, nodePorts: configuration.nodePorts,
-      disabledAdmissionPlugins: configuration.disabledAdmissionPlugins,
+      admission: configuration.admissionChain(),
       allowPrivileged: configuration.allowPrivileged)
   }
 }

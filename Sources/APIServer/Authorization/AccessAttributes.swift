@@ -1,7 +1,7 @@
 import KubernetesAPI
 
 /// One question of authorization.
-struct AccessAttributes: Sendable, Hashable {
+package struct AccessAttributes: Sendable, Hashable {
   var user: UserInfo
   var verb: String
   /// A resource, or else a path.
@@ -56,7 +56,7 @@ struct AccessAttributes: Sendable, Hashable {
 }
 
 /// What came of a question of authorization.
-struct AccessDecision: Sendable, Hashable {
+package struct AccessDecision: Sendable, Hashable {
   var isAllowed: Bool
   /// Why; empty where there is nothing to say.
   var reason: String

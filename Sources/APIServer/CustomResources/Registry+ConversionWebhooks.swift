@@ -21,10 +21,10 @@ extension Registry {
         "conversion webhook for \(version), Kind=\(kind) failed: \(message)")
     }
     let answer: [UInt8]
-    do throws(WebhookCaller.Failure) {
-      answer = try await ask(
-        webhook.client, trusting: webhook.certificateAuthorities,
-        webhook.review(of: originals, to: apiVersion, uid: uid),
+    do throws(WebhookError) {
+      answer = try await webhooks.post(
+        webhook.review(of: originals, to: apiVersion, uid: uid), to: webhook.client,
+        trusting: webhook.certificateAuthorities,
         timeoutSeconds: ConversionWebhook.timeoutSeconds, store.current())
     } catch {
       throw failure(error.message)

@@ -22,7 +22,7 @@ extension RequestDispatcher {
     switch kind {
     case "SelfSubjectReview":
       review["metadata"] = ["creationTimestamp": .string(WallClock.now())]
-      review["status"] = ["userInfo": Self.describe(user)]
+      review["status"] = ["userInfo": user.reviewObject]
     case "SelfSubjectAccessReview":
       review["status"] = try accessStatus(review, user: user, hasSubject: false, call)
     case "SubjectAccessReview", "LocalSubjectAccessReview":
@@ -52,22 +52,8 @@ extension RequestDispatcher {
     let subject = AdmissionSubject(
       .create, call.resource, name: review.name, namespace: call.info.namespace)
     try await registry.admit(&review, subject, call.context)
-    try await registry.judge(review, old: nil, subject, call.context)
+    try await registry.validateAdmission(review, old: nil, subject, call.context)
     return review
-  }
-
-  static func describe(_ user: UserInfo) -> JSONValue {
-    var value: JSONValue = ["username": .string(user.name)]
-    if !user.uid.isEmpty { value["uid"] = .string(user.uid) }
-    if !user.groups.isEmpty { value["groups"] = .array(user.groups.map { .string($0) }) }
-    if !user.extra.isEmpty {
-      var extra = JSONObject()
-      for (key, values) in user.extra.sorted(by: { $0.key < $1.key }) {
-        extra[key] = .array(values.map { .string($0) })
-      }
-      value["extra"] = .object(extra)
-    }
-    return value
   }
 
   private func accessStatus(
@@ -125,7 +111,7 @@ extension RequestDispatcher {
       // A bootstrap token is for this server alone.
       if let joining, audiences.isEmpty || audiences.contains(tokens.defaultAudience) {
         return [
-          "authenticated": true, "user": Self.describe(joining),
+          "authenticated": true, "user": joining.reviewObject,
           "audiences": [.string(tokens.defaultAudience)],
         ]
       }
@@ -136,7 +122,7 @@ extension RequestDispatcher {
       return ["user": [:], "error": .string(error)]
     }
     return [
-      "authenticated": true, "user": Self.describe(found.user),
+      "authenticated": true, "user": found.user.reviewObject,
       "audiences": .array(found.audiences.map { .string($0) }),
     ]
   }
@@ -159,10 +145,7 @@ extension RequestDispatcher {
     try registry.checkNamespace(of: &request, info, requested: namespace)
     let subject = AdmissionSubject(
       .create, info, subresource: "token", name: name, namespace: namespace)
-    try await registry.admit(&request, subject, context) {
-      (request: inout JSONValue) throws(APIStatus) in
-      try self.registry.checkNodeToken(request, namespace: namespace, name: name, context)
-    }
+    try await registry.admit(&request, subject, context)
     let account = try await registry.get(info, namespace: namespace, name: name).value()
     guard request.uid.isEmpty || request.uid == account.uid else {
       throw .conflict(
@@ -171,7 +154,7 @@ extension RequestDispatcher {
           + "account (\(account.uid))")
     }
     try complete(&request, account)
-    try await registry.judge(request, old: nil, subject, context)
+    try await registry.validateAdmission(request, old: nil, subject, context)
     var bound: ServiceAccountTokens.BoundObject?
     var node: ServiceAccountTokens.BoundObject?
     if let reference = request.at("spec", "boundObjectRef"), reference.objectValue != nil {

@@ -9,8 +9,6 @@ enum NamespaceGuard {
 
   static func key(_ namespace: String) -> Key { Key(prefix + namespace) }
 
-  static func owns(_ key: Key) -> Bool { key.hasPrefix(Key(prefix)) }
-
   /// Returns the mutation that makes in-flight creates check the namespace again.
   static func touch(_ namespace: String) -> Mutation {
     .put(key: key(namespace), value: Array("{}".utf8), revisionOffset: nil)

@@ -14,9 +14,9 @@ extension Registry {
     _ plan: inout WritePlan, _ info: ResourceInfo, allocator: (any ResourceAllocator)?,
     old: JSONValue?, _ context: RequestContext
   ) async throws(APIStatus) -> StoredObject {
-    guard !context.dryRun, let namespace = plan.quotaDemand?.new.namespace,
-      !quotas(namespace: namespace).isEmpty
-    else { return try await commitInTurn(&plan, info, allocator, old: old, context) }
+    guard let namespace = plan.admission?.queue else {
+      return try await commitInTurn(&plan, info, allocator, old: old, context)
+    }
     var counted = plan
     return try await queues.run(namespace) { () async throws(APIStatus) -> StoredObject in
       try await self.commitInTurn(&counted, info, allocator, old: old, context)
@@ -27,10 +27,15 @@ extension Registry {
     _ plan: inout WritePlan, _ info: ResourceInfo, _ allocator: (any ResourceAllocator)?,
     old: JSONValue?, _ context: RequestContext
   ) async throws(APIStatus) -> StoredObject {
+    var contentionError: APIStatus?
     for _ in 0..<64 {
       var attempt = plan
-      if let guardCompare = plan.guardCompare { attempt.compares.append(guardCompare) }
-      if let demand = plan.quotaDemand { try count(demand, in: &attempt, info) }
+      let additions = try await plan.admission?.additions(writing: plan.key)
+      if let additions {
+        attempt.compares += additions.compares
+        attempt.mutations += additions.mutations
+        contentionError = additions.contentionError
+      }
       if plan.carriesResourceVersion, !context.dryRun {
         throw .withoutReason("resourceVersion should not be set on objects to be created")
       }
@@ -72,23 +77,15 @@ extension Registry {
             for: &plan.object, old: old, dryRun: false, in: self)
           continue
         }
-        if key != plan.key, NamespaceGuard.owns(key) || Self.isQuota(key) {
+        if key != plan.key, additions?.covers(key) == true {
           // The namespace's rules changed meanwhile, or another write was counted first.
           try await barrier()
-          if plan.guardCompare != nil {
-            plan.guardCompare = try await namespaceGuard(
-              info, namespace: plan.object.namespace, name: plan.object.name)
-          }
           continue
         }
         throw conflict(info, plan: attempt, key: key, actual: actual)
       }
     }
-    if plan.quotaDemand != nil, allocator == nil {
-      throw .conflict(
-        GroupVersionResource(resource: "resourcequotas"), name: plan.object.namespace,
-        APIStatus.modified)
-    }
+    if let contentionError, allocator == nil { throw contentionError }
     throw .internalError("cannot allocate an address because of concurrent allocations; try again")
   }
 

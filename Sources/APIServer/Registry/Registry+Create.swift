@@ -55,8 +55,6 @@ extension Registry {
     var managedFields: JSONValue?
     var cachedSpec: CachedSpec?
     var subject: AdmissionSubject
-    /// The compare that holds while the namespace is unchanged.
-    var guardCompare: Compare?
   }
 
   /// Applies defaults and mutating admission.
@@ -64,23 +62,20 @@ extension Registry {
     _ object: JSONValue, namespace: String?, _ write: WriteRequest, isApply: Bool
   ) async throws(APIStatus) -> AdmittedObject {
     var object = object
-    let subject = AdmissionSubject(.create, write.info, name: object.name, namespace: namespace)
-    let guardCompare = try await namespaceGuard(
-      write.info, namespace: namespace, name: object.shownName)
+    var subject = AdmissionSubject(.create, write.info, name: object.name, namespace: namespace)
     let sent = object.at("metadata", "managedFields")
     object.dropSystemMetadata()
     let cachedSpec = write.strategy.cachedSpec(of: object, in: self)
+    subject.podTemplate = cachedSpec
     applyDefaults(to: &object, write.info, cachedSpec)
     var managedFields =
       isApply ? sent : managedFieldsOfCreation(object, sent: sent, write, cachedSpec)
     let defaulted = object
     let mutators = try mutators(of: subject)
     if mutators != nil { object.set(managedFields, at: "metadata", "managedFields") }
-    try await mutate(
-      &object, old: nil, subject, by: mutators, write.context
-    ) { (object: inout JSONValue) async throws(APIStatus) in
-      if mutators != nil { try self.checkNamespace(of: &object, write.info, requested: namespace) }
-      try await self.admitCreate(&object, write.info, write.context, cachedSpec)
+    try await mutate(&object, old: nil, subject, by: mutators, write.context) {
+      (object: inout JSONValue) throws(APIStatus) in
+      try self.checkNamespace(of: &object, write.info, requested: namespace)
     }
     if mutators != nil {
       try checkNamespace(of: &object, write.info, requested: namespace)
@@ -90,8 +85,7 @@ extension Registry {
     }
     return AdmittedObject(
       object: object, defaulted: defaulted, managedFields: managedFields,
-      cachedSpec: cachedSpec?.applies(to: object) == true ? cachedSpec : nil, subject: subject,
-      guardCompare: guardCompare)
+      cachedSpec: cachedSpec?.applies(to: object) == true ? cachedSpec : nil, subject: subject)
   }
 
   /// Prepares, validates and commits an admitted object that has its final name.
@@ -114,15 +108,14 @@ extension Registry {
     var subject = new.subject
     subject.name = object.name
     if isCreateOnUpdate { try authorizeCreateOnUpdate(subject, write.context.user) }
-    try await validateCreate(object, subject, write.context)
+    try await validateAdmission(object, old: nil, subject, write.context)
     write.strategy.prepareForStorage(&object)
     if !isSpecValid, warnings.isEmpty { new.cachedSpec?.noteValid(object) }
 
     let key = key(write.info, namespace: namespace, name: object.name)
     var plan = WritePlan(
       key: key, object: object, compares: [Compare(key: key, revision: 0)], verb: "create",
-      guardCompare: new.guardCompare,
-      quotaDemand: quotaDemand(object, old: nil, write.info, subresource: ""),
+      admission: admissionCommit(object, old: nil, subject, write.context),
       allocated: allocated ?? [],
       carriesResourceVersion: Revision(object.resourceVersion) ?? 0 != 0)
     try write.strategy.extend(&plan, write)

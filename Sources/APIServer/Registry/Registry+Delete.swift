@@ -72,7 +72,7 @@ extension Registry {
       if traits.contains(.deletesByUID) {
         subject.options?.set(.string(old.uid), at: "preconditions", "uid")
       }
-      try await validateDelete(old, subject, context)
+      try await admitDeletion(of: old, subject, context)
     }
     let deletion = Deletion(
       traits: traits, propagationPolicy: options.propagationPolicy, gracePeriod: grace,

@@ -62,6 +62,8 @@ extension Registry {
       registry: self, info: info, strategy: info.strategy, context: context, requestName: name,
       subresource: subresource, isPatch: verb == "patch" || isApply)
     let rules = write.strategy.subresource(subresource, of: info)
+    let subject = AdmissionSubject(
+      .update, info, subresource: subresource, name: name, namespace: namespace)
     var failure: APIStatus = .conflict(info.gvr, name: name, APIStatus.modified)
     var isFresh = false
     var attempt = 0
@@ -83,7 +85,7 @@ extension Registry {
         // A patch leaves most of the object alone; so do most who send all of it.
         if verb != "patch" { sent.share(with: old) }
         new = try await changed(
-          old, revision: entry.modRevision, sent: &sent, rules, write, isApply: isApply,
+          old, revision: entry.modRevision, sent: &sent, rules, write, subject, isApply: isApply,
           allocated: &allocated)
       } catch {
         if !isFresh {
@@ -110,7 +112,8 @@ extension Registry {
         var plan = WritePlan(
           key: key, object: new, compares: [Compare(key: key, revision: entry.modRevision)],
           verb: verb, subresource: subresource,
-          quotaDemand: quotaDemand(new, old: old, info, subresource: subresource),
+          admission: context.isPartOfAdmitted
+            ? nil : admissionCommit(new, old: old, subject, context),
           allocated: allocated)
         try write.strategy.extend(&plan, write)
         plan.object = try await storedForm(new, info)
@@ -166,7 +169,7 @@ extension Registry {
   ///   - allocated: Receives the keys of the values that the allocator chose.
   private func changed(
     _ old: JSONValue, revision: Revision, sent: inout JSONValue, _ rules: Subresource,
-    _ write: WriteRequest, isApply: Bool, allocated: inout Set<Key>
+    _ write: WriteRequest, _ subject: AdmissionSubject, isApply: Bool, allocated: inout Set<Key>
   ) async throws(APIStatus) -> JSONValue {
     let (strategy, subresource) = (write.strategy, write.subresource)
     var new = try prepared(sent, old: old, rules, write)
@@ -179,9 +182,6 @@ extension Registry {
       tracked = .null  // So that the object is edited in place.
     }
     new.set(managedFields, at: "metadata", "managedFields")
-    let subject = AdmissionSubject(
-      .update, write.info, subresource: subresource, name: write.requestName,
-      namespace: old.namespace)
     if !write.context.isPartOfAdmitted {
       try await admit(&new, sent: &sent, old: old, rules, write, subject)
     }
@@ -207,8 +207,13 @@ extension Registry {
       default: []
       }
     for warning in warnings { write.context.warnings.add(warning) }
-    if !write.context.isPartOfAdmitted {
-      try await validateUpdate(new, old: old, subject, write.context)
+    guard !write.context.isPartOfAdmitted else { return new }
+    if rules.handler == .scale {
+      try await validateAdmission(
+        try Scale.of(new, write.info, needsReplicas: false),
+        old: try Scale.of(old, write.info, needsReplicas: false), subject, write.context)
+    } else {
+      try await validateAdmission(new, old: old, subject, write.context)
     }
     return new
   }
@@ -222,10 +227,9 @@ extension Registry {
     _ new: inout JSONValue, sent: inout JSONValue, old: JSONValue, _ rules: Subresource,
     _ write: WriteRequest, _ subject: AdmissionSubject
   ) async throws(APIStatus) {
-    let (subresource, context) = (write.subresource, write.context)
+    let context = write.context
     guard let mutators = try mutators(of: subject) else {
-      try checkNodeRestriction(sentStatus: sent, old: old, write)
-      return try admitUpdate(&new, old: old, write.info, subresource: subresource, context)
+      return try await mutate(&new, old: old, sent: sent, subject, by: nil, context)
     }
     let info = write.info
     let isScale = rules.handler == .scale
@@ -236,11 +240,7 @@ extension Registry {
     let before = shown
     try await mutate(
       &shown, old: isScale ? try Scale.withOwners(of: old, info) : old, subject, by: mutators,
-      context
-    ) { (object: inout JSONValue) throws(APIStatus) in
-      guard !isScale else { return }
-      try self.admitUpdate(&object, old: old, info, subresource: subresource, context)
-    }
+      context)
     guard shown != before else { return }
     var managedFields = new.at("metadata", "managedFields")
     if isScale {

@@ -19,9 +19,8 @@ public final class Registry: Sendable {
   let batches = SharedBatches()
   let pacers = WatchPacers()
   let snapshots = SnapshotCache()
-  let policies = PolicyCache()
   let podSpecs = PodSpecs()
-  let webhookCaller: WebhookCaller
+  let webhooks: any WebhookTransport
   let clock: @Sendable () -> UInt64
   /// Whom admission asks what callers may do; nil: they may do everything.
   let access: Authorizer?
@@ -46,7 +45,7 @@ public final class Registry: Sendable {
     self.configuration = configuration
     self.loops = loops
     self.logger = logger
-    webhookCaller = WebhookCaller(group: loops)
+    webhooks = WebhookCaller(group: loops)
     catalogue = .shared
     customResources = CustomResources(store: store, logger: logger)
     aggregated = AggregatedAPIs(store: store)
@@ -141,22 +140,20 @@ public struct RegistryConfiguration: Sendable {
   /// The range of cluster IPs, e.g. 10.96.0.0/16.
   public var serviceRange: AddressRange
   public var nodePorts: ClosedRange<Int>
-  public var disabledAdmissionPlugins: Set<String>
+  package var admission: AdmissionChain
   public var allowPrivileged: Bool
   /// How long a read or write waits for a leader.
   public var storeTimeoutMilliseconds: Int
 
-  public init(
+  package init(
     serviceRange: AddressRange, nodePorts: ClosedRange<Int> = 30000...32767,
-    disabledAdmissionPlugins: Set<String> = [], allowPrivileged: Bool = true,
+    admission: AdmissionChain, allowPrivileged: Bool = true,
     storeTimeoutMilliseconds: Int = 10_000
   ) {
     self.serviceRange = serviceRange
     self.nodePorts = nodePorts
-    self.disabledAdmissionPlugins = disabledAdmissionPlugins
+    self.admission = admission
     self.allowPrivileged = allowPrivileged
     self.storeTimeoutMilliseconds = storeTimeoutMilliseconds
   }
-
-  func isEnabled(_ plugin: String) -> Bool { !disabledAdmissionPlugins.contains(plugin) }
 }

@@ -28,9 +28,8 @@ struct WritePlan {
   var mutations: [Mutation] = []
   var verb: String
   var subresource: String = ""
-  /// The compare that holds while the namespace is as it was when the write was admitted.
-  var guardCompare: Compare?
-  var quotaDemand: QuotaCheck.Demand?
+  /// The admission plugins that add to the transaction.
+  var admission: AdmissionCommit?
   /// The keys of the values that the allocator chose.
   var allocated: Set<Key> = []
   /// Whether a create carries a `resourceVersion`, which is an error after all admission.

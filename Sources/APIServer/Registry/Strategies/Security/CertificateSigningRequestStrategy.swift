@@ -18,7 +18,7 @@ final class CertificateSigningRequestStrategy: ResourceStrategy {
   func completeCreate(
     _ object: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext
   ) {
-    let user = RequestDispatcher.describe(context.user)
+    let user = context.user.reviewObject
     for field in ["username", "uid", "groups", "extra"] {
       object.set(user[field], at: "spec", field)
     }

@@ -69,7 +69,7 @@ extension Registry {
     let policyKey = Key(
       resource: info.resource.hasPrefix("mutating")
         ? "mutatingadmissionpolicies" : "validatingadmissionpolicies",
-      group: Self.policyGroup, namespace: "", name: policyName)
+      group: ResourceInfo.admissionGroup, namespace: "", name: policyName)
     var policy: JSONValue?
     if let stored = try await entry(policyKey) {
       policy = try ObjectCodec.parse(stored.value, key: policyKey)

@@ -1,0 +1,50 @@
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+
+extension WebhookCaller: WebhookTransport {
+  func post(
+    _ review: JSONValue, to client: AdmissionWebhook.Client, trusting authorities: [UInt8],
+    timeoutSeconds: Int, _ state: any KeyspaceReader
+  ) async throws(WebhookError) -> [UInt8] {
+    let address: WebhookAddress
+    do throws(WebhookAddress.Problem) {
+      address = try WebhookAddress(client, timeoutSeconds: timeoutSeconds) {
+        Self.service($1, namespace: $0, state)
+      }
+    } catch {
+      throw WebhookError(
+        message: "failed to call webhook: Post \(GoFormat.quoted(error.url)): \(error.message)")
+    }
+    do throws(Failure) {
+      return try await post(
+        review.serialized(), to: address, trusting: authorities, timeoutSeconds: timeoutSeconds,
+        otherwise: { Self.readyEndpoint(of: client, state) })
+    } catch {
+      throw WebhookError(message: "failed to call webhook: \(error.message)")
+    }
+  }
+
+  private static func service(_ name: String, namespace: String, _ state: any KeyspaceReader)
+    -> JSONValue?
+  {
+    let key = Key(resource: "services", group: "", namespace: namespace, name: name)
+    return state.get(key).flatMap { try? ObjectCodec.parse($0.value, key: key) }
+  }
+
+  /// Returns a random ready endpoint of a webhook's Service.
+  private static func readyEndpoint(of client: AdmissionWebhook.Client, _ state: any KeyspaceReader)
+    -> ServiceEndpoints.Endpoint?
+  {
+    guard case .service(let namespace, let name, _, let port) = client,
+      let service = service(name, namespace: namespace, state),
+      let portName = ServiceEndpoints.portName(String(port), of: service)
+    else { return nil }
+    let prefix = Key(
+      resource: "endpointslices", group: "discovery.k8s.io", namespace: namespace, name: "")
+    let slices = state.entries(prefix: prefix)
+      .compactMap { try? ObjectCodec.parse($0.value, key: $0.key) }
+      .filter { $0.labels["kubernetes.io/service-name"] == name }
+    return ServiceEndpoints(slices: slices, port: portName).ready.randomElement()
+  }
+}
