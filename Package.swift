@@ -58,6 +58,8 @@ let package = Package(
     .systemLibrary(name: "CChecksum"),
     .systemLibrary(name: "CMalloc"),
     .systemLibrary(name: "CProcess"),
+    // The program of the pause image.
+    .target(name: "CPause"),
 
     // Leaves: neither NIO nor Foundation.
     .target(name: "JSONDocument"),
@@ -175,7 +177,7 @@ let package = Package(
     .target(
       name: "LocalCluster",
       dependencies: [
-        "ClusterDNS", "ConnectionLimits",
+        "ClusterDNS", "ConnectionLimits", "CPause", crypto,
         "ChildProcesses", "ClusterConfiguration", "HTTPRelay", "KubernetesClient", "KubernetesAPI",
         "JSONDocument", "PodNetwork", nio, nioPosix, nioSSL, nioHTTP1,
         nioLocks, logging,
@@ -266,7 +268,7 @@ let package = Package(
     .testTarget(
       name: "ContainerRuntimeTests",
       dependencies: [
-        "ChildProcesses", "ContainerRuntime", "PodNetwork", nio,
+        "ChildProcesses", "ContainerRuntime", "LocalCluster", "PodNetwork", nio,
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
       ]),
@@ -300,7 +302,7 @@ let package = Package(
     .testTarget(
       name: "LocalClusterTests",
       dependencies: [
-        "ChildProcesses",
+        "ChildProcesses", "JSONDocument",
         "LocalCluster", "ClusterConfiguration", "KubernetesClient", nio, nioPosix, nioSSL, nioHTTP1,
         nioLocks,
       ]),

@@ -106,23 +106,6 @@ install_without_conflicts() {
   [ ${#installable[@]} -eq 0 ] || step "Installing ${installable[*]}" apt_install "${installable[@]}"
 }
 
-# unpack_busybox DIRECTORY: unpacks busybox-static there without installing it.
-unpack_busybox() (
-  rm -rf "$1" && mkdir -p "$1" && cd "$1" &&
-    { apt-get download -q busybox-static || { apt-get update -q && apt-get download -q busybox-static; }; } &&
-    dpkg-deb -x busybox-static*.deb package && mv "$(find package -type f -name busybox -perm -u+x)" busybox
-)
-
-# provide_static_busybox: exports BUSYBOX for tools/images/build if the host's busybox is linked
-# dynamically. Installing busybox-static would remove that package.
-provide_static_busybox() {
-  local present directory="$root/.build/busybox"
-  [ -z "${BUSYBOX:-}" ] && present=$(type -P busybox) || return 0
-  [[ $(readelf -d "$present" 2>/dev/null) == *NEEDED* ]] || return 0
-  [ -x "$directory/busybox" ] || step "Unpacking busybox-static" unpack_busybox "$directory"
-  export BUSYBOX="$directory/busybox"
-}
-
 # install_packages [NAME...]: installs the missing build and node packages, and NAME... Without root
 # or apt-get it only lists them. Only a missing build package is an error.
 install_packages() {
@@ -135,7 +118,6 @@ install_packages() {
   fi
   if [ "$(id -u)" -eq 0 ]; then
     [ ${#missing[@]} -eq 0 ] || install_without_conflicts "${missing[@]}"
-    provide_static_busybox
   elif [ ${#missing[@]} -gt 0 ]; then
     echo "Missing: ${missing[*]}. As root, run: apt-get install --no-remove ${missing[*]}"
   fi

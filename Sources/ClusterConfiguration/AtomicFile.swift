@@ -6,6 +6,11 @@ public enum AtomicFile {
   ///
   /// - Throws: `HomeError` with the system's reason.
   public static func write(_ contents: String, to path: String, mode: mode_t) throws {
+    try write(bytes: Array(contents.utf8), to: path, mode: mode)
+  }
+
+  /// Like `write(_:to:mode:)`, for binary contents.
+  public static func write(bytes contents: [UInt8], to path: String, mode: mode_t) throws {
     let temporary = "\(path).\(getpid()).\(UInt32.random(in: 0 ... .max)).tmp"
     let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
     guard descriptor >= 0 else { throw failure(path, "cannot be written") }
@@ -17,7 +22,7 @@ public enum AtomicFile {
       defer { close(descriptor) }
       // open() takes the umask off; the mode is to be exactly what was asked for.
       guard fchmod(descriptor, mode) == 0 else { throw failure(path, "cannot have its permissions set") }
-      var bytes = Array(contents.utf8)[...]
+      var bytes = contents[...]
       while !bytes.isEmpty {
         let count = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
         if count < 0 && errno == EINTR { continue }

@@ -29,7 +29,7 @@ public struct TaffrailHome: Sendable, Hashable {
 
   /// The data folder of a server.
   public func serverFolder(_ id: Int) -> String { "\(path)/server-\(id)" }
-  /// What `tools/images/build` made, for every node.
+  /// Image archives that every node imports.
   public var imagesFolder: String { "\(path)/images" }
   /// How the nodes of this cluster reach registries; see `NodeRuntime.registryFolders`.
   public var registriesFolder: String { "\(path)/certs.d" }

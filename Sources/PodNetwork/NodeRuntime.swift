@@ -145,7 +145,7 @@ public struct NodeRuntime: Sendable, Hashable {
     }
   }
 
-  /// Loads image tars (`tools/images/build`) that containerd does not hold yet.
+  /// Loads image tars that containerd does not hold yet.
   public func importImages(_ tars: [String]) async throws {
     for tar in tars {
       try await CommandRunner.check(

@@ -6,16 +6,6 @@ import JSONDocument
 import LogTools
 
 /// Where `cluster.conf` is; every subcommand that needs the cluster takes it.
-struct ConfigurationOptions: ParsableArguments {
-  @Option(name: .long, help: "Path to the cluster configuration file.")
-  var config = "cluster.conf"
-
-  func load() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
-    let configuration = try ClusterConfiguration.load(path: config)
-    return (configuration, TaffrailHome.resolve(configuration))
-  }
-}
-
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster",

@@ -16,7 +16,7 @@ struct DownCommand: AsyncParsableCommand {
   var wipe = false
 
   func run() async throws {
-    let (configuration, home) = try options.load()
+    let (configuration, home) = try options.loadOrDefault()
     try await ClusterStop(configuration: configuration, home: home).run(wipe: wipe)
   }
 }

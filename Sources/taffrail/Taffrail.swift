@@ -16,6 +16,7 @@ struct Taffrail: AsyncParsableCommand {
       UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, BackupCommand.self,
       SecretsCommand.self, ServerCommand.self, KubeletCommand.self, EndpointCommand.self,
       SuperviseCommand.self,
+      ConfigCommand.self, ImagesCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(

@@ -5,31 +5,50 @@ import LocalCluster
 struct UpCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "up",
-    abstract: "Start the cluster described in cluster.conf on this machine.",
+    abstract: "Start a cluster of several servers and nodes on this machine.",
     discussion: """
-      Generates keys and certificates, starts the servers, the API endpoint and the nodes under a \
-      supervisor, and waits until the API and the nodes are ready. Safe to run repeatedly. \
-      `tools/up` also installs missing dependencies and builds Taffrail.
+      Checks the prerequisites, generates keys and certificates, starts the servers, the API \
+      endpoint and the nodes under a supervisor, and waits until the nodes can start pods. Safe to \
+      run repeatedly.
+
+      Without a cluster.conf in the working directory it uses the built-in configuration \
+      (`taffrail config print`) and keeps its data in $TAFFRAIL_HOME or ./.taffrail.
       """)
 
   @OptionGroup var options: ConfigurationOptions
-  @Option(help: "Directory of image archives (*.tar) to import on every node.")
+  @Option(help: "Directory of further image archives (*.tar) to import on every node.")
   var images: String?
 
   func run() async throws {
+    if options.usesBuiltInConfiguration { try prepareBuiltInConfiguration() }
     let (configuration, home) = try options.load()
     let progress = ProgressReport()
-    try await ClusterStart(configuration: configuration, home: home, progress: progress)
+    let isHollow = try await ClusterStart(configuration: configuration, home: home, progress: progress)
       .run(images: images)
+    let state = isHollow ? "is running, but its hollow nodes start no containers" : "is ready"
+    let program = ClusterPlan.ownExecutable()
+    let config = options.config.map { " --config \($0)" } ?? ""
     progress.note(
       """
 
-      The cluster \(configuration.name) is ready. Next:
+      The cluster \(configuration.name) \(state). Next:
 
         export KUBECONFIG=\(home.kubeconfig)
         kubectl get nodes -o wide
-        \(ClusterPlan.ownExecutable()) cluster status
-        tools/down            stops it; tools/down --wipe also removes \(home.path)
+        \(program) cluster status\(config)
+        \(program) down\(config)    # --wipe also removes \(home.path)
       """)
+  }
+
+  /// Checks the prerequisites before anything is created. Only a configuration file opts into
+  /// hollow nodes as a fallback.
+  private func prepareBuiltInConfiguration() throws {
+    let missing = NodeRequirements.missing()
+    guard missing.isEmpty else {
+      throw OperationError(
+        NodeRequirements.advice(missing)
+          + "\nTo use hollow nodes, which run no containers: taffrail config print > cluster.conf")
+    }
+    try BuiltInConfiguration.save(in: BuiltInConfiguration.home())
   }
 }

@@ -1,6 +1,7 @@
 import ChildProcesses
 import Foundation
 import GRPCNIOTransportHTTP2
+import LocalCluster
 import NIOCore
 import PodNetwork
 import Testing
@@ -108,10 +109,7 @@ struct TestNode {
       try runtime.prepare()
       try await CommandRunner.check(plan.up)
       try await CommandRunner.check(plan.up)  // Again: nothing to do.
-      let root = URL(fileURLWithPath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-      try await CommandRunner.check(
-        Command([root.path + "/tools/images/build", "\(directory)/images"]))
+      try await BuiltInImages.write(to: "\(directory)/images")
       process = try ChildProcess.start(runtime.containerdCommand)
       try await runtime.waitUntilServing(seconds: 60)
       try await runtime.importImages([

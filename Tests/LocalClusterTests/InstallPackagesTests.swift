@@ -18,7 +18,6 @@ import Testing
   private static let aptGet = """
     case " $* " in
       *" update "*) exit ;;
-      *" download "*) : >busybox-static_1.deb; exit ;;
       *" runc "* | *" containerd "*)
         case " $* " in
           *" --no-remove "*) echo "E: Packages need to be removed"; exit 100 ;;
@@ -30,16 +29,14 @@ import Testing
     >>"$MOCK/changes"
     """
 
-  private func install(without absent: [String] = [], scripts extra: [String: String] = [:]) throws
-    -> (changes: [String], output: String)
-  {
+  private func install(without absent: [String] = []) throws -> (changes: [String], output: String) {
     let mock = NSTemporaryDirectory() + "packages-\(UUID().uuidString)"
     try FileManager.default.createDirectory(
       atPath: "\(mock)/cni", withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(atPath: mock) }
     var scripts = ["apt-get": Self.aptGet, "id": "echo 0", "dpkg-query": "exit 1"]
     for name in Self.dockerHost where !absent.contains(name) { scripts[name] = "" }
-    for (name, body) in scripts.merging(extra, uniquingKeysWith: { $1 }) {
+    for (name, body) in scripts {
       let path = "\(mock)/\(name)"
       try "#!/bin/sh\n\(body)\n".write(toFile: path, atomically: true, encoding: .utf8)
       chmod(path, 0o755)
@@ -50,11 +47,10 @@ import Testing
       source "$0"
       root=$MOCK PATH=$MOCK system_directories=$MOCK cni_directories=("$MOCK/none" "$MOCK/cni")
       install_packages
-      [ -z "${BUSYBOX:-}" ] || { [ -x "$BUSYBOX" ] && echo "BUSYBOX=${BUSYBOX#"$MOCK"/}"; }
       """
     let result = try ChildProcess.run(
       ["bash", "-c", script, Self.library], joinsErrors: true,
-      .init(environment: ["MOCK": mock, "BUSYBOX": ""]))
+      .init(environment: ["MOCK": mock]))
     #expect(result.exit.status == 0, "\(result.outputText)")
     let changes = (try? String(contentsOfFile: "\(mock)/changes", encoding: .utf8)) ?? ""
     return (changes.split(separator: "\n").map(String.init), result.outputText)
@@ -77,14 +73,5 @@ import Testing
     let result = try install(without: ["runc", "nft"])
     #expect(result.changes == ["installed nftables"])
     #expect(result.output.contains("Skipping runc (E: Packages need to be removed)"))
-  }
-
-  @Test func unpacksStaticBusyboxBesideDynamicOne() throws {
-    let result = try install(scripts: [
-      "readelf": "echo '(NEEDED) libc.so.6'",
-      "dpkg-deb": #"mkdir -p "$3/bin"; : >"$3/bin/busybox"; chmod 755 "$3/bin/busybox""#,
-    ])
-    #expect(result.changes == [])
-    #expect(result.output.contains("BUSYBOX=.build/busybox/busybox"))
   }
 }

@@ -33,32 +33,40 @@ public struct ClusterStart: Sendable {
 
   /// Harmless when the cluster runs already. `images`: a folder of image archives for the nodes.
   ///
+  /// - Returns: Whether the configured nodes were replaced by hollow ones.
   /// - Throws: an error that says what is wrong and where to look.
-  public func run(images: String?) async throws {
+  @discardableResult
+  public func run(images: String?) async throws -> Bool {
+    let missing = configuration.nodes.isEmpty ? [] : NodeRequirements.missing()
+    let runsContainers = missing.isEmpty && !configuration.nodes.isEmpty
     for warning in configuration.warnings { progress.note(warning) }
     try await progress.step("Keys and certificates in \(home.path)") {
       try home.prepare()
       try ClusterPKI.ensure(configuration: configuration, home: home)
       if let images { try copyImages(from: images) }
     }
-    let missing = configuration.nodes.isEmpty ? [] : NodeRequirements.missing()
+    if runsContainers {
+      for warning in try await BuiltInImages.write(to: home.imagesFolder) { progress.note(warning) }
+    }
     if !missing.isEmpty {
       progress.note(
         "Cannot run containers; missing: \(missing.joined(separator: ", ")). "
           + "Using \(configuration.nodes.count) hollow nodes, which report pod status "
           + "without running containers.")
     }
+    var started: Date?
     if let running = ProcessIdentity.running(pidFile: home.pidFile("supervisor")) {
       progress.note("The cluster is already running (supervisor \(running.pid)).")
-      if let started = try? ClusterConfiguration.load(path: home.runningConfiguration),
-        Self.differs(configuration, from: started)
+      if let loaded = try? ClusterConfiguration.load(path: home.runningConfiguration),
+        Self.differs(configuration, from: loaded)
       {
         progress.note(
-          "It uses \(configuration.path) as read at startup. Run tools/down and tools/up to apply "
-            + "later changes.")
+          "It uses \(configuration.path) as read at startup. Run `taffrail down` and "
+            + "`taffrail up` to apply later changes.")
       }
     } else {
       try await check(runsContainers: missing.isEmpty)
+      started = Date()
       let count = configuration.servers.count
       try await progress.step("Starting \(count) \(count == 1 ? "server" : "servers")") {
         try await startSupervisor()
@@ -74,17 +82,19 @@ public struct ClusterStart: Sendable {
     try await progress.step("Waiting for the API at https://\(configuration.endpointAddress)") {
       try await waitForAPI(client)
     }
-    if missing.isEmpty, !configuration.nodes.isEmpty { try await reportHostWarnings() }
+    if runsContainers { try await reportHostWarnings() }
     let expected = configuration.nodes.count + configuration.hollowNodes
     if expected > 0 {
       let ready = try await progress.step("Waiting for the nodes") {
-        try await waitForNodes(client, expected: expected, isHollow: !missing.isEmpty)
+        if runsContainers { try await waitForKubelets(client, reportingSince: started) }
+        return try await waitForNodes(client, expected: expected, isHollow: !missing.isEmpty)
       }
       if ready < expected {
         progress.note("\(ready) of \(expected) nodes are Ready; the logs are in \(home.logsFolder)")
       }
     }
     await nameMissingServers(kubeConfiguration)
+    return !missing.isEmpty
   }
 
   /// Prints the settings of the host that keep pods from reaching the network.
@@ -212,6 +222,27 @@ public struct ClusterStart: Sendable {
         )
       }
       try await Task.sleep(for: .milliseconds(100))
+    }
+  }
+
+  /// Waits until every node that runs containers is Ready, and so has started a test sandbox.
+  private func waitForKubelets(_ client: HTTPSClient, reportingSince started: Date?) async throws {
+    let running = try? ClusterConfiguration.load(path: home.runningConfiguration)
+    let deadline = ContinuousClock.now + .seconds(Self.nodeSeconds)
+    for name in (running ?? configuration).nodes.map(\.name) {
+      var failingSince: ContinuousClock.Instant?
+      while true {
+        let node = try? await client.get(.nodes, namespace: nil, name: name)
+        let readiness = NodeReadiness(node, reportedSince: started)
+        guard case .notReady(let reason) = readiness else { break }
+        let now = ContinuousClock.now
+        failingSince = readiness.cannotStartPods ? failingSince ?? now : nil
+        if now >= deadline || now - (failingSince ?? now) > .seconds(Self.crashSeconds) {
+          throw OperationError(
+            failure("node \(name) cannot run pods: \(reason)", log: "kubelet-\(name)"))
+        }
+        try await Task.sleep(for: .milliseconds(100))
+      }
     }
   }
 

@@ -40,6 +40,22 @@ public enum NodeRequirements {
     return missing
   }
 
+  /// An error message that lists `missing` and the Debian packages that provide it.
+  public static func advice(_ missing: [String]) -> String {
+    let providers = [
+      ("the program containerd", "containerd"), ("the program ctr", "containerd"),
+      ("the program runc", "runc"), ("the program nft", "nftables"), ("the program ip", "iproute2"),
+      ("the program nsenter", "util-linux"), ("the program unshare", "util-linux"),
+      ("the program sysctl", "procps"), ("the CNI plugin", "containernetworking-plugins"),
+    ]
+    let packages = Set(providers.filter { prefix, _ in missing.contains { $0.hasPrefix(prefix) } }.map(\.1))
+    let remedy =
+      packages.isEmpty
+      ? "Run Taffrail as root, outside an unprivileged container."
+      : "On Debian or Ubuntu, run: apt-get install \(packages.sorted().joined(separator: " "))"
+    return "cannot run containers; missing: \(missing.joined(separator: ", ")). \(remedy)"
+  }
+
   /// The effective capabilities in the text of /proc/PID/status.
   static func capabilities(status: String) -> UInt64 {
     for line in status.split(separator: "\n") where line.hasPrefix("CapEff:") {

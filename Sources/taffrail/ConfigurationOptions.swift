@@ -1,0 +1,41 @@
+import ArgumentParser
+import ClusterConfiguration
+import Foundation
+
+/// Selects the configuration of a cluster on this machine.
+struct ConfigurationOptions: ParsableArguments {
+  private static let fileName: String = "cluster.conf"
+
+  @Option(
+    name: .long,
+    help: """
+      Path to the cluster configuration file. Defaults to cluster.conf in the working directory, \
+      then to the built-in configuration that `taffrail up` saved in the data directory.
+      """)
+  var config: String?
+
+  /// Whether neither `--config` nor the working directory provides a file.
+  var usesBuiltInConfiguration: Bool {
+    config == nil && !FileManager.default.fileExists(atPath: Self.fileName)
+  }
+
+  /// The file that `load()` reads, or nil if none was given or found.
+  var existingPath: String? {
+    guard usesBuiltInConfiguration else { return config ?? Self.fileName }
+    let saved = BuiltInConfiguration.path(in: BuiltInConfiguration.home())
+    return FileManager.default.fileExists(atPath: saved) ? saved : nil
+  }
+
+  func load() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
+    let configuration = try ClusterConfiguration.load(path: existingPath ?? Self.fileName)
+    return (configuration, TaffrailHome.resolve(configuration))
+  }
+
+  /// Like `load()`, but returns the built-in configuration if no cluster has been created yet.
+  func loadOrDefault() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
+    let home = BuiltInConfiguration.home()
+    guard existingPath == nil, !home.exists else { return try load() }
+    let text = BuiltInConfiguration.text()
+    return (try ClusterConfiguration.parse(yaml: text, path: Self.fileName), home)
+  }
+}
