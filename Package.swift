@@ -15,6 +15,8 @@ let x509: Target.Dependency = .product(name: "X509", package: "swift-certificate
 let asn1: Target.Dependency = .product(name: "SwiftASN1", package: "swift-asn1")
 let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
 let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "swift-crypto")
+let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
+let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swift-protobuf")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 
@@ -46,6 +48,7 @@ let package = Package(
     .package(url: "https://github.com/grpc/grpc-swift-protobuf", from: "2.4.0"),
     .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
+    .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
   ],
   targets: [
@@ -97,6 +100,7 @@ let package = Package(
     .target(
       name: "KubernetesClient",
       dependencies: [
+        heap,
         "KubernetesAPI", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging, nioLocks,
         nioTLS, "TLSCredentials",
       ]),
@@ -132,7 +136,7 @@ let package = Package(
       name: "ContainerRuntime",
       dependencies: [
         nio,
-        .product(name: "SwiftProtobuf", package: "swift-protobuf"),
+        protobuf,
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
         .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
@@ -202,7 +206,7 @@ let package = Package(
       dependencies: [
         "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EventLog",
         "EventStore", "JSONDocument", "Keyspace", "KubernetesAPI", "KubernetesClient",
-        "Linearizability", "Raft", "SeededRuns", nio, nioLocks, nioPosix, nioSSL, logging,
+        "Linearizability", "Raft", "SeededRuns", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
       ]),
     .executableTarget(
       name: "taffrail",
@@ -269,6 +273,7 @@ let package = Package(
       name: "ContainerRuntimeTests",
       dependencies: [
         "ChildProcesses", "ContainerRuntime", "LocalCluster", "PodNetwork", nio,
+        .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
       ]),

@@ -1,5 +1,6 @@
 import GRPCCore
 import GRPCNIOTransportHTTP2
+import GRPCProtobuf
 import Testing
 
 @testable import ContainerRuntime
@@ -9,16 +10,21 @@ import Testing
   private func withServer(_ body: (Int) async throws -> Void) async throws {
     var router = RPCRouter<HTTP2ServerTransport.Posix>()
     router.registerHandler(
-      forMethod: HealthCheck.method, deserializer: HealthCheckRequestCoding(),
-      serializer: HealthCheckResponseCoding()
+      forMethod: HealthCheck.method,
+      deserializer: ProtobufDeserializer<Grpc_Health_V1_HealthCheckRequest>(),
+      serializer: ProtobufSerializer<Grpc_Health_V1_HealthCheckResponse>()
     ) { request, _ in
       let request = try await ServerRequest(stream: request)
-      let statuses = ["": ServingStatus.serving, "ready": .serving, "busy": .notServing]
-      guard let status = statuses[request.message] else {
+      let statuses: [String: Grpc_Health_V1_HealthCheckResponse.ServingStatus] = [
+        "": .serving, "ready": .serving, "busy": .notServing,
+      ]
+      guard let status = statuses[request.message.service] else {
         return StreamingServerResponse(
-          error: RPCError(code: .notFound, message: "no service \(request.message)"))
+          error: RPCError(code: .notFound, message: "no service \(request.message.service)"))
       }
-      return StreamingServerResponse(single: ServerResponse(message: status))
+      var response = Grpc_Health_V1_HealthCheckResponse()
+      response.status = status
+      return StreamingServerResponse(single: ServerResponse(message: response))
     }
     let transport = HTTP2ServerTransport.Posix(
       address: .ipv4(host: "127.0.0.1", port: 0), transportSecurity: .plaintext)
@@ -62,17 +68,5 @@ import Testing
   @Test func nobodyListens() async {
     // Port 1 is free everywhere: who would listen there needs root.
     #expect(await check(1, "") != nil)
-  }
-
-  @Test func messagesComeBackAsTheyWere() throws {
-    for name in ["", "a", String(repeating: "x", count: 300)] {
-      let bytes: [UInt8] = HealthCheckRequestCoding().serialize(name)
-      #expect(try HealthCheckRequestCoding().deserialize(bytes) == name)
-    }
-    // A field of a later version is passed over.
-    #expect(
-      try HealthCheckResponseCoding().deserialize([0x12, 0x01, 0x41, 0x08, 0x01]) == .serving)
-    #expect(throws: RPCError.self) { try HealthCheckResponseCoding().deserialize([0x12, 0x7F]) }
-    #expect(throws: RPCError.self) { try HealthCheckResponseCoding().deserialize([0x08, 0xFF]) }
   }
 }

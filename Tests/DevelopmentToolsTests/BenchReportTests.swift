@@ -41,23 +41,16 @@ import Testing
     #expect(BenchReport(json: .array([.object(["part": "x"])])) == nil)
   }
 
-  @Test func etcdsMessagesAreProtobuf() throws {
+  @Test func etcdsMessagesAreProtobuf() {
     // As protoc encodes PutRequest{key: "k", value: "v"}, in gRPC's frame.
     let put = EtcdMessages.put(key: "k", value: [0x76])
     #expect(Array(put.body.readableBytesView) == [0, 0, 0, 0, 6, 0x0A, 1, 0x6B, 0x12, 1, 0x76])
     #expect(put.path == "/etcdserverpb.KV/Put")
-    #expect(EtcdMessages.varint(300) == [0xAC, 0x02])
-    let fields = try #require(EtcdMessages.fields([0x08, 0xAC, 0x02, 0x5A, 2, 1, 2]))
-    #expect(fields.map(\.number) == [1, 11])
-    #expect(fields.map(\.value) == [.number(300), .bytes([1, 2])])
-    for wrong in [[0x08], [0x5A, 3, 1], [0x0D, 1, 2, 3, 4]] as [[UInt8]] {
-      #expect(EtcdMessages.fields(wrong) == nil)
-    }
   }
 
   @Test func eventsAreCountedHoweverTheStreamIsCut() {
     func message(_ bytes: [UInt8]) -> [UInt8] { [0, 0, 0, 0, UInt8(bytes.count)] + bytes }
-    let event = EtcdMessages.field(11, [0x08, 0])
+    let event: [UInt8] = [11 << 3 | 2, 2, 0x08, 0]
     let stream = message([3 << 3, 1]) + message(event + event) + message(event)
     for step in 1...stream.count {
       var counter = EtcdEventCounter()

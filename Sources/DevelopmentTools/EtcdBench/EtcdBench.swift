@@ -129,19 +129,8 @@ public struct EtcdBench: Sendable {
     let connections = try await generator.connect(1)
     let bytes = try await connections.oneBytes(EtcdMessages.status)
     try await connections.close()
-    guard bytes.count > 5, let fields = EtcdMessages.fields(bytes.dropFirst(5)) else {
-      return false
-    }
-    var (member, leader) = (UInt64(0), UInt64(0))
-    for (number, value) in fields {
-      switch (number, value) {
-      // The header, with the id of the server that answers.
-      case (1, .bytes(let header)):
-        for case (2, .number(let id)) in EtcdMessages.fields(header) ?? [] { member = id }
-      case (4, .number(let id)): leader = id
-      default: break
-      }
-    }
-    return leader != 0 && leader == member
+    let status = try? Etcdserverpb_StatusResponse(serializedBytes: Array(bytes.dropFirst(5)))
+    guard let status else { return false }
+    return status.leader != 0 && status.leader == status.header.memberID
   }
 }

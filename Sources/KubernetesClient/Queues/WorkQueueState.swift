@@ -1,3 +1,5 @@
+import HeapModule
+
 /// What a work queue knows, without a clock: times are passed in, in nanoseconds.
 ///
 /// Each key is worked on by one worker at a time, and queued at most once: what is added while
@@ -20,6 +22,15 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
     var cause: UInt64
   }
 
+  /// A heap entry, ordered by time alone.
+  private struct Deadline: Comparable {
+    var deadline: Int64
+    var key: Key
+
+    static func == (left: Self, right: Self) -> Bool { left.deadline == right.deadline }
+    static func < (left: Self, right: Self) -> Bool { left.deadline < right.deadline }
+  }
+
   /// Of client-go's controller rate limiter; the maximum is lower, so that recovery is prompt.
   public static var initialBackoffMilliseconds: Int64 { 5 }
   public static var maximumBackoffMilliseconds: Int64 { 30_000 }
@@ -29,7 +40,7 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   private var ready: [Key] = []
   private var readyHead = 0
   private var delayed: [Key: Delayed] = [:]
-  private var deadlines = DeadlineHeap<Key>()
+  private var deadlines = Heap<Deadline>()
   private var failures: [Key: Int] = [:]
 
   public init() {}
@@ -37,7 +48,7 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   /// Keys that wait to be taken now.
   public var readyCount: Int { ready.count - readyHead }
   /// The next time at which `advance` makes a key ready.
-  public var nextDeadline: Int64? { deadlines.first?.deadline }
+  public var nextDeadline: Int64? { deadlines.min?.deadline }
   public var isIdle: Bool { entries.isEmpty && delayed.isEmpty }
 
   public mutating func add(_ key: Key, cause: UInt64) {
@@ -66,17 +77,17 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
       let isEarlier = deadline < known.deadline
       if isEarlier { known.deadline = deadline }
       delayed[key] = known
-      if isEarlier { deadlines.insert(key, deadline: deadline) }
+      if isEarlier { deadlines.insert(Deadline(deadline: deadline, key: key)) }
     } else {
       delayed[key] = Delayed(deadline: deadline, cause: cause)
-      deadlines.insert(key, deadline: deadline)
+      deadlines.insert(Deadline(deadline: deadline, key: key))
     }
   }
 
   /// Makes the keys ready whose deadline has come.
   public mutating func advance(to now: Int64) {
-    while let first = deadlines.first, first.deadline <= now {
-      deadlines.removeFirst()
+    while let first = deadlines.min, first.deadline <= now {
+      deadlines.removeMin()
       // An earlier deadline has replaced this one, or it has been served.
       guard let known = delayed[first.key], known.deadline == first.deadline else { continue }
       delayed[first.key] = nil
@@ -125,43 +136,4 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   /// Ends the key's row of failures.
   public mutating func forgetFailures(_ key: Key) { failures[key] = nil }
-}
-
-/// A binary heap of keys, the earliest deadline first.
-struct DeadlineHeap<Key: Sendable>: Sendable {
-  struct Element: Sendable {
-    var deadline: Int64
-    var key: Key
-  }
-
-  private var elements: [Element] = []
-
-  var first: Element? { elements.first }
-
-  mutating func insert(_ key: Key, deadline: Int64) {
-    elements.append(Element(deadline: deadline, key: key))
-    var child = elements.count - 1
-    while child > 0 {
-      let parent = (child - 1) / 2
-      guard elements[child].deadline < elements[parent].deadline else { break }
-      elements.swapAt(child, parent)
-      child = parent
-    }
-  }
-
-  mutating func removeFirst() {
-    guard !elements.isEmpty else { return }
-    elements.swapAt(0, elements.count - 1)
-    elements.removeLast()
-    var parent = 0
-    while true {
-      var least = parent
-      for child in [2 * parent + 1, 2 * parent + 2] where child < elements.count {
-        if elements[child].deadline < elements[least].deadline { least = child }
-      }
-      if least == parent { return }
-      elements.swapAt(parent, least)
-      parent = least
-    }
-  }
 }
