@@ -58,7 +58,8 @@ public enum BuiltInConfiguration {
   public static func home(
     environment: [String: String] = ProcessInfo.processInfo.environment
   ) -> TaffrailHome {
-    TaffrailHome(path: environment["TAFFRAIL_HOME"].flatMap { $0.isEmpty ? nil : $0 } ?? directoryName)
+    TaffrailHome(
+      path: environment["TAFFRAIL_HOME"].flatMap { $0.isEmpty ? nil : $0 } ?? directoryName)
   }
 
   /// The path of the saved copy, which the cluster's processes and later commands read.

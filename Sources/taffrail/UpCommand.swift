@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterConfiguration
+import ControlPlane
 import LocalCluster
 
 struct UpCommand: AsyncParsableCommand {
@@ -22,6 +23,7 @@ struct UpCommand: AsyncParsableCommand {
   func run() async throws {
     if options.usesBuiltInConfiguration { try prepareBuiltInConfiguration() }
     let (configuration, home) = try options.load()
+    try configuration.checkControllers()
     let progress = ProgressReport()
     let isHollow = try await ClusterStart(configuration: configuration, home: home, progress: progress)
       .run(images: images)

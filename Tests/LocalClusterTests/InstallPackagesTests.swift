@@ -29,7 +29,8 @@ import Testing
     >>"$MOCK/changes"
     """
 
-  private func install(without absent: [String] = []) throws -> (changes: [String], output: String) {
+  private func install(without absent: [String] = []) throws -> (changes: [String], output: String)
+  {
     let mock = NSTemporaryDirectory() + "packages-\(UUID().uuidString)"
     try FileManager.default.createDirectory(
       atPath: "\(mock)/cni", withIntermediateDirectories: true)

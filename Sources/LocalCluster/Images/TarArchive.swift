@@ -27,7 +27,8 @@ struct TarArchive {
     _ path: String, type: String, mode: Int, contents: [UInt8] = [], target: String = ""
   ) throws {
     for name in [path, target] where name.utf8.count > Self.maximumNameBytes {
-      throw OperationError("cannot archive \(name): the path exceeds \(Self.maximumNameBytes) bytes")
+      throw OperationError(
+        "cannot archive \(name): the path exceeds \(Self.maximumNameBytes) bytes")
     }
     if let slash = path.lastIndex(of: "/") { try addDirectory(String(path[..<slash])) }
     var header = [UInt8](repeating: 0, count: Self.blockSize)
