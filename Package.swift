@@ -98,6 +98,8 @@ let package = Package(
       name: "ClusterConfiguration",
       dependencies: ["ChildProcesses", yams, x509, asn1, crypto, cryptoExtras]),
     .target(
+      name: "HostEnrollment", dependencies: ["ClusterConfiguration", "JSONDocument", x509, crypto]),
+    .target(
       name: "KubernetesClient",
       dependencies: [
         heap,
@@ -173,6 +175,7 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
+        "HostEnrollment",
         "SecretEncryption",
         "ChildProcesses", "MetricFamilies", "EventStore", "APIServer", "ControllerManager",
         "Scheduler", "KubernetesClient", "ClusterConfiguration", "JSONDocument", "Keyspace",
@@ -185,6 +188,12 @@ let package = Package(
         "ChildProcesses", "ClusterConfiguration", "HTTPRelay", "KubernetesClient", "KubernetesAPI",
         "JSONDocument", "PodNetwork", nio, nioPosix, nioSSL, nioHTTP1,
         nioLocks, logging,
+      ]),
+    .target(
+      name: "HostAgent",
+      dependencies: [
+        "ChildProcesses", "ClusterConfiguration", "HostEnrollment", "KubernetesAPI",
+        "KubernetesClient", "LocalCluster", "PodNetwork",
       ]),
     // What people look at a cluster with.
     .target(
@@ -211,6 +220,7 @@ let package = Package(
     .executableTarget(
       name: "taffrail",
       dependencies: [
+        "HostAgent", "HostEnrollment",
         "ConnectionLimits",
         "SecretEncryption",
         "DevelopmentTools",
@@ -311,6 +321,8 @@ let package = Package(
         "LocalCluster", "ClusterConfiguration", "KubernetesClient", nio, nioPosix, nioSSL, nioHTTP1,
         nioLocks,
       ]),
+    .testTarget(
+      name: "HostAgentTests", dependencies: ["HostAgent", "HostEnrollment", "ClusterConfiguration"]),
     .testTarget(name: "LogToolsTests", dependencies: ["LogTools", "Keyspace", "JSONDocument"]),
     .testTarget(name: "DocumentationTests"),
     // These two run the built executable. A dependency on its target would give the test bundle

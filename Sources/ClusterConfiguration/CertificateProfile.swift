@@ -39,11 +39,21 @@ struct CertificateProfile: Hashable {
     issuer: (certificate: Certificate, key: Certificate.PrivateKey)?, now: Date,
     lifetimeSeconds: Int
   ) throws -> Certificate {
+    try certificate(
+      for: key.publicKey, issuer: issuer?.certificate, signingKey: issuer?.key ?? key, now: now,
+      lifetimeSeconds: lifetimeSeconds)
+  }
+
+  /// Certifies a public key whose private key may be on another host.
+  func certificate(
+    for publicKey: Certificate.PublicKey, issuer: Certificate?, signingKey: Certificate.PrivateKey,
+    now: Date, lifetimeSeconds: Int
+  ) throws -> Certificate {
     let subject = try subject()
     let names = alternativeNames
     let usages: [ExtendedKeyUsage.Usage] =
       (isServer ? [.serverAuth] : []) + (isClient ? [.clientAuth] : [])
-    let issuerIdentifier = SubjectKeyIdentifier(hash: (issuer?.key ?? key).publicKey)
+    let issuerIdentifier = SubjectKeyIdentifier(hash: signingKey.publicKey)
     let extensions = try Certificate.Extensions {
       if isAuthority {
         Critical(BasicConstraints.isCertificateAuthority(maxPathLength: 0))
@@ -53,20 +63,20 @@ struct CertificateProfile: Hashable {
         Critical(KeyUsage(digitalSignature: true))
         try ExtendedKeyUsage(usages)
       }
-      SubjectKeyIdentifier(hash: key.publicKey)
+      SubjectKeyIdentifier(hash: publicKey)
       AuthorityKeyIdentifier(keyIdentifier: issuerIdentifier.keyIdentifier)
       if !names.isEmpty {
         SubjectAlternativeNames(names)
       }
     }
     return try Certificate(
-      version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: key.publicKey,
+      version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: publicKey,
       // Clocks of machines differ a little.
       notValidBefore: now.addingTimeInterval(-TimeInterval(RenewalPolicy.backdateSeconds)),
       notValidAfter: now.addingTimeInterval(TimeInterval(lifetimeSeconds)),
-      issuer: issuer?.certificate.subject ?? subject, subject: subject,
+      issuer: issuer?.subject ?? subject, subject: subject,
       signatureAlgorithm: .ecdsaWithSHA256, extensions: extensions,
-      issuerPrivateKey: issuer?.key ?? key)
+      issuerPrivateKey: signingKey)
   }
 
   /// Whether `certificate` has this subject and these alternative names.

@@ -21,6 +21,14 @@ extension ClusterConfiguration {
   ///
   /// - Throws: `ConfigurationError` with every mistake found.
   public static func parse(yaml: String, path: String) throws -> ClusterConfiguration {
+    try parse(yaml: yaml, path: path, defaults: ServerSettings()) { $0 }
+  }
+
+  /// - Parameter complete: Edits the YAML tree, which is nil for an empty file, before it is read.
+  static func parse(
+    yaml: String, path: String, defaults: ServerSettings,
+    complete: (Yams.Node?) throws -> Yams.Node?
+  ) throws -> ClusterConfiguration {
     func failure(_ line: Int, _ message: String) -> ConfigurationError {
       ConfigurationError(path: path, problems: [.init(line: line, key: "", message: message)])
     }
@@ -34,7 +42,7 @@ extension ClusterConfiguration {
     }
     let root: Yams.Node?
     do {
-      root = try Yams.compose(yaml: yaml)
+      root = try complete(Yams.compose(yaml: yaml))
     } catch let error as YamlError {
       let (line, message) = describe(error)
       try rejectInvisibleCharacters(syntaxErrorLine: line)
@@ -52,7 +60,7 @@ extension ClusterConfiguration {
         0, "the file is empty; expected the keys name, servers, nodes and others")
     }
     var reader = ConfigurationReader()
-    let configuration = read(root, path: path, reader: &reader)
+    let configuration = read(root, path: path, defaults: defaults, reader: &reader)
     guard reader.problems.isEmpty, let configuration else {
       try rejectInvisibleCharacters()
       let problems = reader.problems.enumerated().sorted {
@@ -67,7 +75,7 @@ extension ClusterConfiguration {
   }
 
   private static func read(
-    _ root: Yams.Node, path: String, reader: inout ConfigurationReader
+    _ root: Yams.Node, path: String, defaults: ServerSettings, reader: inout ConfigurationReader
   ) -> ClusterConfiguration? {
     guard let top = reader.section(root, path: "", line: 1, allowed: keys) else { return nil }
     let nameForm = "a name of lower-case letters, digits and -, at most 63 characters"
@@ -87,7 +95,7 @@ extension ClusterConfiguration {
       reader.report(endpoint, "\(endpoint.value) is already the peerAddress of server \(taken.id)")
     }
     let ranges = readRanges(top, reader: &reader)
-    var settings = ServerSettings()
+    var settings = defaults
     settings.read(top, reader: &reader)
     let nodes = readNodes(
       top, podRange: ranges?.pod, nodeNetwork: ranges?.node, reader: &reader)

@@ -48,6 +48,9 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public var hollowNodes: Int
   /// What is allowed but unwise, one line each in the form of a mistake.
   public var warnings: [String]
+  /// This machine, in a cluster formed by `taffrail init`; nil for `cluster.conf`. When set, only
+  /// the host's own server is local, and `nodeNetwork` and the bridge addresses have no meaning.
+  public var host: HostConfiguration?
 
   public var logRetention: LogRetention { settings.logRetention }
   public var quota: Quota { settings.quota }

@@ -68,6 +68,7 @@ public struct ClusterPKI: Sendable, Hashable {
   public static func ensure(
     configuration: ClusterConfiguration, home: TaffrailHome, now: Date = Date()
   ) throws -> ClusterPKI {
+    try requireSharedKeys(configuration, home: home)
     let pki = layout(configuration: configuration, home: home)
     try pki.certificates.ensure(now: now)
     return pki
@@ -75,6 +76,9 @@ public struct ClusterPKI: Sendable, Hashable {
 
   /// Returns the paths and contents that `ensure` creates, without touching any file.
   public static func layout(configuration: ClusterConfiguration, home: TaffrailHome) -> ClusterPKI {
+    if let host = configuration.host {
+      return layout(host: host, configuration: configuration, home: home)
+    }
     var set = CertificateSet(
       directory: home.pkiFolder, lifetimeSeconds: configuration.certificateLifetimeSeconds)
     let authority = set.addAuthority("ca", commonName: "taffrail-ca")

@@ -101,7 +101,7 @@ struct KeyFolder {
     return Certificate.PrivateKey(key)
   }
 
-  private func readAuthority(_ name: String) throws -> Authority {
+  func readAuthority(_ name: String) throws -> Authority {
     let key = try readAuthorityKey(name)
     let file = files(name).certificate
     guard let text = try AtomicFile.read(file) else { throw authorityError(file, "is missing") }

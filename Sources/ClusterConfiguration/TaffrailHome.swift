@@ -15,6 +15,9 @@ public struct TaffrailHome: Sendable, Hashable {
     _ configuration: ClusterConfiguration,
     environment: [String: String] = ProcessInfo.processInfo.environment
   ) -> TaffrailHome {
+    if configuration.host != nil, let path = configuration.dataFolder {
+      return TaffrailHome(path: path)
+    }
     if let path = environment["TAFFRAIL_HOME"], !path.isEmpty { return TaffrailHome(path: path) }
     let folder = URL(fileURLWithPath: configuration.path).deletingLastPathComponent()
     let name = configuration.dataFolder ?? ".taffrail"

@@ -19,10 +19,11 @@ extension ReplicaConfiguration {
         Peer(id: UInt64($0.id), host: $0.peerAddress.host, port: $0.peerAddress.port)
       },
       listenHost: server.peerAddress.host, listenPort: server.peerAddress.port,
-      tls: configuration.servers.count > 1
+      tls: configuration.servers.count > 1 || configuration.host != nil
         ? TLSFiles(
           authority: keys.peerAuthority, certificate: key.peer.certificate,
           key: key.peer.key) : nil)
+    acceptsNewPeers = configuration.host != nil
     apply(configuration.settings)
   }
 }

@@ -55,8 +55,9 @@ public struct Server: Sendable {
     let apiConfiguration = try apiConfiguration(keys: keys)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
     let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
-    let (replica, encryption, api) = try await start(
+    let (replica, encryption, api, hosts) = try await start(
       replicaConfiguration, apiConfiguration, renewer)
+    let hosting = Task { await hosts?.run(api: api) }
     let settings = configuration.settings
     let reconcilers = Task { [id] in
       // They write to namespaces that the API server makes first.
@@ -84,6 +85,7 @@ public struct Server: Sendable {
     }
     await untilStopped()
     logger.info("stopping")
+    hosting.cancel()
     removal.finish()
     if await !leaving.value { await Self.stopServing(api, reconcilers) }
     await encryption.stop()
@@ -102,7 +104,7 @@ public struct Server: Sendable {
   private func start(
     _ replicaConfiguration: ReplicaConfiguration, _ apiConfiguration: APIServerConfiguration,
     _ renewer: CertificateRenewer
-  ) async throws -> (Replica, KeyCoordinator, APIServer) {
+  ) async throws -> (Replica, KeyCoordinator, APIServer, HostService?) {
     var started: Replica?
     var startedEncryption: KeyCoordinator?
     do {
@@ -110,12 +112,18 @@ public struct Server: Sendable {
       started = replica
       let encryption = try await KeyCoordinator.start(on: replica, logger: logger)
       startedEncryption = encryption
+      let hosts = try HostService(
+        configuration: configuration, home: home, replica: replica, logger: logger)
       let api = try await APIServer.start(
         configuration: apiConfiguration, store: encryption.store,
-        clusterStatus: { renewer.adding(to: await encryption.status(of: replica)) },
+        clusterStatus: {
+          let status = renewer.adding(to: await encryption.status(of: replica))
+          return hosts?.adding(to: status) ?? status
+        },
         serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics },
-        clusterChange: { await encryption.respond(to: $0, on: replica) }, logger: logger)
-      return (replica, encryption, api)
+        clusterChange: { await encryption.respond(to: $0, on: replica) },
+        routes: hosts?.routes ?? [], logger: logger)
+      return (replica, encryption, api, hosts)
     } catch {
       await startedEncryption?.stop()
       await started?.shutdown()
@@ -146,6 +154,13 @@ public struct Server: Sendable {
       serviceRange: configuration.serviceRange.description,
       kubeletClientCertificatePath: keys.kubeletClient.certificate,
       kubeletClientKeyPath: keys.kubeletClient.key, kubeletCAPath: keys.authority)
+    if let host = configuration.host {
+      // `HostService` maintains the `kubernetes` Service's endpoints.
+      result.advertiseAddress = ""
+      let others = Set(InterfaceAddress.all().map(\.address)).intersection(host.alternativeNames)
+        .subtracting([host.address, host.proxyAddress.host])
+      result.addresses += others.sorted().map { .init(host: $0, port: host.ports.api) }
+    }
     result.frontProxyCertificatePath = keys.frontProxy.certificate
     result.frontProxyKeyPath = keys.frontProxy.key
     result.frontProxyCAPath = keys.frontProxyAuthority

@@ -55,7 +55,7 @@ public final class Replica: EventStore, Sendable {
     replica.runner.start()
     replica.scrubber.start()
     replica.transport?.connect()
-    if configuration.peers.isEmpty {
+    if !configuration.isReplicated {
       do {
         try await replica.awaitState()
         replica.standsAlone.store(true, ordering: .relaxed)
@@ -221,7 +221,7 @@ public final class Replica: EventStore, Sendable {
   }
 
   private func handOver() async {
-    guard !configuration.peers.isEmpty, let status = await status(), status.role == .leader
+    guard configuration.isReplicated, let status = await status(), status.role == .leader
     else { return }
     mailbox.post(.transferLeadership(nil))
     for _ in 0..<50 {

@@ -59,6 +59,8 @@ public struct ReplicaConfiguration: Sendable {
   public var dataDirectory: String
   /// The other replicas; none: this one stands alone.
   public var peers: [Peer]
+  /// Whether the replica listens for peers even if it has none, so that members can be added.
+  public var acceptsNewPeers: Bool = false
   public var listenHost: String
   /// 0: any free port, see `Replica.listenPort`. Not listened on without peers.
   public var listenPort: Int
@@ -150,6 +152,9 @@ public struct ReplicaStartError: Error, Sendable, Hashable, CustomStringConverti
 }
 
 extension ReplicaConfiguration {
+  /// Whether the replica has peers or may get some.
+  var isReplicated: Bool { acceptsNewPeers || !peers.isEmpty }
+
   func validate() throws(ReplicaStartError) {
     guard clusterID != 0 else { throw ReplicaStartError("the cluster ID must not be 0") }
     let ids = [id] + peers.map(\.id)
@@ -157,7 +162,7 @@ extension ReplicaConfiguration {
     guard Set(ids).count == ids.count else {
       throw ReplicaStartError("the replica IDs \(ids) must be unique")
     }
-    guard peers.isEmpty || tls != nil else {
+    guard !isReplicated || tls != nil else {
       throw ReplicaStartError("peer connections require TLS; configure a CA, a certificate and a key")
     }
     guard tickMilliseconds > 0, heartbeatTicks > 0, electionTicks > heartbeatTicks else {

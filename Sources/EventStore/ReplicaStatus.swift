@@ -13,6 +13,8 @@ public struct ReplicaStatus: Sendable, Hashable {
     public var lag: UInt64
     /// How far a state has come that is being sent to the peer.
     public var snapshot: SnapshotProgress?
+    /// Whether the peer responded within the last two election timeouts; false on followers.
+    public var isResponsive: Bool = false
   }
 
   public var id: ReplicaID

@@ -8,6 +8,28 @@ struct BackendTableTests {
     BackendTable((1...count).map { HostPort(host: "h", port: $0) })
   }
 
+  @Test func theLocalServerComesFirstThroughAnElection() {
+    let servers = (1...3).map { HostPort(host: "h", port: $0) }
+    var table = BackendTable(servers, preferred: servers[1])
+    table.connected(1)
+    let results: [BackendTable.CheckResult] = [.ready, .silent, .silent, .ready, .refused]
+    let isFirst = results.map { result in
+      _ = table.checked(1, result)
+      return table.order(nowMilliseconds: 0)[0] == 1
+    }
+    #expect(isFirst == [true, true, false, true, false])
+  }
+
+  @Test func membershipChangesKeepIndices() {
+    var table = table(2)
+    table.connected(0)
+    table.update([2, 3].map { HostPort(host: "h", port: $0) })
+    table.closed(0)
+    #expect(table.order(nowMilliseconds: 0).sorted() == [1, 2])
+    table.update([HostPort(host: "h", port: 1)])
+    #expect(table.members == [0])
+  }
+
   @Test func connectionsSpread() {
     var table = table(3)
     for _ in 0..<30 {

@@ -46,7 +46,7 @@ struct ReplicaGround: Sendable {
     _ configuration: ReplicaConfiguration, directory: DataDirectory, logger: Logger,
     report: @escaping @Sendable (CoreInput) -> Void
   ) throws(ReplicaStartError) -> PeerTransport? {
-    guard !configuration.peers.isEmpty, let files = configuration.tls else { return nil }
+    guard configuration.isReplicated, let files = configuration.tls else { return nil }
     let snapshots = SnapshotExchange(
       directory: directory, logger: logger, isCut: configuration.cutsSnapshot,
       makeCopy: { path in
@@ -72,7 +72,7 @@ struct ReplicaGround: Sendable {
 
   /// Gets from the peers what the folder lacks; returns once it has it.
   func recover(_ loss: ReplicaLoss) async throws(ReplicaStartError) {
-    guard let transport else { throw loss.alone(directory.path) }
+    guard let transport, !configuration.peers.isEmpty else { throw loss.alone(directory.path) }
     logger.warning(
       "the replica will rejoin the cluster once its peers have restored it",
       metadata: ["reason": "\(loss.reason)"])

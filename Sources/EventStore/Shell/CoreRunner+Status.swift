@@ -58,7 +58,8 @@ extension CoreRunner {
         return .init(
           id: peer.id, connected: connected.contains(peer.id), match: match,
           lag: raft.role == .leader && raft.lastIndex > match ? raft.lastIndex - match : 0,
-          snapshot: state)
+          snapshot: state,
+          isResponsive: raft.role == .leader && known[peer.id]?.recentlyActive == true)
       })
   }
 }

@@ -56,7 +56,7 @@ final class CoreRunner: @unchecked Sendable {
 
   private func run() {
     let tick = UInt64(max(1, configuration.tickMilliseconds)) * 1_000_000
-    if configuration.peers.isEmpty { core.campaign() }
+    if !configuration.isReplicated { core.campaign() }
     perform()
     var nextTick = monotonicNanoseconds() + tick
     // Several at once where they are known to do nothing: most of an idle replica's time is spent on
@@ -87,7 +87,7 @@ final class CoreRunner: @unchecked Sendable {
   }
 
   /// Alone and with nobody waiting, time changes nothing.
-  private var needsTicks: Bool { !configuration.peers.isEmpty || Self.waits(&core) }
+  private var needsTicks: Bool { configuration.isReplicated || Self.waits(&core) }
 
   // Both change nothing: what is only read of a variable that is not checked is copied first, all of it.
   private static func quietTicks(of core: inout ReplicaCore) -> Int { core.quietTicks }

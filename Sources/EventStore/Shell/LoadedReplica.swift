@@ -27,7 +27,7 @@ struct LoadedReplica {
     let seed = random.next()
     var core = ReplicaCore.Configuration(
       raft: configuration.raft(seed: seed), deadlineTicks: configuration.deadlineTicks,
-      seed: seed, recordsMembership: !configuration.peers.isEmpty)
+      seed: seed, recordsMembership: configuration.isReplicated)
     core.maximumPendingBytes = configuration.pendingBytes
     core.maximumKeys = configuration.maximumObjects
     core.maximumBytes = configuration.maximumStateBytes

@@ -40,14 +40,34 @@ public struct BackendTable: Sendable {
     var muteChecks = 0
     /// As of the last check, how often something had come.
     var reads = 0
+    /// No longer a member. It keeps its index, which open connections refer to.
+    var isRetired: Bool = false
   }
 
   private var backends: [Backend]
   /// Rotates among equals, so that short connections spread too.
   private var turn = 0
 
-  public init(_ addresses: [HostPort]) {
+  private let preferred: HostPort?
+
+  /// - Parameter preferred: The server on this host. It comes first while it is ready, so that the
+  ///   loss of another host interrupts no connection.
+  public init(_ addresses: [HostPort], preferred: HostPort? = nil) {
     backends = addresses.map { Backend(address: $0) }
+    self.preferred = preferred
+  }
+
+  /// The indices of the current servers.
+  public var members: [Int] { backends.indices.filter { !backends[$0].isRetired } }
+
+  /// Replaces the set of servers. Existing indices stay valid.
+  public mutating func update(_ addresses: [HostPort]) {
+    for address in addresses where !backends.contains(where: { $0.address == address }) {
+      backends.append(Backend(address: address))
+    }
+    for index in backends.indices {
+      backends[index].isRetired = !addresses.contains(backends[index].address)
+    }
   }
 
   public var count: Int { backends.count }
@@ -62,7 +82,11 @@ public struct BackendTable: Sendable {
       backends[index].failedAtMilliseconds.map { now - $0 < Self.penaltyMilliseconds } ?? false
     }
     func group(_ index: Int) -> Int {
-      switch backends[index].lastCheck {
+      let isPreferred = backends[index].address == preferred
+      return switch backends[index].lastCheck {
+      case .ready where isPreferred: -1
+      // A readiness check waits for an election, which is no reason to leave the local server.
+      case .silent where isPreferred && backends[index].silentChecks == 1: -1
       case nil, .ready: 0
       case .notReady: 1
       // Trying it costs nothing: it refuses again, or is back.
@@ -76,7 +100,7 @@ public struct BackendTable: Sendable {
         (index + backends.count - turn) % backends.count
       )
     }
-    return backends.indices.sorted { rank($0) < rank($1) }
+    return members.sorted { rank($0) < rank($1) }
   }
 
   public mutating func connected(_ index: Int) {
@@ -109,11 +133,13 @@ public struct BackendTable: Sendable {
     backends[index].silentChecks = result == .silent ? backends[index].silentChecks + 1 : 0
     backends[index].muteChecks = isMute ? backends[index].muteChecks + 1 : 0
     if result == .ready { backends[index].failedAtMilliseconds = nil }
-    let ready = backends.filter { $0.lastCheck == .ready }
+    let ready = backends.filter { $0.lastCheck == .ready && !$0.isRetired }
     guard !ready.isEmpty else { return [] }
     let isPrompt = ready.contains { $0.checkMilliseconds <= Self.promptMilliseconds }
     return backends.indices.filter {
-      backends[$0].silentChecks >= Self.lostAfterChecks
+      // A retired server is no longer checked, so its connections would never be closed.
+      backends[$0].isRetired && backends[$0].lastCheck == .silent
+        || backends[$0].silentChecks >= Self.lostAfterChecks
         || isPrompt && backends[$0].muteChecks >= Self.hungAfterChecks
     }
   }

@@ -20,13 +20,15 @@ public final class EndpointProxy: Sendable {
   static let patienceMilliseconds: Int64 = 1_000
   static let retryMilliseconds: Int64 = 25
   static let connectTimeoutMilliseconds: Int64 = 500
+  /// The wait for one server before the next is tried in parallel, as in RFC 8305.
+  static let fallbackMilliseconds: Int64 = 150
 
   private let group: any EventLoopGroup
   private let table: NIOLockedValueBox<BackendTable>
   /// The connections to each server.
-  private let relayed: NIOLockedValueBox<[[ObjectIdentifier: any Channel]]>
+  private let relayed: NIOLockedValueBox<[Int: [ObjectIdentifier: any Channel]]> = .init([:])
   /// How often something came from each server.
-  private let reads: [ReadCounter.Count]
+  private let readCounts: NIOLockedValueBox<[Int: ReadCounter.Count]> = .init([:])
   private let connectionCount = NIOLockedValueBox(0)
   /// A relayed connection needs two file descriptors.
   private let connectionLimit = max(
@@ -38,26 +40,41 @@ public final class EndpointProxy: Sendable {
   private let start = NIODeadline.now()
   private let checkTimeoutMilliseconds: Int64
 
+  /// - Parameter preferred: The server on this host; see `BackendTable`.
   public convenience init(
-    backends: [HostPort], group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+    backends: [HostPort], preferred: HostPort? = nil,
+    group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
     log: (@Sendable (String) -> Void)? = nil
   ) {
     self.init(
-      backends: backends, group: group,
+      backends: backends, preferred: preferred, group: group,
       checkTimeoutMilliseconds: HealthCheck.timeoutMilliseconds, log: log)
   }
 
   init(
-    backends: [HostPort], group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+    backends: [HostPort], preferred: HostPort? = nil,
+    group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
     checkTimeoutMilliseconds: Int64, log: (@Sendable (String) -> Void)? = nil
   ) {
     saturation = SaturationLog(listener: "the endpoint", write: log)
     self.checkTimeoutMilliseconds = checkTimeoutMilliseconds
     precondition(!backends.isEmpty)
     self.group = group
-    table = NIOLockedValueBox(BackendTable(backends))
-    relayed = NIOLockedValueBox(Array(repeating: [:], count: backends.count))
-    reads = backends.map { _ in ReadCounter.Count() }
+    table = NIOLockedValueBox(BackendTable(backends, preferred: preferred))
+  }
+
+  /// Replaces the servers for new connections. Restart `checkServers` afterwards.
+  public func update(backends: [HostPort]) {
+    precondition(!backends.isEmpty)
+    table.withLockedValue { $0.update(backends) }
+  }
+
+  private func reads(_ index: Int) -> ReadCounter.Count {
+    readCounts.withLockedValue { counts in
+      let count = counts[index] ?? ReadCounter.Count()
+      counts[index] = count
+      return count
+    }
   }
 
   /// Accepts connections at `address` until the returned channel is closed.
@@ -99,10 +116,10 @@ public final class EndpointProxy: Sendable {
   public func checkServers(changed: @escaping @Sendable (String) -> Void = { _ in }) async throws {
     let tls = try HealthCheck.makeTLS()
     let addresses = table.withLockedValue { table in
-      (0..<table.count).map { table.address($0) }
+      table.members.map { ($0, table.address($0)) }
     }
     await withTaskGroup(of: Void.self) { tasks in
-      for (index, address) in addresses.enumerated() {
+      for (index, address) in addresses {
         let check = HealthCheck(
           address: address, eventLoop: group.next(), tls: tls,
           timeoutMilliseconds: checkTimeoutMilliseconds)
@@ -117,7 +134,7 @@ public final class EndpointProxy: Sendable {
     _ index: Int, _ address: HostPort, _ result: BackendTable.CheckResult, milliseconds: Int64,
     changed: (String) -> Void
   ) {
-    let reads = reads[index].value.load(ordering: .relaxed)
+    let reads = reads(index).value.load(ordering: .relaxed)
     let (last, hung) = table.withLockedValue { table in
       (
         table.lastCheck(index),
@@ -133,7 +150,7 @@ public final class EndpointProxy: Sendable {
       }
     }
     for index in hung {
-      for server in relayed.withLockedValue({ Array($0[index].values) }) {
+      for server in relayed.withLockedValue({ Array($0[index, default: [:]].values) }) {
         server.close(promise: nil)
       }
     }
@@ -157,11 +174,17 @@ public final class EndpointProxy: Sendable {
       connectionCount.withLockedValue { $0 -= 1 }
     }
     let order = table.withLockedValue { $0.order(nowMilliseconds: now) }
-    connect(client, candidates: order[...], deadline: now + Self.patienceMilliseconds)
+    connect(
+      client, candidates: order[...], deadline: now + Self.patienceMilliseconds, isPaired: Flag())
   }
 
   /// Tries one server after the other, and all again after a moment.
-  private func connect(_ client: any Channel, candidates: ArraySlice<Int>, deadline: Int64) {
+  ///
+  /// - Parameter isPaired: Set by the first attempt that succeeds; later ones are closed.
+  private func connect(
+    _ client: any Channel, candidates: ArraySlice<Int>, deadline: Int64, isPaired: Flag
+  ) {
+    guard !isPaired.isSet else { return }
     guard let index = candidates.first else {
       guard now < deadline else {
         client.close(promise: nil)
@@ -170,11 +193,19 @@ public final class EndpointProxy: Sendable {
       client.eventLoop.scheduleTask(in: .milliseconds(Self.retryMilliseconds)) { [self] in
         guard client.isActive else { return }
         let order = table.withLockedValue { $0.order(nowMilliseconds: now) }
-        connect(client, candidates: order[...], deadline: deadline)
+        connect(client, candidates: order[...], deadline: deadline, isPaired: isPaired)
       }
       return
     }
     let address = table.withLockedValue { $0.address(index) }
+    let hasAdvanced = Flag()
+    let advance: @Sendable () -> Void = { [self] in
+      guard hasAdvanced.set() else { return }
+      connect(client, candidates: candidates.dropFirst(), deadline: deadline, isPaired: isPaired)
+    }
+    let fallback = client.eventLoop.scheduleTask(in: .milliseconds(Self.fallbackMilliseconds)) {
+      if candidates.count > 1 { advance() }
+    }
     ClientBootstrap(group: client.eventLoop)
       .connectTimeout(.milliseconds(Self.connectTimeoutMilliseconds))
       .channelOption(.allowRemoteHalfClosure, value: true)
@@ -183,19 +214,21 @@ public final class EndpointProxy: Sendable {
       .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
       .connect(host: address.host, port: address.port)
       .whenComplete { [self] result in
+        fallback.cancel()
         switch result {
         case .success(let server):
+          guard isPaired.set() else { return server.close(promise: nil) }
           table.withLockedValue { $0.connected(index) }
           let key = ObjectIdentifier(server)
-          relayed.withLockedValue { $0[index][key] = server }
+          relayed.withLockedValue { $0[index, default: [:]][key] = server }
           server.closeFuture.whenComplete { [table, relayed] _ in
-            relayed.withLockedValue { $0[index][key] = nil }
+            relayed.withLockedValue { $0[index]?[key] = nil }
             table.withLockedValue { $0.closed(index) }
           }
-          relay(client, server, reads[index])
+          relay(client, server, reads(index))
         case .failure:
           table.withLockedValue { $0.failed(index, nowMilliseconds: now) }
-          connect(client, candidates: candidates.dropFirst(), deadline: deadline)
+          advance()
         }
       }
   }
@@ -216,6 +249,16 @@ public final class EndpointProxy: Sendable {
       server.close(promise: nil)
     }
   }
+}
+
+/// A flag that is set at most once.
+private final class Flag: Sendable {
+  private let value: Synchronization.Atomic<Bool> = .init(false)
+
+  var isSet: Bool { value.load(ordering: .relaxed) }
+
+  /// Returns whether this call set it.
+  func set() -> Bool { !value.exchange(true, ordering: .relaxed) }
 }
 
 /// Counts how often something comes from a server, whatever it is: one that says something is slow, but

@@ -31,21 +31,7 @@ public struct ClusterStop: Sendable {
       progress.note("There is no cluster in \(home.path).")
       return
     }
-    if let supervisor = ProcessIdentity.running(pidFile: home.pidFile("supervisor")) {
-      try await progress.step("Stopping the cluster") {
-        supervisor.signal(SIGTERM)
-        if try await !ended([supervisor], withinSeconds: Self.supervisorSeconds) {
-          supervisor.signal(SIGKILL)
-          _ = try await ended([supervisor], withinSeconds: 5)
-        }
-      }
-    }
-    let left = RunningProcesses.all(home: home)
-    if !left.isEmpty {
-      try await progress.step("Stopping \(left.map(\.name).joined(separator: ", "))") {
-        try await stop(left)
-      }
-    }
+    try await stopProcesses()
     if !configuration.nodes.isEmpty, NodeRequirements.missing().isEmpty {
       let failures = await NodeSetup.tearDown(
         configuration: configuration, home: home, removingState: wipe)
@@ -62,6 +48,25 @@ public struct ClusterStop: Sendable {
       try await progress.step("Removing \(home.path)") {
         try refuseMounts()
         try home.wipe()
+      }
+    }
+  }
+
+  /// Stops the supervisor, and then any process that it left running.
+  public func stopProcesses(of subject: String = "cluster") async throws {
+    if let supervisor = ProcessIdentity.running(pidFile: home.pidFile("supervisor")) {
+      try await progress.step("Stopping the \(subject)") {
+        supervisor.signal(SIGTERM)
+        if try await !ended([supervisor], withinSeconds: Self.supervisorSeconds) {
+          supervisor.signal(SIGKILL)
+          _ = try await ended([supervisor], withinSeconds: 5)
+        }
+      }
+    }
+    let left = RunningProcesses.all(home: home)
+    if !left.isEmpty {
+      try await progress.step("Stopping \(left.map(\.name).joined(separator: ", "))") {
+        try await stop(left)
       }
     }
   }

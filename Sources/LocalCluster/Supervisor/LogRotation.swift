@@ -1,14 +1,14 @@
 import Foundation
 
 /// Keeps the logs of the processes from growing without bound.
-enum LogRotation {
-  static let maximumBytes = 16 << 20
+public enum LogRotation {
+  public static let maximumBytes = 16 << 20
 
   /// Moves the content of each larger log in `folder` to `NAME.log.1`.
   ///
   /// The processes hold their logs open for appending, so the file is copied and emptied; what is
   /// written in between is lost.
-  static func rotate(folder: String, maximumBytes: Int = maximumBytes) {
+  public static func rotate(folder: String, maximumBytes: Int = maximumBytes) {
     let files = FileManager.default
     for name in (try? files.contentsOfDirectory(atPath: folder)) ?? []
     where name.hasSuffix(".log") {
@@ -25,7 +25,7 @@ enum LogRotation {
   }
 
   /// The last lines of a log; nil if there is none or it is empty.
-  static func tail(_ path: String, lines: Int) -> String? {
+  public static func tail(_ path: String, lines: Int) -> String? {
     guard let handle = try? FileHandle(forReadingFrom: URL(fileURLWithPath: path)) else {
       return nil
     }

@@ -1,0 +1,81 @@
+import Foundation
+
+extension ClusterPKI {
+  /// The files that all servers of a cluster share. Every other file in `pki/` is per host.
+  public static let sharedFiles: [String] = [
+    "ca.key", "ca.crt", "peer-ca.key", "peer-ca.crt", "front-proxy-ca.key", "front-proxy-ca.crt",
+    "service-account.key",
+  ]
+
+  /// Returns the layout of a server host: the CAs and this host's leaves only.
+  static func layout(
+    host: HostConfiguration, configuration: ClusterConfiguration, home: TaffrailHome
+  ) -> ClusterPKI {
+    var set = CertificateSet(
+      directory: home.pkiFolder, lifetimeSeconds: configuration.certificateLifetimeSeconds)
+    let authority = set.addAuthority("ca", commonName: "taffrail-ca")
+    let peerAuthority = set.addAuthority("peer-ca", commonName: "taffrail-peer-ca")
+    let proxyAuthority = set.addAuthority("front-proxy-ca", commonName: "taffrail-front-proxy-ca")
+    func addKubeconfig(_ path: String, user: String, _ credential: Credential) {
+      set.addKubeconfig(
+        path, cluster: configuration.name, user: user, server: "https://\(host.proxyAddress)",
+        authority: authority.certificatePath, credential: credential)
+    }
+    var servers: [Server] = []
+    if let id = host.serverID {
+      // Every host's local proxy relays to this server, hence the loopback names.
+      let names =
+        ["localhost", "127.0.0.1", host.address, host.name]
+        + ["\(configuration.kubernetesServiceAddress)"] + CertificateProfile.kubernetesServiceNames
+        + host.alternativeNames
+      servers.append(
+        Server(
+          id: id, api: set.add("server-\(id)-api", .apiServer(hosts: names), by: authority),
+          peer: set.add("server-\(id)-peer", .peer(id: id), by: peerAuthority)))
+    }
+    var nodes: [Node] = []
+    if host.runsNode {
+      let node = Node(
+        name: host.name,
+        client: set.add("node-\(host.name)-client", .node(name: host.name), by: authority),
+        serving: set.add("node-\(host.name)-serving", .kubelet(of: host), by: authority),
+        kubeconfig: NodeCredentials(host: host, home: home).kubeconfig)
+      addKubeconfig(node.kubeconfig, user: "system:node:\(host.name)", node.client)
+      nodes.append(node)
+    }
+    let kubeletClient = set.add("kube-apiserver-kubelet-client", .kubeletClient, by: authority)
+    let frontProxy = set.add("front-proxy", .frontProxy, by: proxyAuthority)
+    let admin = set.add("admin", .admin, by: authority)
+    addKubeconfig(home.kubeconfig, user: "kubernetes-admin", admin)
+    return ClusterPKI(
+      authority: authority.certificatePath, peerAuthority: peerAuthority.certificatePath,
+      servers: servers, nodes: nodes, kubeletClient: kubeletClient,
+      frontProxyAuthority: proxyAuthority.certificatePath, frontProxy: frontProxy, admin: admin,
+      serviceAccountKeys: ServiceAccountKeys(folder: home.pkiFolder), kubeconfig: home.kubeconfig,
+      hollowKubeconfig: home.kubeconfig, certificates: set)
+  }
+
+  /// Throws if `ensure` would generate a key that the cluster's other servers do not have.
+  static func requireSharedKeys(_ configuration: ClusterConfiguration, home: TaffrailHome) throws {
+    guard let host = configuration.host else { return }
+    guard host.serverID != nil else {
+      throw HomeError(path: home.path, message: "belongs to a worker; run this on a server host")
+    }
+    guard configuration.servers.count > 1 else { return }
+    for name in sharedFiles
+    where !FileManager.default.fileExists(atPath: "\(home.pkiFolder)/\(name)") {
+      throw HomeError(
+        path: "\(home.pkiFolder)/\(name)", message: "is missing; copy it from another server host")
+    }
+  }
+}
+
+extension CertificateProfile {
+  /// The serving certificate of a host's kubelet. It has no DNS name: a worker chooses its own
+  /// name, and must not obtain a certificate for a name of the API servers.
+  static func kubelet(of host: HostConfiguration) -> CertificateProfile {
+    CertificateProfile(
+      commonName: "system:node:\(host.name)", organization: "system:nodes", hosts: [host.address],
+      isServer: true)
+  }
+}

@@ -1,0 +1,156 @@
+import ClusterConfiguration
+import HostEnrollment
+import JSONDocument
+import KubernetesAPI
+import KubernetesClient
+
+/// Reads and writes the API objects that describe a cluster's hosts.
+struct HostObjects: Sendable {
+  static let namespace: String = "kube-system"
+
+  let client: any KubernetesClient
+
+  func token(id: String) async throws -> TokenRecord? {
+    guard JoinToken.isID(id) else { return nil }
+    return try await get(.secrets, TokenRecord.objectName(id: id)).flatMap(TokenRecord.init)
+  }
+
+  func record(name: String) async throws -> HostRecord? {
+    guard HostConfiguration.isValidName(name) else { return nil }
+    return try await get(.secrets, HostRecord.objectName(host: name)).flatMap(HostRecord.init)
+  }
+
+  func records() async throws -> [HostRecord] {
+    try await client.list(
+      .secrets, namespace: Self.namespace,
+      options: ListOptions(fieldSelector: "type=\(HostRecord.secretType)")
+    ).items.compactMap(HostRecord.init)
+  }
+
+  /// Stores `record`, replacing any record of the same name.
+  func save(_ record: HostRecord) async throws {
+    let desired = try record.object()
+    try await modify(.secrets, HostRecord.objectName(host: record.host.name)) { current in
+      var object = current ?? desired
+      object["data"] = desired["data"]
+      return object
+    }
+  }
+
+  /// Stores `record` with a new phase, unless it was deleted or changed since it was read.
+  func advance(_ record: HostRecord, to phase: HostRecord.Phase) async throws {
+    var next = record
+    next.phase = phase
+    let data = try next.object()["data"]
+    try await modify(.secrets, HostRecord.objectName(host: record.host.name)) { current in
+      guard var object = current, HostRecord(object: object) == record else { return nil }
+      object["data"] = data
+      return object
+    }
+  }
+
+  /// Deletes a host's record and directory entry.
+  func delete(_ record: HostRecord) async throws {
+    if let id = record.host.serverID { try await modifyDirectory { $0.remove(id: id) } }
+    try await delete(.secrets, HostRecord.objectName(host: record.host.name), in: Self.namespace)
+  }
+
+  func node(name: String) async throws -> JSONValue? { try await get(.nodes, name, in: nil) }
+
+  func nodeNames() async throws -> Set<String> {
+    let list = try await client.list(.nodes, namespace: nil, options: ListOptions())
+    return Set(list.items.compactMap { $0.at("metadata", "name")?.stringValue })
+  }
+
+  func deleteNode(name: String) async throws { try await delete(.nodes, name, in: nil) }
+
+  func modifyDirectory(_ change: (inout ServerDirectory) -> Void) async throws {
+    try await modify(.configMaps, ServerDirectory.objectName) { current in
+      var directory = ServerDirectory(object: current)
+      change(&directory)
+      var object = current ?? Self.configMap(ServerDirectory.objectName)
+      let text = String(decoding: try Wire.encode(directory), as: UTF8.self)
+      object.set(.string(text), at: "data", ServerDirectory.key)
+      return object
+    }
+  }
+
+  /// Creates the settings ConfigMap unless it exists.
+  func seedSettings(_ text: String) async throws {
+    try await modify(.configMaps, ClusterSettingsObject.name) { current in
+      guard current == nil else { return nil }
+      var object = Self.configMap(ClusterSettingsObject.name)
+      object.set(.string(text), at: "data", ClusterSettingsObject.key)
+      return object
+    }
+  }
+
+  /// Points the `kubernetes` Service at `addresses`.
+  func publishEndpoints(addresses: [String], port: Int) async throws {
+    let ports: JSONValue = [["name": "https", "port": JSONValue(port), "protocol": "TCP"]]
+    try await modify(.endpointSlices, "kubernetes", in: "default") { current in
+      var slice =
+        current ?? [
+          "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
+          "metadata": [
+            "name": "kubernetes", "labels": ["kubernetes.io/service-name": "kubernetes"],
+          ],
+        ]
+      slice["endpoints"] = .array(
+        addresses.map { ["addresses": [.string($0)], "conditions": ["ready": true]] })
+      slice["ports"] = ports
+      return slice
+    }
+    try await modify(.endpoints, "kubernetes", in: "default") { current in
+      var endpoints =
+        current ?? [
+          "apiVersion": "v1", "kind": "Endpoints",
+          "metadata": [
+            "name": "kubernetes", "labels": ["endpointslice.kubernetes.io/skip-mirror": "true"],
+          ],
+        ]
+      endpoints["subsets"] = [
+        ["addresses": .array(addresses.map { ["ip": .string($0)] }), "ports": ports]
+      ]
+      return endpoints
+    }
+  }
+
+  private static func configMap(_ name: String) -> JSONValue {
+    ["apiVersion": "v1", "kind": "ConfigMap", "metadata": ["name": .string(name)]]
+  }
+
+  private func get(
+    _ resource: GroupVersionResource, _ name: String, in namespace: String? = Self.namespace
+  ) async throws -> JSONValue? {
+    do {
+      return try await client.get(resource, namespace: namespace, name: name)
+    } catch let status as APIStatus where status.code == 404 {
+      return nil
+    }
+  }
+
+  private func delete(_ resource: GroupVersionResource, _ name: String, in namespace: String?)
+    async throws
+  {
+    do {
+      try await client.delete(resource, namespace: namespace, name: name, options: DeleteOptions())
+    } catch let status as APIStatus where status.code == 404 {}
+  }
+
+  /// Creates or updates an object with the result of `change`, unless that is nil or unchanged.
+  ///
+  /// - Throws: 409 if another writer came first; callers repeat the whole operation.
+  private func modify(
+    _ resource: GroupVersionResource, _ name: String, in namespace: String = Self.namespace,
+    _ change: (JSONValue?) throws -> JSONValue?
+  ) async throws {
+    let current = try await get(resource, name, in: namespace)
+    guard let next = try change(current), next != current else { return }
+    if current == nil {
+      _ = try await client.create(resource, namespace: namespace, object: next)
+    } else {
+      _ = try await client.update(resource, namespace: namespace, name: name, object: next)
+    }
+  }
+}

@@ -1,0 +1,232 @@
+import APIServer
+import ClusterConfiguration
+import EventStore
+import Foundation
+import HostEnrollment
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+import Logging
+import Raft
+import Synchronization
+
+/// The part of a server that admits hosts, keeps them informed and publishes the live servers.
+final class HostService: Sendable {
+  private struct Settings {
+    /// The latest valid text.
+    var text: String
+    /// The latest text that was checked, valid or not.
+    var checked: String
+  }
+
+  let configuration: ClusterConfiguration
+  let host: HostConfiguration
+  let home: TaffrailHome
+  let replica: Replica
+  let logger: Logger
+  /// Set while a join is in flight, because its checks and writes are not one transaction.
+  let isAdmitting: Atomic<Bool> = Atomic(false)
+  /// Nil until this server has registered itself.
+  private let registered: Mutex<HostObjects?> = Mutex(nil)
+  private let settings: Mutex<Settings>
+
+  /// Returns nil unless the server runs on a host.
+  init?(configuration: ClusterConfiguration, home: TaffrailHome, replica: Replica, logger: Logger)
+    throws
+  {
+    guard let host = configuration.host else { return nil }
+    let text = try ClusterView.load(home: home).settings
+    settings = Mutex(Settings(text: text, checked: text))
+    self.configuration = configuration
+    self.host = host
+    self.home = home
+    self.replica = replica
+    self.logger = logger
+  }
+
+  var routes: [NonResourceRoute] {
+    [
+      route(.get, Wire.authorityPath) { [home] _ in
+        AuthorityResponse(certificate: try AtomicFile.read(home.authorityFile) ?? "", time: Date())
+      },
+      route(.post, Wire.joinPath) { try await self.join(Self.decode($0)) },
+      route(.post, Wire.hostPath) { try await self.respond(to: Self.decode($0)) },
+    ]
+  }
+
+  /// Registers this server, then maintains the `kubernetes` Service until the task is cancelled.
+  func run(api: APIServer) async {
+    await api.waitUntilReady()
+    let user = UserInfo(name: "system:taffrail:hosts", groups: ["system:masters"])
+    let objects = HostObjects(
+      client: InProcessClient(api: api, user: user, agent: "taffrail-hosts", logger: logger))
+    var live = LiveServers()
+    var lastError = ""
+    repeat {
+      do {
+        try await register(with: objects)
+        try await publishEndpoints(&live, with: objects)
+        lastError = ""
+      } catch {
+        if "\(error)" != lastError, !Task.isCancelled {
+          logger.warning("cannot update the cluster's server list; retrying: \(error)")
+        }
+        lastError = "\(error)"
+      }
+    } while (try? await Task.sleep(for: .seconds(1))) != nil
+  }
+
+  /// Adds each member's `name` and `apiAddress` to a `/taffrail/status` response.
+  func adding(to status: JSONValue) -> JSONValue {
+    let directory = directory
+    var status = status
+    status["members"] = status["members"]?.arrayValue.map { members in
+      .array(
+        members.map { member in
+          guard let server = member["id"]?.intValue.flatMap({ directory[Int($0)] }) else {
+            return member
+          }
+          var member = member
+          member["name"] = .string(server.name)
+          member["apiAddress"] = .string("\(server.apiAddress)")
+          return member
+        })
+    }
+    return status
+  }
+
+  // MARK: State
+
+  func objects() throws(EnrollmentError) -> HostObjects {
+    guard let objects = registered.withLock({ $0 }) else {
+      throw EnrollmentError(503, "server \(host.name) is still starting")
+    }
+    return objects
+  }
+
+  func status() async throws(EnrollmentError) -> ReplicaStatus {
+    guard let status = await replica.status() else {
+      throw EnrollmentError(503, "server \(host.name) is stopping")
+    }
+    return status
+  }
+
+  /// Throws a redirect to the leader unless this server leads.
+  func requireLeader(_ status: ReplicaStatus) throws(EnrollmentError) {
+    guard status.role != .leader else { return }
+    guard let leader = directory[Int(status.leader)] else {
+      throw EnrollmentError(503, "the cluster has no leader; a quorum of its servers must be up")
+    }
+    throw EnrollmentError(
+      503, "server \(leader.name) is the leader", leader: "\(leader.apiAddress)")
+  }
+
+  /// The directory as this replica has applied it, which needs no quorum to read.
+  var directory: ServerDirectory { ServerDirectory(object: configMap(ServerDirectory.objectName)) }
+
+  func view(_ membership: Membership) -> ClusterView {
+    let members = membership.staying
+    return ClusterView(
+      settings: validSettings(), servers: directory.servers.filter { members.contains($0.id) })
+  }
+
+  private func configMap(_ name: String) -> JSONValue? {
+    let key = Key(resource: "configmaps", group: "", namespace: HostObjects.namespace, name: name)
+    return replica.current().get(key).flatMap { try? JSONValue(parsing: $0.value) }
+  }
+
+  /// Returns the settings in the log, or the previous ones if an edit made them invalid.
+  private func validSettings() -> String {
+    let stored = configMap(ClusterSettingsObject.name)?.at("data", ClusterSettingsObject.key)
+    return settings.withLock { settings in
+      guard let text = stored?.stringValue, text != settings.checked else { return settings.text }
+      settings.checked = text
+      let source = "ConfigMap \(HostObjects.namespace)/\(ClusterSettingsObject.name)"
+      do {
+        let edited = try ClusterConfiguration.parse(settings: text, path: source)
+        if (edited.podRange, edited.serviceRange)
+          == (configuration.podRange, configuration.serviceRange)
+        {
+          settings.text = text
+        } else {
+          logger.error("ignoring \(source): podRange and serviceRange cannot change; revert them")
+        }
+      } catch {
+        logger.error("ignoring invalid settings: \(error)")
+      }
+      return settings.text
+    }
+  }
+
+  // MARK: Maintenance
+
+  /// Records this server once per start, which also covers a new or restored cluster, and again
+  /// whenever its directory entry is lost.
+  private func register(with objects: HostObjects) async throws {
+    guard let server = host.server,
+      registered.withLock({ $0 == nil }) || directory[server.id] != server
+    else { return }
+    if try await status().membership.staying.contains(server.id) {
+      try await objects.seedSettings(validSettings())
+      try await objects.modifyDirectory { $0.insert(server) }
+      if let secret = try AtomicFile.read(home.hostSecretFile) {
+        let joined = try await objects.record(name: host.name)?.joined ?? Date()
+        try await objects.save(
+          HostRecord(host: host, secret: secret, phase: .started, joined: joined))
+      }
+    }
+    registered.withLock { $0 = objects }
+  }
+
+  private func publishEndpoints(_ live: inout LiveServers, with objects: HostObjects) async throws {
+    guard let status = await replica.status(), status.role == .leader else {
+      live = LiveServers()
+      return
+    }
+    let peers = status.peers.filter { $0.isResponsive && $0.match > 0 && $0.snapshot == nil }
+    guard
+      let endpoints = live.observe(
+        responsive: Set((peers.map(\.id) + [status.id]).map { Int($0) }),
+        servers: view(status.membership).servers)
+    else { return }
+    try await objects.publishEndpoints(addresses: endpoints.addresses, port: endpoints.port)
+  }
+
+  // MARK: HTTP
+
+  private static func decode<Request: Decodable>(_ body: [UInt8]) throws -> Request {
+    guard let request = try? Wire.decode(Request.self, from: body) else {
+      throw EnrollmentError(400, "the request body is invalid; use the same build on all hosts")
+    }
+    return request
+  }
+
+  private func route<Response: Encodable & Sendable>(
+    _ method: NonResourceRoute.Method, _ path: String,
+    handler: @escaping @Sendable ([UInt8]) async throws -> Response
+  ) -> NonResourceRoute {
+    NonResourceRoute(method, path, isPublic: true) { request in
+      let failure: EnrollmentError
+      do {
+        let body = try Wire.encode(try await handler(request.body))
+        return NonResourceResponse(contentType: "application/json", bytes: body)
+      } catch let error as EnrollmentError {
+        failure = error
+      } catch let status as APIStatus {
+        let isTransient = [409, 429, 503, 504].contains(status.code)
+        failure = EnrollmentError(isTransient ? 503 : 500, status.message)
+      } catch StoreError.invalid(let reason) {
+        failure = EnrollmentError(409, reason)
+      } catch StoreError.unavailable(let reason), StoreError.stopped(let reason) {
+        failure = EnrollmentError(503, reason)
+      }
+      return NonResourceResponse(
+        status: failure.code, contentType: "application/json", bytes: try Wire.encode(failure))
+    }
+  }
+}
+
+extension Membership {
+  /// The IDs of the voters and learners that are not being removed.
+  var staying: Set<Int> { Set(members.filter { !leaving.contains($0) }.map { Int($0) }) }
+}

@@ -1,0 +1,59 @@
+import ClusterConfiguration
+import HostEnrollment
+import LocalCluster
+
+/// A host that has completed `init` or `join`, as its files describe it.
+struct ConfiguredHost: Sendable {
+  let home: TaffrailHome
+  let host: HostConfiguration
+  let view: ClusterView
+  let configuration: ClusterConfiguration
+  /// The CA certificate, in PEM.
+  let authority: String
+  private let secret: String
+
+  /// - Throws: `HomeError` if the host is not configured or a file is missing or invalid.
+  init(home: TaffrailHome) throws {
+    func read(_ path: String) throws -> String {
+      guard let text = try AtomicFile.read(path) else {
+        throw HomeError(
+          path: path, message: "is missing; restore it, or run `taffrail reset` and join again")
+      }
+      return text
+    }
+    configuration = try ClusterConfiguration.load(hostHome: home)
+    guard let host = configuration.host else { throw OperationError("\(home.path) has no host") }
+    self.home = home
+    self.host = host
+    view = try ClusterView.load(home: home)
+    authority = try read(home.authorityFile)
+    secret = try read(home.hostSecretFile)
+  }
+
+  /// The name of the supervised server process; nil on a worker.
+  var serverProcessName: String? { host.serverID.map { "server-\($0)" } }
+
+  func serverProcess(executable: String) -> ProcessSpecification? {
+    guard let id = host.serverID, let name = serverProcessName else { return nil }
+    return ProcessSpecification(
+      name: name, stage: .server,
+      command: [executable, "server", "--config", home.hostFile, "--id", String(id)])
+  }
+
+  /// Returns a client that tries the host's own server first, and the others in random order.
+  func client(timeoutSeconds: Int64 = 10) -> EnrollmentClient {
+    let own = host.server.map { [$0.apiAddress] } ?? []
+    let others = view.servers.map(\.apiAddress).filter { !own.contains($0) }
+    return EnrollmentClient(
+      servers: own + others.shuffled(), authority: authority, timeoutSeconds: timeoutSeconds)
+  }
+
+  func request(_ action: HostRequest.Action, keys: NodePublicKeys? = nil) -> HostRequest {
+    HostRequest(action, name: host.name, secret: secret, keys: keys)
+  }
+}
+
+extension TaffrailHome {
+  /// The `taffrail run` process of this host, if it is running.
+  var supervisor: ProcessIdentity? { ProcessIdentity.running(pidFile: pidFile("supervisor")) }
+}

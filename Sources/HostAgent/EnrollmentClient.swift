@@ -1,0 +1,136 @@
+import ClusterConfiguration
+import Foundation
+import HostEnrollment
+import KubernetesAPI
+import KubernetesClient
+import LocalCluster
+
+/// Calls the enrollment routes of a cluster's servers. Follows redirects to the leader, and moves
+/// on to the next server when one is unavailable.
+final class EnrollmentClient {
+  /// Every API server's certificate has this name, whatever address a host reaches it at.
+  private static let serverName: String = "kubernetes"
+
+  /// The first is the one that responded last.
+  private var servers: [HostPort]
+  private let authority: String
+  private let timeoutSeconds: Int64
+  private var connection: (server: HostPort, client: HTTPSClient)?
+  /// Whether any server has responded, if only with an error.
+  private(set) var hasReachedServer: Bool = false
+
+  /// - Parameter authority: The CA certificate that verifies the servers, in PEM.
+  init(servers: [HostPort], authority: String, timeoutSeconds: Int64 = 10) {
+    self.servers = servers
+    self.authority = authority
+    self.timeoutSeconds = timeoutSeconds
+  }
+
+  deinit { connection?.client.shutDown() }
+
+  /// Fetches the CA certificate from `server` and verifies it against the token's pin. Nothing
+  /// secret is sent.
+  ///
+  /// - Throws: `OperationError` for an unreachable server, another CA, or clock skew.
+  static func discover(_ server: HostPort, token: JoinToken) async throws -> String {
+    let client = try HTTPSClient(
+      configuration: KubeConfiguration(server: "https://\(server)", skipsVerification: true),
+      options: .init(userAgent: "taffrail-host", requestTimeoutSeconds: 10))
+    defer { client.shutDown() }
+    let sent = Date()
+    let answer: HTTPAnswer
+    do {
+      answer = try await client.raw(method: "GET", path: Wire.authorityPath)
+    } catch let status as APIStatus {
+      throw OperationError(
+        "https://\(server) is unreachable (\(status.message)); check the URL, that the server is "
+          + "running, and that no firewall blocks port \(server.port)")
+    }
+    guard answer.status == 200,
+      let response = try? Wire.decode(AuthorityResponse.self, from: answer.body)
+    else {
+      throw OperationError(
+        "https://\(server) is not a server of a cluster formed by `taffrail init` (HTTP "
+          + "\(answer.status)); check the URL")
+    }
+    guard JoinToken.pin(ofAuthority: response.certificate) == token.pin else {
+      throw OperationError(
+        "the CA of https://\(server) does not match the token, so the token was not sent; check "
+          + "that the URL and the token belong to the same cluster")
+    }
+    if let skew = JoinPolicy.clockSkew(server: response.time, sent: sent, received: Date()) {
+      throw OperationError(skew)
+    }
+    return response.certificate
+  }
+
+  /// Replaces the list of servers, keeping the current one first.
+  func follow(_ latest: [HostPort]) {
+    guard !latest.isEmpty else { return }
+    let current = servers.prefix(1).filter(latest.contains)
+    servers = current + latest.filter { !current.contains($0) }.shuffled()
+  }
+
+  func join(_ request: JoinRequest, retrySeconds: Int) async throws -> JoinResponse {
+    try await post(Wire.joinPath, body: Wire.encode(request), retrySeconds: retrySeconds)
+  }
+
+  func send(_ request: HostRequest, retrySeconds: Int) async throws -> HostResponse {
+    try await post(Wire.hostPath, body: Wire.encode(request), retrySeconds: retrySeconds)
+  }
+
+  /// Tries every server at least once, and then until `retrySeconds` have passed.
+  ///
+  /// - Throws: `EnrollmentError`; its code is 503 if the outcome is unknown.
+  private func post<Response: Decodable>(_ path: String, body: [UInt8], retrySeconds: Int)
+    async throws -> Response
+  {
+    let deadline = ContinuousClock.now + .seconds(retrySeconds)
+    var attempts = 0
+    while true {
+      guard let server = servers.first else { throw EnrollmentError(503, "no server is known") }
+      do {
+        return try await post(path, body: body, to: server)
+      } catch let error as EnrollmentError where error.code == 503 {
+        attempts += 1
+        let next = error.leader.flatMap { HostPort($0) } ?? servers[min(1, servers.count - 1)]
+        servers = [next] + servers.filter { $0 != next && $0 != server }
+        if next != server { servers.append(server) }
+        guard attempts > servers.count else { continue }
+        guard ContinuousClock.now < deadline else { throw error }
+        try await Task.sleep(for: .milliseconds(200))
+      }
+    }
+  }
+
+  private func post<Response: Decodable>(_ path: String, body: [UInt8], to server: HostPort)
+    async throws -> Response
+  {
+    let answer: HTTPAnswer
+    do {
+      answer = try await client(for: server).raw(method: "POST", path: path, body: body)
+    } catch let status as APIStatus {
+      throw EnrollmentError(503, status.message)
+    }
+    hasReachedServer = true
+    if answer.status == 200 { return try Wire.decode(Response.self, from: answer.body) }
+    throw (try? Wire.decode(EnrollmentError.self, from: answer.body))
+      ?? EnrollmentError(
+        answer.status == 429 || answer.status > 500 ? 503 : answer.status,
+        "https://\(server) returned HTTP \(answer.status); see that server's log")
+  }
+
+  private func client(for server: HostPort) throws -> HTTPSClient {
+    if let connection, connection.server == server { return connection.client }
+    connection?.client.shutDown()
+    let client = try HTTPSClient(
+      configuration: KubeConfiguration(
+        server: "https://\(server)", certificateAuthority: Array(authority.utf8),
+        tlsServerName: Self.serverName),
+      options: .init(
+        userAgent: "taffrail-host", maximumConnections: 1, requestTimeoutSeconds: timeoutSeconds,
+        retryBudgetMilliseconds: 0))
+    connection = (server, client)
+    return client
+  }
+}

@@ -1,0 +1,86 @@
+import ClusterConfiguration
+import Foundation
+import LocalCluster
+import PodNetwork
+
+/// The container runtime and the kubelet of a host.
+struct HostNode: Sendable {
+  private static let retrySeconds: Int = 5
+
+  let host: HostConfiguration
+  let home: TaffrailHome
+
+  private var runtime: NodeRuntime { NodeRuntime.host(node: host.name, home: home.path) }
+
+  /// Starts containerd, imports the images and starts the kubelet. Retries until cancelled.
+  func start(configuration: ClusterConfiguration, executable: String, supervisor: Supervisor) async
+  {
+    let runtime = runtime
+    await retrying("node directory setup", supervisor) { try runtime.prepare() }
+    guard !Task.isCancelled else { return }
+    supervisor.add(
+      ProcessSpecification(
+        name: "containerd-\(host.name)", stage: .containerRuntime,
+        command: runtime.containerdCommand))
+    await retrying("image import", supervisor) {
+      try await runtime.waitUntilServing()
+      let builtIn = "\(home.runFolder)/images"
+      for warning in try await BuiltInImages.write(to: builtIn) { supervisor.log(warning) }
+      try await runtime.importImages([builtIn, home.imagesFolder].flatMap(Self.archives))
+    }
+    guard !Task.isCancelled else { return }
+    supervisor.add(
+      ProcessSpecification(
+        name: "kubelet-\(host.name)", stage: .nodeAgent,
+        command: [executable, "kubelet"] + kubeletArguments(configuration)))
+  }
+
+  /// Ends the node's containers and removes its mounts, cgroups and network configuration.
+  ///
+  /// - Returns: One message for each part that could not be removed.
+  func tearDown() async -> [String] {
+    var failures: [String] = []
+    do { try await runtime.destroy(removingState: true) } catch { failures.append("\(error)") }
+    return failures
+  }
+
+  private func kubeletArguments(_ configuration: ClusterConfiguration) -> [String] {
+    let credentials = NodeCredentials(host: host, home: home)
+    let reserved = host.serverID == nil ? "cpu=100m,memory=256Mi" : "cpu=250m,memory=768Mi"
+    let flags: [(name: String, value: String?)] = [
+      ("--name", host.name),
+      ("--address", host.address),
+      ("--port", String(host.ports.kubelet)),
+      ("--kubeconfig", credentials.kubeconfig),
+      ("--serving-cert", credentials.serving.certificate),
+      ("--serving-key", credentials.serving.key),
+      ("--client-ca", home.authorityFile),
+      ("--cluster-cidr", "\(configuration.podRange)"),
+      ("--cluster-dns", "\(configuration.dnsServiceAddress)"),
+      ("--kube-reserved", host.kubeReserved ?? reserved),
+      ("--system-reserved", host.systemReserved),
+      ("--eviction-hard", host.evictionHard),
+    ]
+    return runtime.kubeletArguments + ["--serve-dns"]
+      + flags.flatMap { flag in flag.value.map { [flag.name, $0] } ?? [] }
+  }
+
+  private static func archives(in directory: String) -> [String] {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    return names.filter { $0.hasSuffix(".tar") }.sorted().map { "\(directory)/\($0)" }
+  }
+
+  private func retrying(_ step: String, _ supervisor: Supervisor, _ body: () async throws -> Void)
+    async
+  {
+    while !Task.isCancelled {
+      do {
+        return try await body()
+      } catch {
+        guard !Task.isCancelled else { return }
+        supervisor.log("\(step) failed: \(error); retrying in \(Self.retrySeconds) s")
+        try? await Task.sleep(for: .seconds(Self.retrySeconds))
+      }
+    }
+  }
+}

@@ -1,0 +1,91 @@
+import ClusterConfiguration
+import Foundation
+import HostEnrollment
+import LocalCluster
+
+/// The host's part of the command line of `init` and `join`. Nil selects the default.
+public struct HostOptions: Sendable {
+  public var name: String?
+  public var address: String?
+  public var runsNode: Bool = true
+  public var alternativeNames: [String] = []
+  public var apiPort: Int?
+  public var peerPort: Int?
+  public var proxyPort: Int?
+  public var kubeletPort: Int?
+  /// Whether to start the service and wait for the host to become ready.
+  public var starts: Bool = true
+
+  public init() {}
+
+  /// Returns the configuration of a new host.
+  ///
+  /// - Throws: `OperationError` for an invalid value or a default that cannot be determined.
+  func resolve(on machine: Machine) throws -> HostConfiguration {
+    guard let address = address ?? machine.defaultAddress else {
+      throw OperationError("this host has no default route; give its IPv4 address with --address")
+    }
+    var host = applied(to: HostConfiguration(name: machine.name.lowercased(), address: address))
+    if proxyPort == nil {
+      // On 127.0.0.1 the API server and the proxy cannot share a port number.
+      host.ports.proxy = host.ports.api &+ (address == "127.0.0.1" ? 1 : 0)
+    }
+    if let error = host.validationError { throw OperationError(error) }
+    guard machine.hasAddress(address) else {
+      let known = machine.addresses.map(\.address).joined(separator: ", ")
+      throw OperationError(
+        "\(address) is not an address of this host; give one of \(known) with --address")
+    }
+    return host
+  }
+
+  /// Throws unless the options agree with a host that is already configured.
+  func checkRepeats(_ existing: HostConfiguration, isServer: Bool) throws {
+    let isSameRole = (existing.serverID != nil) == isServer
+    guard !isSameRole || applied(to: existing) != existing else { return }
+    throw OperationError(
+      "this host is already the \(existing.serverID == nil ? "worker" : "server") \(existing.name) "
+        + "at \(existing.address), with other options; run `taffrail reset` first to change them")
+  }
+
+  private func applied(to base: HostConfiguration) -> HostConfiguration {
+    var host = base
+    host.name = name ?? host.name
+    host.address = address ?? host.address
+    if !runsNode { host.runsNode = false }
+    if !alternativeNames.isEmpty { host.alternativeNames = alternativeNames }
+    host.ports.api = apiPort ?? host.ports.api
+    host.ports.peer = peerPort ?? host.ports.peer
+    host.ports.proxy = proxyPort ?? host.ports.proxy
+    host.ports.kubelet = kubeletPort ?? host.ports.kubelet
+    return host
+  }
+}
+
+/// The name and network of a machine.
+struct Machine: Sendable {
+  var name: String
+  var addresses: [InterfaceAddress]
+  var routes: [HostRoute]
+
+  static var current: Machine {
+    func read(_ path: String) -> String {
+      (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
+    }
+    return Machine(
+      name: read("/proc/sys/kernel/hostname").trimmingCharacters(in: .newlines),
+      addresses: InterfaceAddress.all(), routes: HostRoute.parse(table: read("/proc/net/route")))
+  }
+
+  /// The address of the default route's device, preferably in the gateway's subnet.
+  var defaultAddress: String? {
+    guard let route = routes.first(where: \.isDefault) else { return nil }
+    let candidates = addresses.filter { $0.device == route.device }.map(\.address)
+    let subnet = routes.first { $0.gateway == nil && $0.covers(route.gateway ?? "") }
+    return candidates.first { subnet?.covers($0) == true } ?? candidates.first
+  }
+
+  func hasAddress(_ address: String) -> Bool {
+    address.hasPrefix("127.") || addresses.contains { $0.address == address }
+  }
+}

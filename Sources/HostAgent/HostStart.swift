@@ -1,0 +1,103 @@
+import ClusterConfiguration
+import HostEnrollment
+import KubernetesClient
+import LocalCluster
+
+/// The last step of `init` and `join`: starts the service and shows progress until the host is ready.
+struct HostStart: Sendable {
+  private static let timeoutSeconds: Int = 180
+  /// The wait for `taffrail run` to appear, after which it is taken to have failed.
+  private static let launchSeconds: Int = 20
+
+  let host: ConfiguredHost
+  let progress: ProgressReport
+
+  private var home: TaffrailHome { host.home }
+
+  /// - Parameter starts: False only prints how to start the host.
+  func run(starts: Bool) async throws {
+    let environment = home.path == TaffrailHome.defaultHostPath ? "" : "TAFFRAIL_HOME=\(quoted) "
+    guard starts else {
+      if home.supervisor == nil {
+        progress.note("\nThis host is configured. Start it with:\n\n  \(environment)taffrail run")
+      }
+      return
+    }
+    if home.supervisor == nil {
+      try await progress.step("Starting \(SystemService.name)") {
+        try await SystemService(home: home).enableAndStart(executable: ClusterPlan.ownExecutable())
+      }
+    }
+    try await waitUntilReady()
+    var message = "\n\(host.host.name) is ready."
+    if host.host.serverID != nil {
+      message += """
+         Next:
+
+          export KUBECONFIG=\(quoted)/kubeconfig
+          kubectl get nodes -o wide
+          \(environment)taffrail token create [--server]    prints the command that adds a host
+        """
+    }
+    progress.note(message)
+  }
+
+  /// The data directory's path as one shell word.
+  private var quoted: String {
+    home.path.allSatisfy { $0.isLetter || $0.isNumber || "/._-".contains($0) }
+      ? home.path : "'" + home.path.split(separator: "'").joined(separator: "'\\''") + "'"
+  }
+
+  private func waitUntilReady() async throws {
+    let client = host.client()
+    if let server = host.serverProcessName {
+      try await wait("Waiting for the server to catch up and vote", log: server) {
+        let member = try await client.send(host.request(.status), retrySeconds: 0).member
+        return member == "voter" ? nil : "its membership is \(member ?? "none")"
+      }
+      try await wait("Waiting for the API at https://\(host.host.proxyAddress)", log: server) {
+        let api = try HTTPSClient(
+          configuration: KubeConfiguration.load(path: home.kubeconfig),
+          options: .init(requestTimeoutSeconds: 5, retryBudgetMilliseconds: 0))
+        defer { api.shutDown() }
+        let status = try await api.raw(method: "GET", path: "/readyz").status
+        return status == 200 ? nil : "/readyz returned \(status)"
+      }
+    }
+    guard host.host.runsNode else { return }
+    try await wait("Waiting for the node to become Ready", log: "kubelet-\(host.host.name)") {
+      try await client.send(host.request(.status), retrySeconds: 0).nodeNotReady
+    }
+  }
+
+  /// Polls until `pending` returns nil; otherwise it returns the reason to keep waiting.
+  private func wait(_ title: String, log: String, pending: () async throws -> String?) async throws
+  {
+    try await progress.step(title) {
+      let start = ContinuousClock.now
+      while true {
+        let reason: String
+        do {
+          guard let current = try await pending() else { return }
+          reason = current
+        } catch {
+          reason = "\(error)"
+        }
+        let elapsed = ContinuousClock.now - start
+        if elapsed > .seconds(Self.launchSeconds), home.supervisor == nil {
+          throw OperationError(
+            "\(SystemService.name) is not running; see `journalctl -u \(SystemService.name)`")
+        }
+        guard elapsed < .seconds(Self.timeoutSeconds) else {
+          let path = home.logFile(log)
+          throw OperationError(
+            "not ready after \(Self.timeoutSeconds) s: \(reason). The service keeps trying: repeat "
+              + "this command to wait again, or run `taffrail reset` to give up. See `journalctl "
+              + "-u \(SystemService.name)`"
+              + (LogRotation.tail(path, lines: 8).map { " and \(path):\n\($0)" } ?? ""))
+        }
+        try await Task.sleep(for: .milliseconds(200))
+      }
+    }
+  }
+}

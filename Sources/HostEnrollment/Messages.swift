@@ -1,0 +1,139 @@
+import ClusterConfiguration
+import Foundation
+
+/// The paths and JSON encoding of the enrollment routes.
+///
+/// The routes need no API credentials: a request carries a join token or a host secret in its body.
+public enum Wire {
+  public static let authorityPath: String = "/taffrail/ca"
+  public static let joinPath: String = "/taffrail/join"
+  public static let hostPath: String = "/taffrail/host"
+
+  public static func encode(_ value: some Encodable) throws -> [UInt8] {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    encoder.dateEncodingStrategy = .iso8601
+    return Array(try encoder.encode(value))
+  }
+
+  public static func decode<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws
+    -> Value
+  {
+    let decoder = JSONDecoder()
+    decoder.dateDecodingStrategy = .iso8601
+    return try decoder.decode(type, from: Data(bytes))
+  }
+}
+
+/// The response to `GET /taffrail/ca`. It is untrusted until it matches the token's pin.
+public struct AuthorityResponse: Sendable, Codable {
+  public var certificate: String
+  /// The server's clock, which explains a TLS failure caused by clock skew.
+  public var time: Date
+
+  public init(certificate: String, time: Date) {
+    self.certificate = certificate
+    self.time = time
+  }
+}
+
+/// The body of `POST /taffrail/join`. Repeating a request with the same `hostSecret` is idempotent.
+public struct JoinRequest: Sendable, Codable {
+  public var tokenID: String
+  public var tokenSecret: String
+  public var hostSecret: String
+  /// The joining host. `serverID` is set only if a configured server repeats its join.
+  public var host: HostConfiguration
+  public var isServer: Bool
+  /// The host's routes, checked against the cluster's ranges.
+  public var routes: [HostRoute]
+  /// The keys to certify; nil for a server, which issues its own certificates.
+  public var keys: NodePublicKeys?
+
+  public init(
+    token: JoinToken, hostSecret: String, host: HostConfiguration, isServer: Bool,
+    routes: [HostRoute], keys: NodePublicKeys?
+  ) {
+    (tokenID, tokenSecret) = (token.id, token.secret)
+    self.hostSecret = hostSecret
+    self.host = host
+    self.isServer = isServer
+    self.routes = routes
+    self.keys = keys
+  }
+}
+
+public struct JoinResponse: Sendable, Codable {
+  /// The ID that replicas and data directories of this cluster carry, in hexadecimal.
+  public var clusterID: String
+  public var view: ClusterView
+  /// For a server: its Raft ID.
+  public var serverID: Int?
+  /// For a server: the contents of `ClusterPKI.sharedFiles`, by name.
+  public var sharedFiles: [String: String]?
+  /// For a worker: its certificates.
+  public var certificates: NodeCertificates?
+
+  public init(clusterID: String, view: ClusterView) {
+    self.clusterID = clusterID
+    self.view = view
+  }
+}
+
+/// The body of `POST /taffrail/host`, sent by a host that has joined.
+public struct HostRequest: Sendable, Codable {
+  public enum Action: String, Sendable, Codable {
+    /// Confirms that the host stored its configuration, and reports its status.
+    case status
+    /// Sent periodically by a running host. The first one adds its server as a learner.
+    case sync
+    /// Removes the host's server from the membership. It must keep running until this succeeds.
+    case leave
+    /// Deletes the host's Node and releases its name.
+    case unregister
+  }
+
+  public var action: Action
+  public var name: String
+  public var secret: String
+  /// The keys of a worker whose certificates are due for renewal.
+  public var keys: NodePublicKeys?
+
+  public init(_ action: Action, name: String, secret: String, keys: NodePublicKeys? = nil) {
+    self.action = action
+    self.name = name
+    self.secret = secret
+    self.keys = keys
+  }
+}
+
+public struct HostResponse: Sendable, Codable {
+  public var view: ClusterView
+  /// The Raft state of the host's server: `voter`, `learner`, `leaving` or `none`.
+  public var member: String?
+  /// For `status`: nil if the host's Node is Ready, and otherwise the reason.
+  public var nodeNotReady: String?
+  public var certificates: NodeCertificates?
+
+  public init(view: ClusterView, member: String?) {
+    self.view = view
+    self.member = member
+  }
+}
+
+/// The error response of an enrollment route.
+public struct EnrollmentError: Error, Sendable, Hashable, Codable, CustomStringConvertible {
+  /// The HTTP status. With 503, the client may retry.
+  public var code: Int
+  public var message: String
+  /// The `HOST:PORT` of the leader, if the request must be sent there.
+  public var leader: String?
+
+  public init(_ code: Int, _ message: String, leader: String? = nil) {
+    self.code = code
+    self.message = message
+    self.leader = leader
+  }
+
+  public var description: String { message }
+}

@@ -1,0 +1,167 @@
+import ArgumentParser
+import ClusterConfiguration
+import Foundation
+import HostAgent
+import HostEnrollment
+
+/// The options that `init` and `join` share.
+struct HostArguments: ParsableArguments {
+  @Option(
+    help: ArgumentHelp(
+      "IPv4 address at which the other hosts reach this one (default: that of the default route).",
+      valueName: "ip"))
+  var address: String?
+  @Option(help: "Name of this host and its node (default: the hostname).")
+  var name: String?
+  @Option(
+    help: ArgumentHelp(
+      "Additional DNS name or IP address for this server's certificate. Repeatable.",
+      valueName: "name"))
+  var san: [String] = []
+  @Flag(help: "Do not run pods on this host.")
+  var noNode: Bool = false
+  @Flag(help: "Only write the configuration; start the host with `taffrail run`.")
+  var noStart: Bool = false
+  @Option(help: ArgumentHelp("Port of the API server (default: 6443).", valueName: "port"))
+  var apiPort: Int?
+  @Option(help: ArgumentHelp("Port for Raft traffic (default: 7101).", valueName: "port"))
+  var peerPort: Int?
+  @Option(
+    help: ArgumentHelp(
+      "Port of the API proxy on 127.0.0.1 (default: the API server's).", valueName: "port"))
+  var proxyPort: Int?
+  @Option(help: ArgumentHelp("Port of the kubelet (default: 10250).", valueName: "port"))
+  var kubeletPort: Int?
+
+  var options: HostOptions {
+    var options = HostOptions()
+    (options.name, options.address, options.alternativeNames) = (name, address, san)
+    (options.runsNode, options.starts) = (!noNode, !noStart)
+    (options.apiPort, options.peerPort) = (apiPort, peerPort)
+    (options.proxyPort, options.kubeletPort) = (proxyPort, kubeletPort)
+    return options
+  }
+}
+
+struct InitCommand: AsyncParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "init",
+    abstract: "Make this host the first server of a new cluster.",
+    discussion: """
+      Writes keys and configuration to TAFFRAIL_HOME (default: /var/lib/taffrail), starts \
+      taffrail.service and waits until the node is Ready. Add hosts with `taffrail token create` \
+      and `taffrail join`. Safe to repeat.
+      """)
+
+  @OptionGroup var host: HostArguments
+  @Option(help: ArgumentHelp("Range of pod IPs (default: 10.244.0.0/16).", valueName: "cidr"))
+  var podRange: String?
+  @Option(help: ArgumentHelp("Range of cluster IPs (default: 10.96.0.0/16).", valueName: "cidr"))
+  var serviceRange: String?
+  @Option(
+    help: ArgumentHelp("YAML file with cluster-wide keys of cluster.conf.", valueName: "file"))
+  var config: String?
+  @OptionGroup(title: "Cluster settings") var overrides: SettingsOptions
+
+  func run() async throws {
+    let defaults = try ClusterConfiguration.parse(settings: "", path: "")
+    var requested = try config.map(ClusterConfiguration.load(settingsFile:)) ?? defaults
+    requested.settings = try overrides.applied(to: requested.settings)
+    if let error = requested.settings.controllerError { throw ValidationError(error) }
+    for warning in requested.settings.warnings { print("warning: \(warning)") }
+    let settings = try requested.settingsText(podRange: podRange, serviceRange: serviceRange)
+    try await HostInit(
+      home: .host(), options: host.options, settings: settings,
+      hasCustomSettings: settings != defaults.settingsText()
+    ).run()
+  }
+}
+
+struct JoinCommand: AsyncParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "join",
+    abstract: "Add this host to a cluster, as a worker or a server.",
+    discussion: """
+      Verifies the server's CA against the token, writes keys and configuration to TAFFRAIL_HOME \
+      (default: /var/lib/taffrail), starts taffrail.service and waits until the node is Ready. \
+      Safe to repeat.
+      """)
+
+  @Argument(help: "URL of any server: https://HOST:6443.")
+  var url: String
+  @Option(help: "Token from `taffrail token create` (default: $TAFFRAIL_TOKEN).")
+  var token: String?
+  @Flag(help: "Also run a server: store replica, API server, controllers and scheduler.")
+  var server: Bool = false
+  @OptionGroup var host: HostArguments
+
+  func run() async throws {
+    guard let address = HostJoin.server(parsing: url) else {
+      throw ValidationError("\(url.debugDescription) is not a URL such as https://192.0.2.1:6443")
+    }
+    guard let text = token ?? ProcessInfo.processInfo.environment["TAFFRAIL_TOKEN"] else {
+      throw ValidationError("--token is required; run `taffrail token create` on a server")
+    }
+    guard let token = JoinToken(parsing: text) else {
+      throw ValidationError(
+        "the token is malformed; copy the whole token that `taffrail token create` printed")
+    }
+    guard server || host.san.isEmpty else { throw ValidationError("--san requires --server") }
+    try await HostJoin(
+      home: .host(), options: host.options, server: address, token: token, isServer: server
+    ).run()
+  }
+}
+
+struct RunCommand: AsyncParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "run",
+    abstract: "Run this host in the foreground, until SIGTERM.",
+    discussion: """
+      Supervises the host's server, containerd and kubelet, and proxies 127.0.0.1:6443 to the live \
+      API servers. taffrail.service runs this command. Containers keep running when it stops.
+      """)
+
+  @OptionGroup var logFormat: LogFormatOptions
+  @Flag(help: ArgumentHelp("Print the systemd unit of the package.", visibility: .hidden))
+  var printUnit: Bool = false
+
+  func run() async throws {
+    guard !printUnit else {
+      let unit = try SystemService.unit(
+        executable: SystemService.packagedExecutable, home: TaffrailHome.defaultHostPath)
+      return print(unit, terminator: "")
+    }
+    logFormat.apply()
+    try await HostRun.run(home: .host(), log: logFormat.lines(of: "taffrail.host")) {
+      await Signals.waitForStop()
+    }
+  }
+}
+
+struct ResetCommand: AsyncParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "reset",
+    abstract: "Remove this host from its cluster and delete its data.",
+    discussion: """
+      Removes the host's server and node from the cluster, stops the service and all containers, \
+      and removes the network configuration and the files that `init` or `join` created. Backups \
+      are kept. Safe to repeat.
+      """)
+
+  @Flag(name: .shortAndLong, help: "Do not ask on a terminal before resetting the last server.")
+  var yes: Bool = false
+
+  func run() async throws {
+    let reset = HostReset(home: .host())
+    if !yes, isatty(STDIN_FILENO) == 1, reset.deletesCluster {
+      let question = "This is the last server. Delete the cluster and all its data? [y/N] "
+      try FileHandle.standardError.write(contentsOf: Data(question.utf8))
+      guard ["y", "yes"].contains(readLine()?.lowercased()) else {
+        print("Nothing was changed.")
+        throw ExitCode.failure
+      }
+    }
+    try await reset.run()
+  }
+}

@@ -1,0 +1,177 @@
+import Foundation
+import JSONDocument
+import Testing
+
+/// A host without a node on a loopback address of its own.
+private struct LoopbackHost {
+  let name: String
+  let address: String
+  let home: String
+  private let ports: [Int]
+
+  init(_ name: String, _ number: Int, in folder: TestFolder, directory: String? = nil) throws {
+    self.name = name
+    address = "127.0.0.\(number)"
+    home = "\(folder.path)/\(directory ?? name)"
+    ports = try FreePorts.find(3)
+  }
+
+  var url: String { "https://\(address):\(ports[0])" }
+  var isAbsent: Bool { !FileManager.default.fileExists(atPath: home) }
+
+  var options: [String] {
+    ["--no-node", "--no-start", "--name", name, "--address", address]
+      + zip(["--api-port", "--peer-port", "--proxy-port"], ports).flatMap { [$0, String($1)] }
+  }
+
+  func start(_ arguments: [String] = ["run"]) throws -> ServerProcess {
+    try ServerProcess(arguments, environment: ["TAFFRAIL_HOME": home])
+  }
+
+  func taffrail(_ arguments: [String]) async throws -> ProcessEnd {
+    try await start(arguments).ended()
+  }
+
+  func token(_ options: String...) async throws -> String {
+    let end = try await taffrail(["token", "create", "--quiet"] + options)
+    try #require(end.status == 0, "\(end)")
+    return end.output.trimmingCharacters(in: .newlines)
+  }
+
+  func join(_ url: String, _ token: String, _ flags: String...) async throws -> ProcessEnd {
+    try await taffrail(["join", url, "--token", token] + options + flags)
+  }
+
+  /// A client of the host's local proxy.
+  func client(_ credential: String = "admin") -> APIClient {
+    let path = "\(home)/pki/\(credential)"
+    return APIClient(
+      port: ports[2], credential: .init(certificate: path + ".crt", key: path + ".key"))
+  }
+}
+
+/// Forms clusters with `init`, `token`, `join`, `run` and `reset`.
+struct HostClusterTests {
+  /// Runs `body`, then stops the hosts that it started, whose servers would outlive a SIGKILL.
+  private func withHosts(_ body: (TestFolder, inout [ServerProcess]) async throws -> Void)
+    async throws
+  {
+    let folder = try TestFolder()
+    var running: [ServerProcess] = []
+    var failure: (any Error)?
+    do { try await body(folder, &running) } catch { failure = error }
+    for process in running { process.signal(SIGTERM) }
+    for process in running { _ = try await process.ended() }
+    withExtendedLifetime(folder) {}
+    if let failure { throw failure }
+  }
+
+  @Test func serversJoinFailOverRestartAndLeave() async throws {
+    try await withHosts { folder, running in
+      let hosts = try ["one", "two", "three", "worker"].enumerated().map {
+        try LoopbackHost($1, $0 + 11, in: folder)
+      }
+      let (one, two, three, worker) = (hosts[0], hosts[1], hosts[2], hosts[3])
+      try await one.taffrail(["init"] + one.options).expect("taffrail run", status: 0)
+      running.append(try one.start())
+      let token = try await one.token("--server")
+      let created = try await one.client().post(
+        "/api/v1/namespaces/kube-system/secrets",
+        #"{"metadata":{"name":"early"},"stringData":{"key":"value"}}"#)
+      #expect(created.status == 201, "\(created)")
+
+      // The worker learns of the later servers by itself, and the third joins through a follower.
+      try await worker.join(one.url, token).expect(status: 0)
+      let workerProcess = try worker.start()
+      running.append(workerProcess)
+      for (host, contact) in [(two, one), (three, two)] {
+        try await host.join(contact.url, token, "--server").expect(status: 0)
+        running.append(try host.start())
+        try await running[running.count - 1].printed("server is a voter")
+      }
+      try await workerProcess.printed(three.url.dropFirst(8) + " is ready")
+      try await two.join(one.url, token, "--server").expect(status: 0)
+
+      try await running[0].stop().expect("stopped", status: 0)
+      var written = Acknowledged()
+      try await three.client().untilReady(running[3])
+      try await written.write(2, to: three.client())
+      let secret = try await three.client().get("/api/v1/namespaces/kube-system/secrets/early")
+      #expect(secret.json.at("data", "key") == "dmFsdWU=", "\(secret)")
+      #expect(try await worker.client("node-worker-client").get("/api").status == 200)
+      for name in ["ca.key", "peer-ca.key", "front-proxy-ca.key", "service-account.key"] {
+        let copies = hosts.map { FileManager.default.contents(atPath: "\($0.home)/pki/\(name)") }
+        #expect(copies[0] != nil && copies == [copies[0], copies[0], copies[0], nil])
+      }
+
+      running.append(try one.start())
+      try await running[4].printed("\(one.url.dropFirst(8)) is ready")
+      // With two servers left, a stopped one must run again to be removed.
+      for host in [worker, three, two] {
+        if host.name == "two" { try await running[2].stop() }
+        let end = try await host.taffrail(["reset"])
+        #expect(end.status == 0 && !end.output.contains("Warning") && host.isAbsent, "\(end)")
+      }
+      try await written.write(1, to: one.client())
+      try await written.expectAll(from: one.client())
+      let records = try await one.client().get(
+        "/api/v1/namespaces/kube-system/secrets?fieldSelector=type%3Dtaffrail.io/host")
+      #expect(records.json["items"]?.arrayValue?.count == 1, "\(records)")
+    }
+  }
+
+  @Test func rejectedJoinsLeaveNothingAndWorkersRenew() async throws {
+    try await withHosts { folder, running in
+      let one = try LoopbackHost("one", 21, in: folder)
+      let worker = try LoopbackHost("worker", 22, in: folder)
+      let create = ["init", "--certificate-lifetime", "10s"] + one.options
+      try await one.taffrail(create + ["--pod-range", "10.96.0.0/16"]).expect("overlaps")
+      #expect(one.isAbsent)
+      for _ in 0..<2 { try await one.taffrail(create).expect(status: 0) }
+      try await one.taffrail(create + ["--name", "other"]).expect("taffrail reset")
+      running.append(try one.start())
+      let (token, expiring, revoked) = try await (
+        one.token(), one.token("--ttl", "1s"), one.token()
+      )
+      try await one.taffrail(["token", "delete", revoked]).expect("Revoked", status: 0)
+      let parts = token.components(separatedBy: ".")
+      let list = try await one.taffrail(["token", "list"]).output
+      #expect(list.contains("\(parts[1])  worker") && !list.contains(parts[2]), "\(list)")
+      // The token must not work as a bootstrap token, which could request any node's certificate.
+      var bearer = one.client()
+      (bearer.credential, bearer.token) = (nil, "\(parts[1]).\(parts[2])")
+      #expect(try await bearer.get("/api").status == 401)
+
+      func altered(_ part: Int) -> String {
+        token.replacingOccurrences(of: parts[part], with: String(parts[part].reversed()))
+      }
+      try await worker.join(one.url, "secret").expect("malformed", status: 64)
+      try await worker.join(one.url, altered(2)).expect("token is invalid")
+      try await worker.join(one.url, altered(3)).expect("does not match the token")
+      try await worker.join(one.url, revoked).expect("revoked")
+      try await worker.join(one.url, token, "--server").expect("worker token cannot")
+      try await worker.join(one.url, token, "--name", "one").expect("duplicate name")
+      try await worker.join(one.url, token, "--address", one.address).expect("duplicate address")
+      // The client retries an unreachable server for longer than the short token lasts.
+      try await worker.join(worker.url, token).expect("unreachable")
+      try await worker.join(one.url, expiring).expect("expired")
+      #expect(worker.isAbsent)
+
+      try await worker.join(one.url, token).expect(status: 0)
+      // These are the files of a join that was interrupted before its last write.
+      try FileManager.default.moveItem(
+        atPath: worker.home + "/host.json", toPath: worker.home + "/.incomplete")
+      for _ in 0..<2 { try await worker.join(one.url, token).expect(status: 0) }
+      let twin = try LoopbackHost("worker", 22, in: folder, directory: "twin")
+      try await twin.join(one.url, token).expect("duplicate name")
+
+      running.append(try worker.start())
+      try await running[1].printed("renewed the node's certificates")
+      #expect(try await worker.client("node-worker-client").get("/api").status == 200)
+      try await one.taffrail(["reset"]).expect(status: 0)
+      try await worker.taffrail(["reset"]).expect("still lists this host", status: 0)
+      try await worker.taffrail(["reset"]).expect("nothing was changed", status: 0)
+      #expect(one.isAbsent && worker.isAbsent && twin.isAbsent)
+    }
+  }
+}
