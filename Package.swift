@@ -93,26 +93,33 @@ let package = Package(
     .target(name: "HTTPRelay", dependencies: [nio, nioPosix, nioSSL, nioHTTP1, nioTLS]),
 
     // The API.
-    .target(name: "KubernetesAPI", dependencies: ["JSONDocument"]),
+    .target(name: "KubernetesCore", dependencies: ["JSONDocument"]),
+    .target(name: "KubernetesSchema", dependencies: ["KubernetesCore", "JSONDocument"]),
+    .target(name: "CEL", dependencies: ["KubernetesSchema", "KubernetesCore", "JSONDocument"]),
+    .target(
+      name: "KubernetesRules",
+      dependencies: ["CEL", "KubernetesSchema", "KubernetesCore", "JSONDocument"]),
+    .target(
+      name: "KubernetesAPI",
+      dependencies: ["KubernetesRules", "CEL", "KubernetesSchema", "KubernetesCore"]),
     .target(
       name: "ClusterConfiguration",
-      dependencies: ["ChildProcesses", yams, x509, asn1, crypto, cryptoExtras]),
+      dependencies: ["ChildProcesses", "KubernetesCore", yams, x509, asn1, crypto, cryptoExtras]),
     .target(
-      name: "HostEnrollment", dependencies: ["ClusterConfiguration", "JSONDocument", x509, crypto]),
+      name: "HostEnrollment",
+      dependencies: ["ClusterConfiguration", "JSONDocument", "KubernetesCore", x509, crypto]),
     .target(
       name: "KubernetesClient",
       dependencies: [
-        heap,
-        "KubernetesAPI", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging, nioLocks,
-        nioTLS, "TLSCredentials",
+        heap, "KubernetesCore", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging,
+        nioLocks, nioTLS, "TLSCredentials",
       ]),
     .target(
       name: "APIServer",
       dependencies: [
-        "ConnectionLimits",
-        "HTTPRelay", "KubernetesAPI", "JSONDocument", "Keyspace", "MetricFamilies", "CZlib", nio,
-        nioPosix, nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto,
-        cryptoExtras, yams, logging, "TLSCredentials",
+        "ConnectionLimits", "HTTPRelay", "KubernetesCore", "KubernetesAPI", "JSONDocument",
+        "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix, nioSSL, nioHTTP1, nioHTTP2, nioHPACK,
+        nioWebSocket, x509, asn1, crypto, cryptoExtras, yams, logging, "TLSCredentials",
       ]),
 
     // Encryption of Secrets at rest, between the API and the store.
@@ -127,11 +134,13 @@ let package = Package(
     .target(
       name: "ControllerManager",
       dependencies: [
-        "KubernetesClient", "KubernetesAPI", "JSONDocument", x509, asn1, crypto, logging, nioLocks,
+        "KubernetesClient", "KubernetesCore", "JSONDocument", x509, asn1, crypto, logging, nioLocks,
       ]),
     .target(
       name: "Scheduler",
-      dependencies: ["KubernetesClient", "KubernetesAPI", "JSONDocument", logging, nioLocks]),
+      dependencies: [
+        "KubernetesClient", "CEL", "KubernetesCore", "JSONDocument", logging, nioLocks,
+      ]),
 
     // The node.
     .target(
@@ -143,19 +152,18 @@ let package = Package(
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
         .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
       ]),
-    .target(name: "PodNetwork", dependencies: ["ChildProcesses", "JSONDocument"]),
+    .target(name: "PodNetwork", dependencies: ["ChildProcesses", "JSONDocument", "KubernetesCore"]),
     .target(
       name: "ServiceProxy",
       dependencies: [
-        "ConnectionLimits",
-        "ChildProcesses", "PodNetwork", "KubernetesClient", "KubernetesAPI", "JSONDocument", nio,
-        nioPosix, nioHTTP1, logging,
+        "ConnectionLimits", "ChildProcesses", "PodNetwork", "KubernetesClient", "KubernetesCore",
+        "KubernetesAPI", "JSONDocument", nio, nioPosix, nioHTTP1, logging,
       ]),
     .target(
       name: "ClusterDNS",
       dependencies: [
-        "ConnectionLimits",
-        "KubernetesClient", "KubernetesAPI", "JSONDocument", nio, nioPosix, logging,
+        "ConnectionLimits", "KubernetesClient", "KubernetesCore", "KubernetesAPI", "JSONDocument",
+        nio, nioPosix, logging,
       ]),
     .target(
       name: "Kubelet",
@@ -175,11 +183,10 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
-        "HostEnrollment",
-        "SecretEncryption",
-        "ChildProcesses", "MetricFamilies", "EventStore", "APIServer", "ControllerManager",
-        "Scheduler", "KubernetesClient", "ClusterConfiguration", "JSONDocument", "Keyspace",
-        "KubernetesAPI", "Raft", "TLSCredentials", logging,
+        "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies", "EventStore",
+        "APIServer", "ControllerManager", "Scheduler", "KubernetesClient", "ClusterConfiguration",
+        "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesAPI", "Raft", "TLSCredentials",
+        logging,
       ]),
     .target(
       name: "LocalCluster",
@@ -192,14 +199,15 @@ let package = Package(
     .target(
       name: "HostAgent",
       dependencies: [
-        "ChildProcesses", "ClusterConfiguration", "HostEnrollment", "KubernetesAPI",
+        "ChildProcesses", "ClusterConfiguration", "HostEnrollment", "KubernetesCore",
         "KubernetesClient", "LocalCluster", "PodNetwork",
       ]),
     // What people look at a cluster with.
     .target(
       name: "LogTools",
       dependencies: [
-        "SecretEncryption", "EventStore", "EventLog", "Keyspace", "KubernetesAPI", "JSONDocument",
+        "SecretEncryption", "EventStore", "EventLog", "Keyspace", "KubernetesRules",
+        "KubernetesSchema", "KubernetesCore", "JSONDocument",
       ]),
     .target(
       name: "ClusterTools",
@@ -252,14 +260,17 @@ let package = Package(
       name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
     .testTarget(
       name: "KubernetesAPITests",
-      dependencies: ["KubernetesAPI", "JSONDocument", "SeededRuns", "ChildProcesses"]),
+      dependencies: [
+        "KubernetesRules", "CEL", "KubernetesSchema", "KubernetesCore", "JSONDocument",
+        "SeededRuns", "ChildProcesses",
+      ]),
     .testTarget(
       name: "ClusterConfigurationTests",
       dependencies: ["ClusterConfiguration", x509, asn1, crypto, cryptoExtras, yams]),
     .testTarget(
       name: "KubernetesClientTests",
       dependencies: [
-        "KubernetesClient", "KubernetesAPI", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, x509,
+        "KubernetesClient", "KubernetesCore", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, x509,
         crypto, nioLocks, asn1,
       ]),
     .testTarget(
@@ -273,22 +284,23 @@ let package = Package(
     .testTarget(
       name: "ControllerManagerTests",
       dependencies: [
-        "ControllerManager", "Scheduler", "ControlPlane", "KubernetesClient", "KubernetesAPI",
+        "ControllerManager", "Scheduler", "ControlPlane", "KubernetesClient", "KubernetesCore",
         "JSONDocument", x509, crypto, logging, nioLocks,
       ]),
     .testTarget(
       name: "SchedulerTests",
-      dependencies: ["Scheduler", "KubernetesClient", "KubernetesAPI", "JSONDocument"]),
+      dependencies: ["Scheduler", "KubernetesClient", "KubernetesCore", "JSONDocument"]),
     .testTarget(
       name: "ContainerRuntimeTests",
       dependencies: [
-        "ChildProcesses", "ContainerRuntime", "LocalCluster", "PodNetwork", nio,
+        "ChildProcesses", "ContainerRuntime", "LocalCluster", "PodNetwork", "KubernetesCore", nio,
         .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
       ]),
     .testTarget(
-      name: "PodNetworkTests", dependencies: ["ChildProcesses", "PodNetwork", "JSONDocument"]),
+      name: "PodNetworkTests",
+      dependencies: ["ChildProcesses", "PodNetwork", "JSONDocument", "KubernetesCore"]),
     .testTarget(
       name: "ServiceProxyTests",
       dependencies: [
@@ -317,9 +329,8 @@ let package = Package(
     .testTarget(
       name: "LocalClusterTests",
       dependencies: [
-        "ChildProcesses", "JSONDocument",
-        "LocalCluster", "ClusterConfiguration", "KubernetesClient", nio, nioPosix, nioSSL, nioHTTP1,
-        nioLocks,
+        "ChildProcesses", "JSONDocument", "LocalCluster", "ClusterConfiguration",
+        "KubernetesClient", "KubernetesCore", nio, nioPosix, nioSSL, nioHTTP1, nioLocks,
       ]),
     .testTarget(
       name: "HostAgentTests", dependencies: ["HostAgent", "HostEnrollment", "ClusterConfiguration"]),

@@ -1,3 +1,5 @@
+import KubernetesCore
+
 /// The settings of an API server. Certificate files are reloaded when they change.
 public struct APIServerConfiguration: Sendable {
   public struct Address: Sendable, Hashable, CustomStringConvertible {
@@ -95,7 +97,7 @@ public struct APIServerConfiguration: Sendable {
 extension RegistryConfiguration {
   /// - Throws: where the range of Services' addresses is none.
   init(_ configuration: APIServerConfiguration) throws {
-    guard let range = AddressRange(configuration.serviceRange) else {
+    guard let range = IPRange(serviceRange: configuration.serviceRange) else {
       throw APIServerError.configuration(
         "the service range \"\(configuration.serviceRange)\" must be an IPv4 CIDR such as "
           + "10.96.0.0/16, with a prefix from 8 to 30")

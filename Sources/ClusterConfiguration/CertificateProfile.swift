@@ -1,4 +1,5 @@
 import Foundation
+import KubernetesCore
 import SwiftASN1
 import X509
 
@@ -25,7 +26,7 @@ struct CertificateProfile: Hashable {
   var alternativeNames: [GeneralName] {
     var seen: Set<String> = []
     return hosts.filter { seen.insert($0).inserted }.map { host in
-      if let address = IPv4Address(host) {
+      if let address = IPAddress(ipv4: host) {
         .ipAddress(ASN1OctetString(contentBytes: address.bytes[...]))
       } else {
         .dnsName(host)

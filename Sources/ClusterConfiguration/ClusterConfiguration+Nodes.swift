@@ -1,9 +1,10 @@
+import KubernetesCore
 import Yams
 
 extension ClusterConfiguration {
   /// Reads `nodes` and gives each an address and, where it names none, a free pod range.
   static func readNodes(
-    _ top: ConfigurationReader.Section, podRange: IPv4Range?, nodeNetwork: IPv4Range?,
+    _ top: ConfigurationReader.Section, podRange: IPRange?, nodeNetwork: IPRange?,
     reader: inout ConfigurationReader
   ) -> [Node] {
     let elements = reader.elements(
@@ -33,12 +34,12 @@ extension ClusterConfiguration {
 
   private struct Draft {
     var name: ConfigurationReader.Found<String>
-    var podRange: ConfigurationReader.Found<IPv4Range>?
+    var podRange: ConfigurationReader.Found<IPRange>?
     var labels: [String: String]
   }
 
   private static func readNode(
-    _ element: ConfigurationReader.Found<Yams.Node>, podRange: IPv4Range?,
+    _ element: ConfigurationReader.Found<Yams.Node>, podRange: IPRange?,
     reader: inout ConfigurationReader
   ) -> Draft? {
     guard
@@ -55,8 +56,8 @@ extension ClusterConfiguration {
       section, "podRange",
       expected: "a CIDR range\(inside), from /\(20) to /28, such as 10.244.1.0/24",
       required: false
-    ) { text -> IPv4Range? in
-      guard let range = IPv4Range(text), (20...28).contains(range.prefixLength),
+    ) { text -> IPRange? in
+      guard let range = IPRange(ipv4: text), (20...28).contains(range.prefixLength),
         podRange?.contains(range) ?? true
       else { return nil }
       return range
@@ -102,15 +103,15 @@ extension ClusterConfiguration {
   }
 
   private static func resolve(
-    _ drafts: [Draft], podRange: IPv4Range, nodeNetwork: IPv4Range,
+    _ drafts: [Draft], podRange: IPRange, nodeNetwork: IPRange,
     reader: inout ConfigurationReader
   ) -> [Node] {
     var taken = drafts.compactMap { $0.podRange?.value }
-    var candidate: UInt32 = 1  // The first /24 stays free, so that node N gets .N. by itself.
+    var candidate = 1  // The first /24 stays free, so that node N gets .N. by itself.
     var nodes: [Node] = []
     for (index, draft) in drafts.enumerated() {
       // The broadcast address is the last and no node's.
-      guard let address = nodeNetwork.address(UInt32(11 + index)), address < nodeNetwork.last
+      guard let address = nodeNetwork.address(at: 11 + index), address < nodeNetwork.last
       else {
         reader.report(draft.name, "nodeNetwork \(nodeNetwork) has no address left for this node")
         continue

@@ -1,3 +1,4 @@
+import KubernetesCore
 import Yams
 
 extension ClusterConfiguration {
@@ -157,16 +158,16 @@ extension ClusterConfiguration {
 
   private static func readRanges(
     _ top: ConfigurationReader.Section, reader: inout ConfigurationReader
-  ) -> (pod: IPv4Range, service: IPv4Range, node: IPv4Range)? {
+  ) -> (pod: IPRange, service: IPRange, node: IPRange)? {
     func range(
       _ name: String, _ lengths: ClosedRange<Int>, _ example: String,
       _ reader: inout ConfigurationReader
-    ) -> ConfigurationReader.Found<IPv4Range>? {
+    ) -> ConfigurationReader.Found<IPRange>? {
       let expected =
         "a CIDR range such as \(example), from /\(lengths.lowerBound)"
         + " to /\(lengths.upperBound), with no bits set beyond the prefix"
       return reader.value(top, name, expected: expected) { text in
-        IPv4Range(text).flatMap { lengths.contains($0.prefixLength) ? $0 : nil }
+        IPRange(ipv4: text).flatMap { lengths.contains($0.prefixLength) ? $0 : nil }
       }
     }
     let found = [

@@ -1,3 +1,5 @@
+import KubernetesCore
+
 /// A cluster as `cluster.conf` describes it. The file itself explains every key.
 public struct ClusterConfiguration: Sendable, Hashable {
   /// One control plane process: a replica of the store, an API server, controllers, a scheduler.
@@ -12,9 +14,9 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public struct Node: Sendable, Hashable {
     public var name: String
     /// In `nodeNetwork`: `.11` for the first node, `.12` for the second, and so on.
-    public var address: IPv4Address
+    public var address: IPAddress
     /// From the file, or the first free /24 of the cluster's `podRange` after its first.
-    public var podRange: IPv4Range
+    public var podRange: IPRange
     public var labels: [String: String]
   }
 
@@ -39,9 +41,9 @@ public struct ClusterConfiguration: Sendable, Hashable {
   /// At least one, in the file's order.
   public var servers: [Server]
   public var endpointAddress: HostPort
-  public var podRange: IPv4Range
-  public var serviceRange: IPv4Range
-  public var nodeNetwork: IPv4Range
+  public var podRange: IPRange
+  public var serviceRange: IPRange
+  public var nodeNetwork: IPRange
   public var settings: ServerSettings
   public var nodes: [Node]
   /// How many nodes to play without running containers.
@@ -66,18 +68,18 @@ public struct ClusterConfiguration: Sendable, Hashable {
   }
 
   /// The host's address on the bridge that joins the nodes: the first of `nodeNetwork`.
-  public var bridgeAddress: IPv4Address {
-    nodeNetwork.address(1) ?? nodeNetwork.first
+  public var bridgeAddress: IPAddress {
+    nodeNetwork.address(at: 1) ?? nodeNetwork.first
   }
 
   /// The cluster IP of the Service `kubernetes`: the first of `serviceRange`.
-  public var kubernetesServiceAddress: IPv4Address {
-    serviceRange.address(1) ?? serviceRange.first
+  public var kubernetesServiceAddress: IPAddress {
+    serviceRange.address(at: 1) ?? serviceRange.first
   }
 
   /// The cluster IP reserved for DNS: the tenth of `serviceRange`.
-  public var dnsServiceAddress: IPv4Address {
-    serviceRange.address(10) ?? serviceRange.first
+  public var dnsServiceAddress: IPAddress {
+    serviceRange.address(at: 10) ?? serviceRange.first
   }
 
   /// Where nodes reach the endpoint: the bridge address with the endpoint's port.

@@ -1,4 +1,5 @@
 import Foundation
+import KubernetesCore
 
 /// The keys, certificates and kubeconfigs of a cluster on this machine: where they are.
 ///
@@ -179,7 +180,7 @@ extension CertificateProfile {
       commonName: "system:node:\(name)", organization: "system:nodes", isClient: true)
   }
 
-  static func kubelet(name: String, address: IPv4Address) -> CertificateProfile {
+  static func kubelet(name: String, address: IPAddress) -> CertificateProfile {
     CertificateProfile(
       commonName: "system:node:\(name)", organization: "system:nodes",
       hosts: [name, address.description], isServer: true)

@@ -1,3 +1,5 @@
+import KubernetesCore
+
 /// A host (IPv4 address or DNS name) and a TCP port, written `HOST:PORT`.
 public struct HostPort: Sendable, Hashable, CustomStringConvertible {
   public var host: String
@@ -24,7 +26,7 @@ public struct HostPort: Sendable, Hashable, CustomStringConvertible {
   /// Whether `text` is an IPv4 address or a DNS name (RFC 1123). What looks like a number all
   /// through is taken for a mistyped address.
   public static func isHost(_ text: some StringProtocol) -> Bool {
-    if IPv4Address(text) != nil { return true }
+    if IPAddress(ipv4: text) != nil { return true }
     let isNumeric = text.utf8.allSatisfy { (48...57).contains($0) || $0 == 46 }
     return !isNumeric && text.utf8.count <= 253
       && text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy {

@@ -1,10 +1,11 @@
 import ChildProcesses
 import Foundation
+import KubernetesCore
 
 /// A TCP port that somebody on this machine listens on.
 struct ListeningSocket: Hashable {
   /// 0.0.0.0 for all, also where it listens on IPv6.
-  var address: IPv4Address
+  var address: IPAddress
   var port: Int
   var inode: UInt64
 
@@ -21,15 +22,15 @@ struct ListeningSocket: Hashable {
       let bytes = local[0].utf8.count == 8 ? UInt32(local[0], radix: 16) : 0
       guard let bytes else { return nil }
       return ListeningSocket(
-        address: IPv4Address(rawValue: bytes.byteSwapped), port: port, inode: inode)
+        address: IPAddress(ipv4Value: bytes.byteSwapped), port: port, inode: inode)
     }
   }
 
   /// Whether it keeps another from listening on `place`.
   func blocks(_ place: HostPort) -> Bool {
     guard place.port == port else { return false }
-    let any = IPv4Address(rawValue: 0)
-    let wanted = place.host == "localhost" ? .loopback : IPv4Address(place.host)
+    let any = IPAddress(ipv4Value: 0)
+    let wanted = place.host == "localhost" ? .loopback : IPAddress(ipv4: place.host)
     return address == any || wanted == nil || wanted == any || wanted == address
   }
 

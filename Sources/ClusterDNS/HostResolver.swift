@@ -1,4 +1,5 @@
 import Foundation
+import KubernetesCore
 
 /// Chooses the resolv.conf for pods and cluster DNS.
 ///
@@ -32,10 +33,7 @@ public struct HostResolver: Sendable, Hashable {
     // A file without servers gains them when the host comes online.
     if let chosen = usable ?? files.first {
       path = chosen.0
-      replacedServers = servers.filter { server in
-        var address = in_addr()
-        return server.hasPrefix("127.") && inet_pton(AF_INET, server, &address) == 1
-      }
+      replacedServers = servers.filter { IPAddress(ipv4: $0)?.isLoopback == true }
     }
     guard usable == nil else { return }
     warning =

@@ -2,6 +2,7 @@ import APIServer
 import ClusterConfiguration
 import ControllerManager
 import KubernetesClient
+import KubernetesRules
 import Logging
 import Scheduler
 
@@ -61,6 +62,7 @@ public struct Reconcilers: Sendable {
         options: .init(
           rootCertificate: rootCertificate, clientAuthority: clientAuthority,
           secretTokens: { try await api.token(heldBy: $0, for: $1) },
+          policyTypeChecker: { PolicyTypeCheck(definitions: $1).result(of: $0) },
           nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers)
       ).run()
     }

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
 import Logging
 
@@ -18,18 +17,22 @@ public struct ControllerManager: Sendable {
     public var clientAuthority: CertificateAuthority?
     /// Makes the token that a Secret is to hold for a service account; nil: none is made.
     public var secretTokens: SecretTokenSigner?
+    /// Type-checks a ValidatingAdmissionPolicy; nil: policies get no `status.typeChecking`.
+    public var policyTypeChecker: PolicyTypeChecker?
     /// Names out of `ControllerManager.names`; nil: all.
     public var controllers: Set<String>?
     public var workers: Int
 
     public init(
       rootCertificate: String = "", clientAuthority: CertificateAuthority? = nil,
-      secretTokens: SecretTokenSigner? = nil, nodeGracePeriodSeconds: Int64 = 50,
-      nodeMonitorMilliseconds: Int64 = 2_000, controllers: Set<String>? = nil, workers: Int = 5
+      secretTokens: SecretTokenSigner? = nil, policyTypeChecker: PolicyTypeChecker? = nil,
+      nodeGracePeriodSeconds: Int64 = 50, nodeMonitorMilliseconds: Int64 = 2_000,
+      controllers: Set<String>? = nil, workers: Int = 5
     ) {
       self.rootCertificate = rootCertificate
       self.clientAuthority = clientAuthority
       self.secretTokens = secretTokens
+      self.policyTypeChecker = policyTypeChecker
       self.nodeGracePeriodSeconds = nodeGracePeriodSeconds
       self.nodeMonitorMilliseconds = nodeMonitorMilliseconds
       self.controllers = controllers
@@ -40,6 +43,10 @@ public struct ControllerManager: Sendable {
   /// Is given the Secret and the service account.
   public typealias SecretTokenSigner =
     @Sendable (_ secret: JSONValue, _ account: JSONValue) async throws -> String
+
+  /// Returns the `status.typeChecking` of a policy, given all CRDs.
+  public typealias PolicyTypeChecker =
+    @Sendable (_ policy: JSONValue, _ definitions: [JSONValue]) -> JSONValue?
 
   /// An authority and its private key, both PEM.
   public struct CertificateAuthority: Sendable {

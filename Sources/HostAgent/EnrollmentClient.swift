@@ -1,8 +1,8 @@
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import LocalCluster
 
 /// Calls the enrollment routes of a cluster's servers. Follows redirects to the leader, and moves

@@ -1,7 +1,6 @@
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
-import KubernetesAPI
 import KubernetesClient
 import LocalCluster
 

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import KubernetesCore
 
 /// An IPv4 route of a host's main routing table.
 public struct HostRoute: Sendable, Hashable, Codable {
@@ -40,7 +41,7 @@ public struct HostRoute: Sendable, Hashable, Codable {
 
   /// Returns whether the destination contains `address`.
   public func covers(_ address: String) -> Bool {
-    guard let network = IPv4Range(destination), let address = IPv4Address(address) else {
+    guard let network = IPRange(ipv4: destination), let address = IPAddress(ipv4: address) else {
       return false
     }
     return network.contains(address)
@@ -55,11 +56,11 @@ public struct HostRoute: Sendable, Hashable, Codable {
   ) -> String? {
     let ranges = [("pod", configuration.podRange), ("service", configuration.serviceRange)]
     for (name, range) in ranges {
-      if let own = IPv4Address(address), range.contains(own) {
+      if let own = IPAddress(ipv4: address), range.contains(own) {
         return "the \(name) range \(range) overlaps this host's address \(address)"
       }
       for route in routes {
-        guard let network = IPv4Range(route.destination), network.overlaps(range),
+        guard let network = IPRange(ipv4: route.destination), network.overlaps(range),
           network.prefixLength > 1,
           route.gateway == nil || network.prefixLength >= range.prefixLength
         else { continue }

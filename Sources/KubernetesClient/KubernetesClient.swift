@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The API as reconcilers and nodes use it: over HTTPS, or in-process on the replayed log.
 ///

@@ -1,3 +1,5 @@
+import KubernetesCore
+
 #if canImport(Glibc)
   import Glibc
 #else
@@ -37,5 +39,12 @@ public struct WallClock: Sendable, Hashable {
     func two(_ value: Int32) -> String { value < 10 ? "0\(value)" : "\(value)" }
     return "\(fields.tm_year + 1900)-\(two(fields.tm_mon + 1))-\(two(fields.tm_mday))"
       + "T\(two(fields.tm_hour)):\(two(fields.tm_min)):\(two(fields.tm_sec))"
+  }
+}
+
+extension Timestamp {
+  package static var now: Timestamp {
+    let clock = WallClock.now
+    return Timestamp(microseconds: clock.seconds &* 1_000_000 &+ clock.nanoseconds / 1000)
   }
 }

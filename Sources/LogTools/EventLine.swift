@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// One event as one line: revision, time, who, verb, object, what changed, cause.
 public struct EventLine: Sendable {

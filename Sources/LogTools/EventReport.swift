@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// One event in full: who, when, why, and what it made different.
 public enum EventReport {

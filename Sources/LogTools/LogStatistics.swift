@@ -1,5 +1,5 @@
 import EventStore
-import KubernetesAPI
+import KubernetesCore
 
 /// How much the log holds, of whom and of what.
 public enum LogStatistics {

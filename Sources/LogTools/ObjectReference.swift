@@ -1,5 +1,4 @@
 import Keyspace
-import KubernetesAPI
 
 /// How people name an object of the log: `deployments/default/web`, `nodes/worker-1`, or only
 /// `pods/default` for a namespace's pods and `pods` for all.

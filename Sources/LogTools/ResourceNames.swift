@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 
 /// Finds resources by what people call them: `pods`, `pod`, `po`, `Pod`, `deployments.apps`.
 public enum ResourceNames {

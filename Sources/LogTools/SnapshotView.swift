@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// `get` on the cluster as it was at a revision, printed as kubectl would.
 public struct SnapshotView {

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// A moment as people type it: RFC 3339 (`2026-11-23T18:04:05Z`), a time today (`18:04` or
 /// `18:04:05`, UTC), or how long ago (`10m`, `1h30m`, `45s`, `2d`).

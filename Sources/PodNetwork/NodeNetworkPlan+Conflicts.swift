@@ -16,7 +16,7 @@ extension NodeNetworkPlan {
       if device == bridge { continue }
       let metric = route["metric"]?.intValue
       let text = destination.contains("/") ? destination : "\(destination)/32"
-      guard let network = IPv4Network(text) else { continue }
+      guard let network = IPRange(text)?.masked else { continue }
       for (name, range) in own where range.overlaps(network) {
         // The plan's own, left from a run before.
         if device == "blackhole", metric == Int64(Self.blackholeMetric), network == range {

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// Where a pod goes, or why nowhere.
 public enum Decision: Sendable, Hashable {

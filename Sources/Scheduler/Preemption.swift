@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// The pods of lower priority that give way to one which fits nowhere.
 public struct Preemption: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension Scheduler {
   /// Gives a claim its devices, and keeps them for the pod.
@@ -76,7 +76,7 @@ extension Scheduler {
   func remove(_ key: ObjectKey, ofUnbound pod: SchedulingPod) async {
     let found = try? await client.get(.pods, namespace: pod.key.namespace, name: pod.key.name)
     // Where nobody answers, the pod's next try finds the claim.
-    guard let found, found.meta.uid == pod.uid, PodView(found).nodeName.isEmpty else { return }
+    guard let found, found.meta.uid == pod.uid, CoreV1.Pod(found).spec.nodeName.isEmpty else { return }
     await remove(key)
   }
 

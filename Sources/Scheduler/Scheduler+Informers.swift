@@ -1,5 +1,5 @@
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 extension Scheduler {

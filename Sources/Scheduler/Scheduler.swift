@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Logging
 import NIOConcurrencyHelpers
 
@@ -157,7 +157,7 @@ public struct Scheduler: Sendable {
         } catch let error as APIStatus where error.code == 409 {
           pod = try await client.get(.pods, namespace: key.namespace, name: key.name)
           // One that has a node by now does not wait.
-          guard pod.meta.uid == attempt.pod.uid, PodView(pod).nodeName.isEmpty else { return }
+          guard pod.meta.uid == attempt.pod.uid, CoreV1.Pod(pod).spec.nodeName.isEmpty else { return }
         }
       }
     } catch {

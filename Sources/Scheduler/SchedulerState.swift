@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Everything the scheduler knows, and the step from one waiting pod to a decision. Pure.
 struct SchedulerState: Sendable {
@@ -50,7 +50,7 @@ struct SchedulerState: Sendable {
 
   /// A pod came, changed, or (nil) is gone.
   mutating func podChanged(_ old: JSONValue?, _ new: JSONValue?, revision: UInt64, now: Int64) {
-    guard let new, !PodFacts(new).isTerminal else {
+    guard let new, !CoreV1.Pod(new).isTerminal else {
       let uid = (new ?? old)?.meta.uid ?? ""
       queue.remove(uid)
       assumed.remove(uid)
@@ -64,7 +64,7 @@ struct SchedulerState: Sendable {
       assumed.remove(pod.uid)
       cluster.withdraw(pod.uid)
       cluster.add(pod)
-      if let old, !PodFacts(old).nodeName.isEmpty {
+      if let old, !CoreV1.Pod(old).spec.nodeName.isEmpty {
         // Fewer requests make room.
         if old["spec"] != new["spec"] { queue.clusterChanged() }
         if old.meta.labelObject != new.meta.labelObject { queue.clusterChanged(.neighbours) }

@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// The services of a cluster with their endpoints, as a node's proxy needs them: what Service and
 /// EndpointSlice objects say, without what does not concern forwarding.
@@ -172,18 +173,9 @@ public struct ServiceTable: Sendable, Hashable {
   }
 
   /// Nothing else may reach the ruleset, which is text.
-  static func isIPv4(_ text: String) -> Bool {
-    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-    return parts.count == 4
-      && parts.allSatisfy { part in
-        (1...3).contains(part.count) && part.allSatisfy { $0.isASCII && $0.isNumber }
-          && (Int(part) ?? 256) < 256
-      }
-  }
+  static func isIPv4(_ text: String) -> Bool { IPAddress(lenient: text)?.isIPv6 == false }
 
   static func isIPv4Range(_ text: String) -> Bool {
-    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-    return parts.count == 2 && isIPv4(String(parts[0])) && (1...2).contains(parts[1].count)
-      && parts[1].allSatisfy { $0.isASCII && $0.isNumber } && (Int(parts[1]) ?? 33) <= 32
+    IPRange(lenient: text)?.address.isIPv6 == false
   }
 }

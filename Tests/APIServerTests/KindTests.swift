@@ -340,14 +340,14 @@ import Testing
   }
 
   @Test func addressRangesAreRead() {
-    let range = AddressRange("10.96.0.0/28")
+    let range = IPRange(serviceRange: "10.96.0.0/28")
     #expect(range?.usableCount == 14)
-    #expect(range?.address(at: 1) == "10.96.0.1")
-    #expect(AddressRange("10.96.0.0") == nil)
-    #expect(AddressRange("10.96.0.0/33") == nil)
-    #expect(AddressRange("10.96.0.256/16") == nil)
-    #expect(AddressRange.address("1.2.3.4") == 0x0102_0304)
-    #expect(AddressRange.address("1.2.3") == nil)
-    #expect(AddressRange.address("01.2.3.4") == nil)
+    #expect(range?.clusterIP(at: 1) == "10.96.0.1")
+    #expect(IPRange(serviceRange: "10.96.0.0") == nil)
+    #expect(IPRange(serviceRange: "10.96.0.0/33") == nil)
+    #expect(IPRange(serviceRange: "10.96.0.256/16") == nil)
+    #expect(IPAddress(ipv4: "1.2.3.4")?.ipv4Value == 0x0102_0304)
+    #expect(IPAddress(ipv4: "1.2.3") == nil)
+    #expect(IPAddress(ipv4: "01.2.3.4") == nil)
   }
 }

@@ -12,7 +12,7 @@ import Testing
     -> ServiceAllocator
   {
     ServiceAllocator(
-      ranges: [try #require(AddressRange("10.96.0.0/30"))], nodePorts: 30000...30003,
+      ranges: [try #require(IPRange(serviceRange: "10.96.0.0/30"))], nodePorts: 30000...30003,
       reservedAddress: "10.96.0.2", isDryRun: isDryRun
     ) { taken.contains($0) }
   }

@@ -1,6 +1,7 @@
 import ChildProcesses
 import Foundation
 import GRPCNIOTransportHTTP2
+import KubernetesCore
 import LocalCluster
 import NIOCore
 import PodNetwork
@@ -87,9 +88,9 @@ struct TestNode {
     let cluster = "t" + UUID().uuidString.lowercased().prefix(5)
     directory = "/tmp/taffrail-test-\(cluster)"
     // Of 198.18.0.0/15, which is set aside for tests.
-    let node = try #require(IPv4Network("198.18.\(number).0/24"))
-    let pods = try #require(IPv4Network("198.19.\(number).0/25"))
-    let services = try #require(IPv4Network("198.19.\(number).128/25"))
+    let node = try #require(IPRange(ipv4: "198.18.\(number).0/24"))
+    let pods = try #require(IPRange(ipv4: "198.19.\(number).0/25"))
+    let services = try #require(IPRange(ipv4: "198.19.\(number).128/25"))
     plan = NodeNetworkPlan(
       cluster: cluster, hostAddress: "198.18.\(number).1", nodeNetwork: node, podRange: pods,
       serviceRange: services,

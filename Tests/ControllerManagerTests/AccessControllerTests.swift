@@ -1,7 +1,6 @@
 import Crypto
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import Testing
 import X509
 
@@ -63,6 +62,29 @@ import X509
     #expect(QuotaPlanner.freesRoom(running, ["status": ["phase": "Failed"]], .pods))
     #expect(!QuotaPlanner.freesRoom(running, running, .pods))
     #expect(!QuotaPlanner.freesRoom(nil, running, .pods))
+  }
+
+  @Test func aScopedQuotaReleasesAClaimWhoseCurrentClassChanged() {
+    let scope: JSONValue = [
+      "scopeName": "VolumeAttributesClass", "operator": "In", "values": ["silver"],
+    ]
+    let quota: JSONValue = [
+      "spec": [
+        "hard": ["persistentvolumeclaims": "1"], "scopeSelector": ["matchExpressions": [scope]],
+      ]
+    ]
+    let claims: [JSONValue] = ["silver", "gold"].map { (current: JSONValue) in
+      [
+        "spec": ["volumeAttributesClassName": "gold"],
+        "status": ["currentVolumeAttributesClassName": current],
+      ]
+    }
+    #expect(QuotaPlanner.freesRoom(claims[0], claims[1], .persistentVolumeClaims))
+    let used: [JSONValue?] = claims.map {
+      QuotaPlanner.status(of: quota, objects: [(.persistentVolumeClaims, [$0])], nowSeconds: 0)?
+        .at("used", "persistentvolumeclaims")
+    }
+    #expect(used == ["1", "0"])
   }
 
   @Test(arguments: [("Namespaced", ["widgets.v1.example.com"]), ("Cluster", [])])

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A client for tests that has nothing and takes everything: each says only what it is about.
 protocol ClientStub: KubernetesClient {}

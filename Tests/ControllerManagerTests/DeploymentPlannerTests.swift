@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Testing
 
 @testable import ControllerManager
@@ -171,7 +171,7 @@ import Testing
       ]
     ]
     while walk.step() {}
-    #expect(walk.replicaSets.map(\.meta.annotations) == [[DeploymentKeys.revision: "1"]])
+    #expect(walk.replicaSets.map(\.meta.annotations.dictionary) == [[DeploymentKeys.revision: "1"]])
     walk.edit(3, "replicas")
     while walk.step() {}
     #expect(walk.replicaSets.first?.meta.annotation(DeploymentKeys.desiredReplicas) == "3")

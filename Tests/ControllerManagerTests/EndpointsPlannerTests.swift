@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Testing
 
 @testable import ControllerManager
@@ -186,7 +186,7 @@ import Testing
     ].map { times.next(service, pods: $0) }
     #expect(told == ["t1", "t2", nil, "t5"])
     let object = TriggerTimes.stamp([:], "t")
-    #expect(object.meta.annotations.count == 1)
+    #expect(object.meta.annotations.dictionary.count == 1)
     #expect(TriggerTimes.stamp(object, nil).meta.annotations.isEmpty)
   }
 

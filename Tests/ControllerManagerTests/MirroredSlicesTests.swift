@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Testing
 
 @testable import ControllerManager
@@ -56,7 +56,7 @@ import Testing
     endpoints["subsets"] = [["addresses": [["ip": "1.2.3.4"]]]]
     endpoints.set(["a": "b", TriggerTimes.annotation: "t"], at: "metadata", "annotations")
     var made = try #require(MirroredSlices.plan(endpoints: endpoints, found: []).create.first)
-    #expect(made["ports"] == [] && made.meta.annotations == ["a": "b"])
+    #expect(made["ports"] == [] && made.meta.annotations.dictionary == ["a": "b"])
     // So the API shows it.
     made["ports"] = .null
     #expect(

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Testing
 
 @testable import ControllerManager
@@ -137,8 +137,8 @@ import Testing
     let made = PodOwnerKind.replicaSet.pod(
       of: replicaSet(1), name: "web-x", prefix: "web-")
     #expect(made.meta.name == "web-x")
-    #expect(made.meta.labels == ["app": "web", "tier": "x"])
-    #expect(made.meta.annotations == ["a": "b"])
+    #expect(made.meta.labels.dictionary == ["app": "web", "tier": "x"])
+    #expect(made.meta.annotations.dictionary == ["a": "b"])
     #expect(made.meta.controller?.uid == "rs")
     #expect(made.meta.controller?.blockOwnerDeletion == true)
     #expect(made.at("spec", "containers")?[0]?["name"] == "c")

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Testing
 
 @testable import ControllerManager
@@ -25,9 +25,9 @@ import Testing
     ]
     let claim = ResourceClaimPlanner.claim(for: pod, entry, template: template)
     #expect(claim.meta.generateName == "p-gpu-" && claim.meta.controller?.uid == "u")
-    #expect(claim.meta.labels == ["a": "b"])
+    #expect(claim.meta.labels.dictionary == ["a": "b"])
     #expect(
-      claim.meta.annotations == ["c": "d", "resource.kubernetes.io/pod-claim-name": "gpu"])
+      claim.meta.annotations.dictionary == ["c": "d", "resource.kubernetes.io/pod-claim-name": "gpu"])
     pod.set(
       [["name": "gpu", "resourceClaimName": "p-gpu-x"]], at: "status", "resourceClaimStatuses")
     #expect(ResourceClaimPlanner.missing(pod).isEmpty)

@@ -1,8 +1,8 @@
 import ControlPlane
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Logging
 import Scheduler
 import Testing
@@ -71,7 +71,7 @@ import Testing
     let queue = WorkQueue<ObjectKey>()
     pods.addHandler { queue.add($0.key, cause: $0.revision) }
     return Controller(name: "pretended-kubelet", queue: queue) { key in
-      guard var pod = pods[key], !PodFacts(pod).nodeName.isEmpty else { return nil }
+      guard var pod = pods[key], !CoreV1.Pod(pod).spec.nodeName.isEmpty else { return nil }
       if pod.meta.isBeingDeleted {
         _ = try await ignoringNotFound {
           try await client.delete(
@@ -80,11 +80,11 @@ import Testing
         }
         return nil
       }
-      guard PodFacts(pod).phase != "Running" else { return nil }
+      guard CoreV1.Pod(pod).status.phase != "Running" else { return nil }
       let address = "10.0.0.\(abs(pod.meta.uid.hashValue % 250) + 1)"
       // What is meant to end has ended by then.
       let ends = pod.at("spec", "restartPolicy") == "Never"
-      guard !PodFacts(pod).isTerminal else { return nil }
+      guard !CoreV1.Pod(pod).isTerminal else { return nil }
       pod.set(ends ? "Succeeded" : "Running", at: "status", "phase")
       pod.set(.string(address), at: "status", "podIP")
       pod.set([["ip": .string(address)]], at: "status", "podIPs")
@@ -171,7 +171,7 @@ import Testing
         try await Self.isRolledOut(client, namespace, replicas: 4)
       }
       let placed = try await client.list(.pods, namespace: namespace, options: ListOptions())
-      let nodes = placed.items.map { PodFacts($0).nodeName }
+      let nodes = placed.items.map { CoreV1.Pod($0).spec.nodeName }
       #expect(nodes.count { $0 == "node-a" } == 2)
       #expect(nodes.count { $0 == "node-b" } == 2)
       try await Self.eventually("the service has its endpoints") {
@@ -240,7 +240,7 @@ import Testing
         #expect(sets.items.count == 1)
         #expect(sets.items.first?.meta.ownerReferences.isEmpty == true)
         let pods = try await client.list(.pods, namespace: "default", options: .init())
-        #expect(pods.items.count { PodFacts($0).isActive } == 2)
+        #expect(pods.items.count { CoreV1.Pod($0).isActive } == 2)
         return
       }
       try await Self.eventually("replica sets and pods are gone") {

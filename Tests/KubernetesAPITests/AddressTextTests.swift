@@ -1,7 +1,9 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 @Suite struct AddressTextTests {
   static let addressTexts: [(String, [String], [String]?)] = [

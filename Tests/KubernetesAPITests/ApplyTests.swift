@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesSchema
 
 /// Configurations that are laid over objects.
 struct ApplyTests {

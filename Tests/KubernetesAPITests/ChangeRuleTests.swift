@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesRules
 import Testing
 
 /// Objects and what is changed of them, and what a kube-apiserver refuses of that: reasons and fields.

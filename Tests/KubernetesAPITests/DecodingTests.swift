@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import Testing
 
 func info(_ kind: String) throws -> ResourceInfo {
@@ -176,6 +178,16 @@ func kept(_ text: String, _ kind: String) throws -> JSONValue {
     let pod = try kept(
       #"{"spec":{"containers":[{"name":"c","image":"\#(image)"}]}}"#, "Pod")
     #expect(pod.at("spec", "containers")?[0]?["imagePullPolicy"] == .string(policy))
+  }
+
+  @Test(arguments: [
+    ("a:latest", 64, "Always"), ("host:5000/a:latest", 64, "Always"), ("a", 64, "IfNotPresent"),
+    ("a:1", 64, "IfNotPresent"), ("a:latest", 63, "IfNotPresent"),
+  ])
+  func pullPolicyWithDigest(name: String, digits: Int, policy: String) throws {
+    let image = name + "@sha256:" + String(repeating: "a", count: digits)
+    let pod = try kept(#"{"spec":{"containers":[{"name":"c","image":"\#(image)"}]}}"#, "Pod")
+    #expect(CoreV1.Pod(pod).spec.containers.map(\.imagePullPolicy) == [policy])
   }
 
   @Test func deploymentDefaults() throws {

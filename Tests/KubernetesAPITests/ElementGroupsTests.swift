@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesSchema
 
 @Suite struct ElementGroupsTests {
   /// Few elements are compared, and many are hashed: both come to the same.

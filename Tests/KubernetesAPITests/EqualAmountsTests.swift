@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesSchema
 import Testing
 
 /// Which quantities of an earlier object take the words of a later one.

@@ -1,7 +1,9 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import CEL
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 /// Expressions outside of custom resources: what they may use, and what they must come to.
 struct ExpressionValidationTests {

@@ -1,7 +1,8 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 /// Checks the text of `tools/api/descriptions` against the schema and the OpenAPI documents.
 @Suite struct FieldDescriptionTests {

@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesSchema
 
 /// Sets of fields, and how `managedFields` have them.
 struct FieldSetTests {

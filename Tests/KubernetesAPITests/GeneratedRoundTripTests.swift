@@ -2,7 +2,8 @@ import JSONDocument
 import SeededRuns
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesSchema
 
 /// JSON to protobuf and back for objects made from the catalogue: every field of every type.
 struct GeneratedRoundTripTests {

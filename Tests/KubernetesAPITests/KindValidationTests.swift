@@ -1,7 +1,9 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 /// Validation by tables: an object, and the fields that are at fault.
 struct KindValidationTests {

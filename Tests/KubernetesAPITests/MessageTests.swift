@@ -1,7 +1,9 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 /// What a kube-apiserver says of objects that it refuses, word for word.
 @Suite struct MessageTests {
@@ -35,6 +37,20 @@ import Testing
     let object = try WorkloadRuleTests.object(test.kind, JSONValue(parsing: test.object))
     let errors = Validation.create(object, resource: try info(test.kind))
     #expect(errors.map { "\($0.field): \($0.body)" } == test.messages)
+  }
+
+  @Test func volumeAttributesClassUpdatesAreForbidden() throws {
+    func object(_ value: String) -> JSONValue {
+      [
+        "metadata": ["name": "a", "resourceVersion": "1"], "driverName": .string(value),
+        "parameters": ["iops": .string(value)],
+      ]
+    }
+    let errors = Validation.update(
+      new: object("b"), old: object("a"), resource: try info("VolumeAttributesClass"))
+    #expect(
+      errors == ["driverName", "parameters"].map { .forbidden($0, "updates to \($0) are forbidden.") }
+    )
   }
 
   static let creations = #"""
@@ -184,6 +200,7 @@ import Testing
       "int32"
     ),
     ("Service", #"{"spec":{"ports":[{"targetPort":1.5}]}}"#, "number 1.5", "int32"),
+    ("Service", #"{"spec":{"ports":[{"targetPort":1.0}]}}"#, "number 1.0", "int32"),
     ("Lease", #"{"spec":{"renewTime":5}}"#, "number", "string"),
   ])
   func wrongTypes(kind: String, text: String, given: String, type: String) throws {

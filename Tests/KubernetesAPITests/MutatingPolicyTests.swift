@@ -1,7 +1,10 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import CEL
+@testable import KubernetesCore
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 @Suite struct MutatingPolicyTests {
   private static let pod: JSONValue = [

@@ -1,7 +1,8 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 @Suite struct OpenAPITests {
   /// All `$ref`s below a value.

@@ -2,7 +2,7 @@ import JSONDocument
 import SeededRuns
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesSchema
 
 /// Who owns what after writes other than apply.
 struct OwnershipTests {

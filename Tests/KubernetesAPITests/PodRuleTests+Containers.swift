@@ -30,7 +30,12 @@ extension PodRuleTests {
     "restartPolicyRules":[{"action":"Restart","exitCodes":{"operator":"In","values":[1]}}]},
     {"name":"b","image":"x","restartPolicyRules":[{"action":"Restart","exitCodes":{"operator":"In",
     "values":[1]}}]},{"name":"d","image":"x","restartPolicy":"X"}]}
-    → Forbidden initContainers[0].restartPolicyRules; NotSupported initContainers[2].restartPolicy
+    → NotSupported initContainers[2].restartPolicy
+
+    {"initContainers":[{"name":"a","image":"x","restartPolicy":"Always","restartPolicyRules":[
+    {"action":"RestartAllContainers","exitCodes":{"operator":"In","values":[1]}},
+    {"action":"RestartAllContainers"}]}]}
+    → Required initContainers[0].restartPolicyRules[1].exitCodes
 
     {"container":{"ports":[{"containerPort":0},{"containerPort":70000,"hostPort":-1,"protocol":"X"},
     {"containerPort":1,"name":"A"},{"containerPort":1,"name":"a--b-"}]}}

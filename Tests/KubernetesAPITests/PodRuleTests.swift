@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesRules
 import Testing
 
 /// Specifications of pods, and what a kube-apiserver refuses of them: reasons, and fields below `spec`.

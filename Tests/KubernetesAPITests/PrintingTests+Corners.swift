@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesRules
 import Testing
 
 /// Cells of objects that say less, more or something else than most do.

@@ -2,7 +2,8 @@ import JSONDocument
 import SeededRuns
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesSchema
 
 struct ProtobufTests {
   // MARK: Bytes worked out by hand from the wire format

@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
 
 @Suite struct QuotaTests {
   private func pod(

@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesRules
 
 /// Who is asked again. The traces are those of upstream's server.
 @Suite struct ReinvocationTests {

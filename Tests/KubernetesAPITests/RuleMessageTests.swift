@@ -1,7 +1,8 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesRules
 
 /// What is said of new objects that are wrong: the words, and how often they are said.
 @Suite struct RuleMessageTests {

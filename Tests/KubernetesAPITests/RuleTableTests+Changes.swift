@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesRules
 
 /// What is changed of objects, and statuses that are written.
 extension RuleTableTests {

@@ -1,7 +1,9 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 /// Rules of single kinds: an object without its name, and the fields at fault.
 struct RuleTableTests {

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import Testing
 
 @Suite struct SelectorTests {

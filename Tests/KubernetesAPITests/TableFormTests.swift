@@ -1,7 +1,9 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 @Suite struct TableFormTests {
   private func info(_ group: String, _ resource: String) throws -> ResourceInfo {

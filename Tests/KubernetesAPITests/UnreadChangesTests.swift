@@ -2,7 +2,8 @@ import JSONDocument
 import SeededRuns
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 /// Stored objects of which parts are read only when something asks for them.
 struct UnreadChangesTests {

@@ -1,7 +1,8 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesSchema
 
 @Suite struct ValueTests {
   @Test(arguments: [

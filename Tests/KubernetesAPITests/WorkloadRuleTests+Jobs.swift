@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesRules
 import Testing
 
 /// What is asked of Jobs, and of CronJobs.

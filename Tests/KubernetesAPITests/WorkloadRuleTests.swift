@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import Testing
 
 /// What keeps pods running, and what a kube-apiserver refuses of it: reasons and fields.

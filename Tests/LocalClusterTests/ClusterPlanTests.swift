@@ -1,4 +1,5 @@
 import Foundation
+import KubernetesCore
 import Testing
 
 @testable import ClusterConfiguration
@@ -87,7 +88,7 @@ struct ClusterPlanTests {
     #expect(
       sockets == [
         ListeningSocket(address: .loopback, port: 7443, inode: 4711),
-        ListeningSocket(address: IPv4Address(rawValue: 0), port: 6443, inode: 4712),
+        ListeningSocket(address: IPAddress(ipv4Value: 0), port: 6443, inode: 4712),
       ])
     #expect(sockets[0].blocks(HostPort(host: "127.0.0.1", port: 7443)))
     #expect(sockets[0].blocks(HostPort(host: "localhost", port: 7443)))

@@ -1,10 +1,11 @@
 import Foundation
 import JSONDocument
+import KubernetesCore
 import Testing
 
 @testable import PodNetwork
 
-private func network(_ text: String) throws -> IPv4Network { try #require(IPv4Network(text)) }
+private func network(_ text: String) throws -> IPv4Network { try #require(IPRange(ipv4: text)) }
 
 private func plan() throws -> NodeNetworkPlan {
   NodeNetworkPlan(
@@ -14,35 +15,6 @@ private func plan() throws -> NodeNetworkPlan {
       .init(name: "worker-1", address: "172.29.0.11", podRange: try network("10.244.1.0/24")),
       .init(name: "worker-2", address: "172.29.0.12", podRange: try network("10.244.2.0/24")),
     ])
-}
-
-@Suite struct IPv4NetworkTests {
-  @Test(arguments: [
-    ("10.244.1.7/24", "10.244.1.0/24"), ("0.0.0.0/0", "0.0.0.0/0"),
-    ("255.255.255.255/32", "255.255.255.255/32"),
-  ])
-  func reads(text: String, expected: String) throws {
-    #expect(try network(text).description == expected)
-  }
-
-  @Test(arguments: [
-    "", "10.0.0.0", "10.0.0/8", "10.0.0.0/33", "10.0.0.256/8", "a.b.c.d/8", "1.2.3.4/-1",
-  ])
-  func refuses(text: String) { #expect(IPv4Network(text) == nil) }
-
-  @Test func countsAddresses() throws {
-    let range = try network("10.0.0.0/30")
-    #expect(range.address(at: 3) == "10.0.0.3")
-    #expect(range.address(at: 4) == nil)
-    #expect(try network("255.255.255.252/30").address(at: 9) == nil)
-  }
-
-  @Test func overlapGoesBothWays() throws {
-    let outer = try network("10.0.0.0/8")
-    let inner = try network("10.96.0.0/16")
-    #expect(outer.overlaps(inner) && inner.overlaps(outer))
-    #expect(!inner.overlaps(try network("10.97.0.0/16")))
-  }
 }
 
 @Suite struct NodeNetworkPlanTests {

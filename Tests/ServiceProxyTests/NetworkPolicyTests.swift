@@ -53,8 +53,8 @@ struct NetworkPolicyTests {
     _ rules: PolicyRules, _ direction: NetworkPolicy.Direction, _ pod: String, _ peer: String,
     _ transport: String, _ port: Int
   ) throws -> Bool {
-    let own = try #require(IPv4Network.address(addresses[pod] ?? ""))
-    let other = try #require(IPv4Network.address(addresses[peer] ?? ""))
+    let own = try #require(IPAddress(ipv4: addresses[pod] ?? "")?.ipv4Value)
+    let other = try #require(IPAddress(ipv4: addresses[peer] ?? "")?.ipv4Value)
     guard let clauses = rules.clauses[direction]?[own] else { return true }
     return clauses.contains { clause in
       if let wanted = clause.transport, wanted != transport { return false }
@@ -161,7 +161,7 @@ struct NetworkPolicyTests {
     let everywhere = try ["x", "y"].map { try Self.policy(#""podSelector":{}"#, namespace: $0) }
     let rules = PolicyRules(
       policies: everywhere, namespaces: Self.namespaces, pods: try Self.pods(), node: "here")
-    #expect(Set(rules.isolated.map(IPv4Network.text)) == ["10.0.1.1", "10.0.1.2"])
+    #expect(Set(rules.isolated.map(PolicyTable.text)) == ["10.0.1.1", "10.0.1.2"])
   }
 
   @Test func knowsTheAddressesOfItsOwnPodsBest() throws {

@@ -39,7 +39,7 @@ extension Bootstrap {
       ],
       "spec": [
         "type": "ClusterIP",
-        "clusterIP": .string(registry.configuration.serviceRange.address(at: 1)),
+        "clusterIP": .string(registry.configuration.serviceRange.clusterIP(at: 1)),
         "ipFamilyPolicy": "SingleStack", "sessionAffinity": "None",
         "ports": [
           [

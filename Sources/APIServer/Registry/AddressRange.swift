@@ -1,53 +1,27 @@
-/// An IPv4 range such as 10.96.0.0/16.
-public struct AddressRange: Sendable, Hashable, CustomStringConvertible {
-  public let base: UInt32
-  public let prefixLength: Int
+import KubernetesCore
 
-  /// - Returns: `nil` where `text` is no IPv4 CIDR with a prefix from 8 to 30.
-  public init?(_ text: String) {
-    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-    guard parts.count == 2, let length = Int(parts[1]), (8...30).contains(length),
-      let address = Self.address(String(parts[0]))
+public typealias AddressRange = IPRange
+
+/// The use of an IPv4 range as a pool of cluster IPs.
+extension IPRange {
+  /// Parses an IPv4 CIDR with a prefix length from 8 to 30 and clears its host bits.
+  public init?(serviceRange text: String) {
+    guard let range = IPRange(text), !range.address.isIPv6, (8...30).contains(range.prefixLength)
     else { return nil }
-    prefixLength = length
-    base = address & (UInt32.max << UInt32(32 - length))
+    self = range.masked
   }
 
-  /// How many addresses can be given out: not the network's own, nor the broadcast address.
+  /// The number of allocatable addresses: all but the network and broadcast addresses.
   public var usableCount: Int { (1 << (32 - prefixLength)) - 2 }
 
-  /// The address at `offset` from 1 up to `usableCount`.
-  public func address(at offset: Int) -> String { Self.text(base &+ UInt32(offset)) }
+  /// Returns the cluster IP at `offset`, which must be from 1 to `usableCount`.
+  public func clusterIP(at offset: Int) -> String { (address(at: offset) ?? last).description }
 
-  /// Reserved for DNS: the tenth, as everywhere. Nil in a range that is too small for it.
-  public var dnsAddress: String? { usableCount >= 10 ? address(at: 10) : nil }
+  /// The tenth address, which is reserved for DNS; nil if the range is too small.
+  public var dnsAddress: String? { usableCount >= 10 ? clusterIP(at: 10) : nil }
 
-  public func contains(_ address: UInt32) -> Bool {
-    address & (UInt32.max << UInt32(32 - prefixLength)) == base
+  /// Returns whether the address is allocatable.
+  public func isUsable(_ address: IPAddress) -> Bool {
+    contains(address) && address != first && address != last
   }
-
-  /// Whether the address can be given out: in the range, neither its first nor its last.
-  public func isUsable(_ address: UInt32) -> Bool {
-    contains(address) && address != base
-      && address != base | ~(UInt32.max << UInt32(32 - prefixLength))
-  }
-
-  public static func address(_ text: String) -> UInt32? {
-    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-    guard parts.count == 4 else { return nil }
-    var result: UInt32 = 0
-    for part in parts {
-      guard !part.isEmpty, part.count <= 3, part.allSatisfy({ $0.isASCII && $0.isNumber }),
-        part.count == 1 || part.first != "0", let byte = UInt8(part)
-      else { return nil }
-      result = result << 8 | UInt32(byte)
-    }
-    return result
-  }
-
-  public static func text(_ address: UInt32) -> String {
-    "\(address >> 24).\(address >> 16 & 255).\(address >> 8 & 255).\(address & 255)"
-  }
-
-  public var description: String { "\(Self.text(base))/\(prefixLength)" }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import KubernetesCore
 
 /// The identity and role of one machine in a multi-host cluster, stored in `host.json`.
 public struct HostConfiguration: Sendable, Hashable, Codable {
@@ -62,7 +63,7 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
       return "the name \(name.debugDescription) is invalid; use at most 63 lowercase letters, "
         + "digits, hyphens and dots (--name)"
     }
-    guard let first = IPv4Address(address)?.bytes.first, (1..<224).contains(first) else {
+    guard let first = IPAddress(ipv4: address)?.bytes.first, (1..<224).contains(first) else {
       return "the address \(address.debugDescription) is invalid; use a unicast IPv4 address of "
         + "this host (--address)"
     }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Removes bootstrap tokens that are no longer good.
 enum BootstrapTokenController {

@@ -1,8 +1,8 @@
 import Crypto
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The ConfigMap `cluster-info` of kube-public, from which a node that joins learns where the cluster is and
 /// whom it may trust. Anybody reads it; who knows a bootstrap token sees by its signature that it is

@@ -1,5 +1,5 @@
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Keeps the signatures of `cluster-info` those of the bootstrap tokens that there are.
 struct ClusterInfoSigner: Sendable {

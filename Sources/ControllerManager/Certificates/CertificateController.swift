@@ -1,7 +1,7 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Approves what nodes may have without a human, signs what is approved, and removes what nobody
 /// needs any more.

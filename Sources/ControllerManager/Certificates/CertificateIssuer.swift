@@ -1,6 +1,5 @@
 import Crypto
 import Foundation
-import KubernetesAPI
 import SwiftASN1
 import X509
 

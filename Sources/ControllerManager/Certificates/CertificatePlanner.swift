@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What is to be done with a CertificateSigningRequest. Pure.
 enum CertificatePlanner {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Writes the EndpointSlices of the Service `kube-dns` as nodes come, go and fall silent.
 enum DNSEndpointsController {

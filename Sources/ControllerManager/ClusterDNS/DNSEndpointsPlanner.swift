@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The endpoints of the cluster's DNS: the nodes whose agents serve it. Pure.
 enum DNSEndpointsPlanner {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Decides when a CronJob makes its next Job, and which old ones go. Pure.
 struct CronJobPlanner {
@@ -172,7 +172,7 @@ struct CronJobPlanner {
       text.removeLast()
       text += "\(ahead < 0 ? "-" : "+")\(two(minutes / 60)):\(two(minutes % 60))"
     }
-    var annotations = template.meta.annotations
+    var annotations = template.meta.annotations.dictionary
     annotations[Self.scheduledTime] = text
     var metadata: JSONValue = [
       "name": .string("\(cronJob.meta.name)-\(due.seconds / 60)"),

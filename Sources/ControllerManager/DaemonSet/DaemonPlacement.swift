@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Whether and how pods of a DaemonSet run on single nodes. Pure.
 struct DaemonPlacement {
@@ -83,7 +83,7 @@ struct DaemonPlacement {
 
   /// The node that a pod is on, or is meant for.
   static func node(of pod: JSONValue) -> String? {
-    let bound = PodFacts(pod).nodeName
+    let bound = CoreV1.Pod(pod).spec.nodeName
     if !bound.isEmpty { return bound }
     let terms =
       pod.at(

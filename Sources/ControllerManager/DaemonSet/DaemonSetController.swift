@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// Keeps one pod of each DaemonSet on every node that it selects.
@@ -80,19 +80,19 @@ struct DaemonSetController: Sendable {
     for pod in plan.failed {
       let place = FailedPods.Place(
         owner: "\(daemonSet.meta.uid)/\(daemonSet.meta.generation)",
-        name: PodFacts(pod).nodeName)
+        name: CoreV1.Pod(pod).spec.nodeName)
       let now = MonotonicClock.nowNanoseconds / 1_000_000
       if let pause = failed.withLockedValue({ $0.pause(place, now: now) }) {
         plan.delete.removeAll { $0 == pod }
         wait = min(wait ?? pause, pause)
         continue
       }
-      let isFailed = PodFacts(pod).phase == "Failed"
+      let isFailed = CoreV1.Pod(pod).status.phase == "Failed"
       context.recorder.record(
         about: members.kind.eventReference(to: daemonSet), isFailed ? .warning : .normal,
         reason: isFailed ? "FailedDaemonPod" : "SucceededDaemonPod",
         message: "Found \(isFailed ? "failed" : "succeeded") daemon pod \(pod.key) on node "
-          + "\(PodFacts(pod).nodeName), will try to \(isFailed ? "kill" : "delete") it")
+          + "\(CoreV1.Pod(pod).spec.nodeName), will try to \(isFailed ? "kill" : "delete") it")
     }
     try await members.delete(plan.delete, for: daemonSet)
     let (kind, hash, create) = (members.kind, planner.hash, plan.create)

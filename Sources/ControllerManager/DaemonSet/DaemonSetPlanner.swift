@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Decides on which nodes a DaemonSet makes pods, which it deletes, and what its status says. Pure.
 struct DaemonSetPlanner {
@@ -38,14 +38,14 @@ struct DaemonSetPlanner {
     self.pods = byNode
     let names = Set(self.nodes.map(\.name))
     stranded = byNode.filter { !names.contains($0.key) }.flatMap(\.value)
-      .filter { PodFacts($0).nodeName.isEmpty && !$0.meta.isBeingDeleted }
+      .filter { CoreV1.Pod($0).spec.nodeName.isEmpty && !$0.meta.isBeingDeleted }
   }
 
   private static func isOlder(_ left: JSONValue, _ right: JSONValue) -> Bool {
-    let isBound = (!PodFacts(left).nodeName.isEmpty, !PodFacts(right).nodeName.isEmpty)
+    let isBound = (!CoreV1.Pod(left).spec.nodeName.isEmpty, !CoreV1.Pod(right).spec.nodeName.isEmpty)
     if isBound.0 != isBound.1 { return isBound.0 }
-    return (left.meta.creationTimestamp, left.meta.name)
-      < (right.meta.creationTimestamp, right.meta.name)
+    return (left.meta.creationText, left.meta.name)
+      < (right.meta.creationText, right.meta.name)
   }
 
   private var minReadySeconds: Int64 { daemonSet.at("spec", "minReadySeconds")?.intValue ?? 0 }
@@ -57,7 +57,7 @@ struct DaemonSetPlanner {
       || generation != nil && pod.meta.label(DaemonPlacement.generationLabel) == generation
   }
   private func isAvailable(_ pod: JSONValue) -> Bool {
-    PodFacts(pod).isAvailable(minReadySeconds: minReadySeconds, now: now)
+    CoreV1.Pod(pod).isAvailable(minReadySeconds: minReadySeconds, now: now)
   }
 
   // MARK: One pod on each node
@@ -89,10 +89,10 @@ struct DaemonSetPlanner {
       if verdict == .runs { plan.create.append(node) }
       return
     }
-    let ended = staying.filter { PodFacts($0).isTerminal }
+    let ended = staying.filter { CoreV1.Pod($0).isTerminal }
     plan.delete += ended
     plan.failed += ended
-    let running = staying.filter { !PodFacts($0).isTerminal }
+    let running = staying.filter { !CoreV1.Pod($0).isTerminal }
     guard maxSurge > 0 else {
       plan.delete += running.dropFirst()
       return
@@ -104,7 +104,7 @@ struct DaemonSetPlanner {
     let new = running.first(where: isPresent)
     let old = running.first { !isPresent($0) }
     plan.delete += running.filter { $0 != new && $0 != old }
-    if let new, let old, !PodFacts(old).isReady || isAvailable(new) { plan.delete.append(old) }
+    if let new, let old, !CoreV1.Pod(old).isReady || isAvailable(new) { plan.delete.append(old) }
   }
 
   // MARK: Updates
@@ -181,7 +181,7 @@ struct DaemonSetPlanner {
       }
       counts["desiredNumberScheduled", default: 0] += 1
       counts["currentNumberScheduled", default: 0] += 1
-      if PodFacts(pod).isReady { counts["numberReady", default: 0] += 1 }
+      if CoreV1.Pod(pod).isReady { counts["numberReady", default: 0] += 1 }
       if isAvailable(pod) { counts["numberAvailable", default: 0] += 1 }
       if isPresent(pod) { counts["updatedNumberScheduled", default: 0] += 1 }
     }
@@ -206,7 +206,7 @@ struct DaemonSetPlanner {
   func nextAvailability() -> Int64? {
     guard minReadySeconds > 0 else { return nil }
     return pods.values.joined().compactMap { pod -> Int64? in
-      guard let since = PodFacts(pod).readySince else { return nil }
+      guard let since = CoreV1.Pod(pod).readySince else { return nil }
       let rest = since.adding(seconds: minReadySeconds).milliseconds(since: now)
       return rest > 0 ? rest : nil
     }.min()

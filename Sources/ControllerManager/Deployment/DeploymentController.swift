@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Carries out Deployments by ReplicaSets, one for each pod template.
 struct DeploymentController: Sendable {
@@ -38,7 +38,7 @@ struct DeploymentController: Sendable {
     }
     // Recreate waits for the last old pod to go.
     pods.addHandler { delta in
-      guard delta.new == nil || PodFacts(delta.object).isTerminal,
+      guard delta.new == nil || CoreV1.Pod(delta.object).isTerminal,
         let owner = PodOwnerKind.replicaSet.owner(of: delta.object),
         let deployment = PodOwnerKind.deployment.owner(of: replicaSets[owner])
       else { return }
@@ -57,7 +57,7 @@ struct DeploymentController: Sendable {
     if deployment.at("spec", "strategy", "type") == "Recreate" {
       for replicaSet in owned {
         let mine = pods.list(index: SharedIndex.owner, value: replicaSet.meta.uid)
-        if mine.contains(where: { $0.isControlled(by: replicaSet) && !PodFacts($0).isTerminal }) {
+        if mine.contains(where: { $0.isControlled(by: replicaSet) && !CoreV1.Pod($0).isTerminal }) {
           running.insert(replicaSet.meta.uid)
         }
       }

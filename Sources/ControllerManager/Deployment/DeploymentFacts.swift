@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The annotations and labels by which Deployments and their ReplicaSets know each other.
 enum DeploymentKeys {

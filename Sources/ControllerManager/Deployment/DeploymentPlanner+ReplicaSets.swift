@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension DeploymentPlanner {
   private var sizeAnnotations: [String: String] {
@@ -11,7 +11,7 @@ extension DeploymentPlanner {
   }
 
   private var handedOnAnnotations: [String: String] {
-    object.meta.annotations.filter { !DeploymentKeys.ownAnnotations.contains($0.key) }
+    object.meta.annotations.dictionary.filter { !DeploymentKeys.ownAnnotations.contains($0.key) }
   }
 
   /// The version makes a plan from old observations fail instead of undoing a newer one.

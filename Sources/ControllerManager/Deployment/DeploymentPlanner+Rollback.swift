@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension DeploymentPlanner {
   /// What the annotation `deprecated.deployment.rollback.to` asks for: the template of an earlier
@@ -31,10 +31,10 @@ extension DeploymentPlanner {
     template.set(nil, at: "metadata", "labels", DeploymentKeys.podTemplateHash)
     changed.set(template, at: "spec", "template")
     // What was handed on to the ReplicaSet comes back with its template.
-    let annotations = changed.meta.annotations
+    let annotations = changed.meta.annotations.dictionary
       .filter { DeploymentKeys.ownAnnotations.contains($0.key) }
       .merging(
-        target.object.meta.annotations.filter { !DeploymentKeys.ownAnnotations.contains($0.key) }
+        target.object.meta.annotations.dictionary.filter { !DeploymentKeys.ownAnnotations.contains($0.key) }
       ) { $1 }
     changed.set(JSONValue(strings: annotations), at: "metadata", "annotations")
     return .rollBack(

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension DeploymentPlanner {
   /// - Parameter revision: that of `new`, where its ReplicaSet is kept up to date.

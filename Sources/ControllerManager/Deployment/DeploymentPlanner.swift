@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// One write that a Deployment's plan asks for.
 enum DeploymentAction: Equatable {
@@ -38,8 +38,8 @@ struct DeploymentPlanner {
   ) {
     let facts = DeploymentFacts(object: deployment)
     let sorted = replicaSets.sorted { left, right in
-      (left.meta.creationTimestamp, left.meta.name)
-        < (right.meta.creationTimestamp, right.meta.name)
+      (left.meta.creationText, left.meta.name)
+        < (right.meta.creationText, right.meta.name)
     }.map { ReplicaSetFacts(object: $0) }
     let new = sorted.first {
       PodTemplate.equal($0.object.at("spec", "template") ?? [:], facts.template)

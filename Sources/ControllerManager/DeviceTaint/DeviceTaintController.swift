@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Evicts pods from devices that they do not tolerate any longer (KEP-5055).
 struct DeviceTaintController: Sendable {
@@ -40,8 +40,8 @@ struct DeviceTaintController: Sendable {
     }
     pods.addHandler { delta in
       // A claim is kept for a pod before the pod has its node.
-      guard let pod = delta.new, !PodFacts(pod).nodeName.isEmpty,
-        PodFacts(pod).nodeName != delta.old.map({ PodFacts($0).nodeName })
+      guard let pod = delta.new, !CoreV1.Pod(pod).spec.nodeName.isEmpty,
+        CoreV1.Pod(pod).spec.nodeName != delta.old.map({ CoreV1.Pod($0).spec.nodeName })
       else { return }
       let status = pod["status"]
       let entries =
@@ -70,8 +70,8 @@ struct DeviceTaintController: Sendable {
     for user in claim.at("status", "reservedFor")?.arrayValue ?? [] {
       guard user["resource"] == "pods", let name = user["name"]?.stringValue,
         let pod = pods.get(namespace: key.namespace, name: name),
-        pod.meta.uid == user["uid"]?.stringValue, !PodFacts(pod).nodeName.isEmpty,
-        !PodFacts(pod).isTerminal, !pod.meta.isBeingDeleted
+        pod.meta.uid == user["uid"]?.stringValue, !CoreV1.Pod(pod).spec.nodeName.isEmpty,
+        !CoreV1.Pod(pod).isTerminal, !pod.meta.isBeingDeleted
       else { continue }
       context.recorder.record(
         about: ObjectReference(apiVersion: "v1", kind: "Pod", object: pod),

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// When pods have to leave devices that were tainted. Pure.
 enum DeviceTaintPlanner {

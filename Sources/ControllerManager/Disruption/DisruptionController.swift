@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Keeps the status of PodDisruptionBudgets, by which evictions are allowed.
 struct DisruptionController: Sendable {
@@ -56,7 +56,7 @@ struct DisruptionController: Sendable {
     guard let budget = budgets[key] else { return nil }
     let selector = LabelSelector(object: budget.at("spec", "selector"))
     let selected = pods.list(index: SharedIndex.namespace, value: key.namespace)
-      .filter { selector.matches($0.meta.labelObject) && !PodFacts($0).isTerminal }
+      .filter { selector.matches($0.meta.labelObject) && !CoreV1.Pod($0).isTerminal }
     report(selected, of: budget)
     let scale: Int
     do {

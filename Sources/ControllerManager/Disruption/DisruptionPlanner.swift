@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// How many pods of a PodDisruptionBudget may go. Pure.
 struct DisruptionPlanner {
@@ -56,7 +56,7 @@ struct DisruptionPlanner {
       wait = min(wait ?? rest, rest)
     }
     let leaving = Set(disrupted.map(\.0))
-    let healthy = staying.count { !leaving.contains($0.key) && PodFacts($0.value).isReady }
+    let healthy = staying.count { !leaving.contains($0.key) && CoreV1.Pod($0.value).isReady }
     let allowed = expected > 0 ? max(0, healthy - desired) : 0
     let old = budget["status"] ?? [:]
     var status = old

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Mirrors Endpoints objects of services without a selector in EndpointSlices, which is where
 /// proxies look.

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The EndpointSlices of a service. Pure.
 enum EndpointSlicePlanner {
@@ -153,7 +153,7 @@ enum EndpointSlicePlanner {
   }
 
   private static func labels(of service: JSONValue) -> [String: String] {
-    var labels = service.meta.labels
+    var labels = service.meta.labels.dictionary
     labels[serviceName] = service.meta.name
     labels[managedBy] = manager
     labels[ServiceEndpoints.headlessLabel] = ServiceEndpoints.isHeadless(service) ? "" : nil

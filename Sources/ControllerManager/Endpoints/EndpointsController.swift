@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// Writes the Endpoints object of each service with a selector.
@@ -88,7 +88,7 @@ enum EndpointSliceController {
         guard ServiceEndpoints.isManaged(service) else { return nil }
         let pods = services.pods(of: service)
         var zones: [String: String] = [:]
-        for name in Set(pods.map { PodFacts($0).nodeName }) where !name.isEmpty {
+        for name in Set(pods.map { CoreV1.Pod($0).spec.nodeName }) where !name.isEmpty {
           zones[name] = nodes.get(name: name).flatMap(zone)
         }
         plan = EndpointSlicePlanner.plan(

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The Endpoints object of a service. Pure.
 enum EndpointsPlanner {
@@ -31,7 +31,7 @@ enum EndpointsPlanner {
     let subsets = groups.sorted { text($0.key) < text($1.key) }.map { ports, members in
       subset(ports: ports, members: members)
     }
-    var labels = service.meta.labels
+    var labels = service.meta.labels.dictionary
     labels[managedBy] = "endpoint-controller"
     labels[ServiceEndpoints.headlessLabel] = ServiceEndpoints.isHeadless(service) ? "" : nil
     var object: JSONValue =

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The EndpointSlices that show an Endpoints object which somebody wrote by hand. Pure.
 enum MirroredSlices {
@@ -35,10 +35,10 @@ enum MirroredSlices {
           .append(endpoint(address, isReady: isReady))
       }
     }
-    var labels = endpoints.meta.labels
+    var labels = endpoints.meta.labels.dictionary
     labels[EndpointSlicePlanner.serviceName] = endpoints.meta.name
     labels[EndpointSlicePlanner.managedBy] = manager
-    var annotations = endpoints.meta.annotations
+    var annotations = endpoints.meta.annotations.dictionary
     for name in ["kubectl.kubernetes.io/last-applied-configuration", TriggerTimes.annotation] {
       annotations[name] = nil
     }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// One pod behind one service: its address, and the numbers of the service's ports on it.
 struct ServiceEndpoint: Hashable, Sendable {
@@ -62,7 +62,7 @@ enum ServiceEndpoints {
     let wantsIPv6 = isIPv6(service)
     var found: [ServiceEndpoint] = []
     for pod in pods where selector.matches(pod.meta.labelObject) {
-      let facts = PodFacts(pod)
+      let facts = CoreV1.Pod(pod)
       guard !facts.isTerminal, let address = address(of: pod, isIPv6: wantsIPv6) else { continue }
       let isTerminating = pod.meta.isBeingDeleted
       let hostname = pod.at("spec", "hostname")?.stringValue
@@ -70,7 +70,7 @@ enum ServiceEndpoints {
         hostname != nil && pod.at("spec", "subdomain")?.stringValue == service.meta.name
       found.append(
         ServiceEndpoint(
-          address: address, nodeName: facts.nodeName, hostname: isNamed ? hostname : nil,
+          address: address, nodeName: facts.spec.nodeName, hostname: isNamed ? hostname : nil,
           podName: pod.meta.name, podUID: pod.meta.uid, namespace: pod.meta.namespace,
           isReady: publishesAll || (facts.isReady && !isTerminating), isServing: facts.isReady,
           isTerminating: isTerminating, ports: ports(of: service, on: pod)))

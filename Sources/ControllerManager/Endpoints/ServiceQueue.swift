@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Queues the services that an event concerns: those that changed, and those whose pods did.
 struct ServiceQueue: Sendable {
@@ -32,13 +32,13 @@ struct ServiceQueue: Sendable {
 
   /// Whether no service can tell the difference.
   private static func looksSame(_ old: JSONValue, _ new: JSONValue) -> Bool {
-    let (before, after) = (PodFacts(old), PodFacts(new))
+    let (before, after) = (CoreV1.Pod(old), CoreV1.Pod(new))
     return old.at("metadata", "labels") == new.at("metadata", "labels")
-      && before.isReady == after.isReady && before.phase == after.phase
+      && before.isReady == after.isReady && before.status.phase == after.status.phase
       && old.meta.isBeingDeleted == new.meta.isBeingDeleted
       && old.at("status", "podIPs") == new.at("status", "podIPs")
       && old.at("status", "podIP") == new.at("status", "podIP")
-      && before.nodeName == after.nodeName && old.meta.uid == new.meta.uid
+      && before.spec.nodeName == after.spec.nodeName && old.meta.uid == new.meta.uid
   }
 
   func pods(of service: JSONValue) -> [JSONValue] {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// When what the endpoints of services show came about: by that proxies measure how late they learn of it.
 /// Pure.
@@ -12,7 +12,7 @@ struct TriggerTimes: Sendable {
   /// The earliest change to the service or one of its pods since this was asked last.
   mutating func next(_ service: JSONValue, pods: [JSONValue]) -> String? {
     let selector = ServiceEndpoints.selector(service)
-    var times = ["": service.meta.creationTimestamp]
+    var times = ["": service.meta.creationText]
     for pod in pods where selector.matches(pod.meta.labelObject) {
       times[pod.meta.name] =
         Conditions.find("Ready", in: pod["status"])?["lastTransitionTime"]?.stringValue

@@ -1,12 +1,12 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The claims of generic ephemeral volumes (KEP-1698). Pure.
 enum EphemeralClaims {
   /// The claims that a pod needs made for itself. They go with it.
   static func wanted(by pod: JSONValue) -> [JSONValue] {
-    guard !pod.meta.isBeingDeleted, !PodFacts(pod).isTerminal else { return [] }
+    guard !pod.meta.isBeingDeleted, !CoreV1.Pod(pod).isTerminal else { return [] }
     return (pod.at("spec", "volumes")?.arrayValue ?? []).compactMap { volume in
       guard let template = volume.at("ephemeral", "volumeClaimTemplate"), !template.isNull,
         let name = volume["name"]?.stringValue

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// Deletes what has lost its owners, and carries out foreground and orphaning deletes.
@@ -29,7 +29,7 @@ struct GarbageCollector: Sendable {
   /// Events and leases change all the time and own nothing. Nodes own leases: see `collectLease`.
   static let resources: [ResourceInfo] = {
     var seen: Set<GroupVersionResource> = []
-    return Catalogue.shared.resources.filter { resource in
+    return BuiltInResources.all.filter { resource in
       resource.resource != "events" && resource.gvr != .leases
         && ["list", "watch", "delete"].allSatisfy(resource.verbs.contains)
         && seen.insert(resource.storageGVR).inserted
@@ -162,7 +162,7 @@ struct GarbageCollector: Sendable {
 
   private func report(_ owner: OwnerReference, of node: OwnershipGraph.Node) {
     let kind =
-      Catalogue.shared.resource(node.resource)?.kind
+      BuiltInResources.resource(node.resource)?.kind
       ?? served.definitions.list().compactMap { ServedDefinition($0)?.served }
       .first { $0.resource == node.resource }?.kind
     guard let kind else { return }

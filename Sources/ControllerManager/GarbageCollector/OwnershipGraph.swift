@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Who owns whom, from objects' metadata. Pure.
 struct OwnershipGraph: Sendable {

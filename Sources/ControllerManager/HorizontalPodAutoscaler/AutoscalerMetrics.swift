@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Evaluates the metrics of an autoscaler, with what the metrics APIs say.
 ///
@@ -212,7 +212,7 @@ struct AutoscalerMetrics: Sendable {
       start = "\(Self.custom)/namespaces/\(name)/metrics/\(metric)"
     } else {
       let reference = OwnerReference(described)
-      let resource = Catalogue.shared.resource(
+      let resource = BuiltInResources.resource(
         group: reference.group, version: reference.version, kind: kind)
       // As the API's own plural, or the rule by which plurals are made.
       let plural = resource?.resource ?? kind.lowercased() + "s"

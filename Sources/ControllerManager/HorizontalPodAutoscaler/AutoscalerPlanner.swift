@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What a HorizontalPodAutoscaler makes of its metrics. Pure.
 struct AutoscalerPlanner {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// Has targets grow and shrink as the metrics of their HorizontalPodAutoscalers say.

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// How many pods a metric asks for. Pure.
 ///
@@ -48,9 +48,9 @@ struct ReplicaCalculator {
   private enum Part { case ready, unready, missing, ignored }
 
   private func part(_ pod: JSONValue, _ sample: Sample?, isCPU: Bool) -> Part {
-    let facts = PodFacts(pod)
-    if pod.meta.isBeingDeleted || facts.phase == "Failed" { return .ignored }
-    if facts.phase == "Pending" { return .unready }
+    let facts = CoreV1.Pod(pod)
+    if pod.meta.isBeingDeleted || facts.status.phase == "Failed" { return .ignored }
+    if facts.status.phase == "Pending" { return .unready }
     guard let sample else { return .missing }
     guard isCPU else { return .ready }
     guard let condition = Conditions.find("Ready", in: pod["status"]),
@@ -179,7 +179,7 @@ struct ReplicaCalculator {
 
   /// For one value of something else: shared by all pods, or (`isAverage`) so much for each of them.
   func replicas(value: Int64, target: Int64, isAverage: Bool) -> Proposal {
-    let ready = pods.count { PodFacts($0).phase == "Running" && PodFacts($0).isReady }
+    let ready = pods.count { CoreV1.Pod($0).status.phase == "Running" && CoreV1.Pod($0).isReady }
     let share = Double(value) / Double(target)
     let replicas: Int
     if isAverage {

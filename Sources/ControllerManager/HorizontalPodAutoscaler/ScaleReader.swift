@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Reads the `scale` of whatever has one, built in or custom.
 struct ScaleReader: Sendable {

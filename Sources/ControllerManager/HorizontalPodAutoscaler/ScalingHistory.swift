@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// What an autoscaler wanted and did lately, by which it is kept from wavering. Pure.
 struct ScalingHistory: Equatable {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// How fast an autoscaler may change the number of replicas, as `spec.behavior` says. Pure.
 struct ScalingRules: Equatable {

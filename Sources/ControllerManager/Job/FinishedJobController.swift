@@ -1,5 +1,5 @@
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Deletes Jobs some time after they have ended, where they ask for it.
 enum FinishedJobController {

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// How long a Job makes no pod after others have failed. It outlives the pods that it was counted by. Pure;
 /// the figures are upstream's DefaultJobPodFailureBackOff and MaxJobPodFailureBackOff.

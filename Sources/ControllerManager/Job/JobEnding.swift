@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// How a Job ends.
 struct JobEnding: Equatable {
@@ -61,7 +61,7 @@ struct JobEnding: Equatable {
     guard planner.job.at("spec", "template", "spec", "restartPolicy") == "OnFailure" else {
       return false
     }
-    let restarts = planner.pods.filter { !PodFacts($0.pod).isTerminal }
+    let restarts = planner.pods.filter { !CoreV1.Pod($0.pod).isTerminal }
       .reduce(0) { $0 + $1.restarts }
     return restarts > 0 && restarts >= planner.facts.backoffLimit
   }

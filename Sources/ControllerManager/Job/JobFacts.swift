@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What a Job asks for.
 struct JobFacts: Sendable {
@@ -63,11 +63,11 @@ struct JobPod: Sendable {
   var isTracked: Bool {
     PodOwnerKind.job.finalizer.map { pod.meta.finalizers.contains($0) } ?? false
   }
-  var isActive: Bool { PodFacts(pod).isActive }
-  var isTerminating: Bool { pod.meta.isBeingDeleted && !PodFacts(pod).isTerminal }
-  var hasSucceeded: Bool { PodFacts(pod).phase == "Succeeded" }
+  var isActive: Bool { CoreV1.Pod(pod).isActive }
+  var isTerminating: Bool { pod.meta.isBeingDeleted && !CoreV1.Pod(pod).isTerminal }
+  var hasSucceeded: Bool { CoreV1.Pod(pod).status.phase == "Succeeded" }
   var hasFailed: Bool {
-    PodFacts(pod).phase == "Failed" || isTerminating && !job.replacesOnlyEnded
+    CoreV1.Pod(pod).status.phase == "Failed" || isTerminating && !job.replacesOnlyEnded
   }
 
   /// Nil for pods of Jobs without indexes, and for indexes that the Job does not have any more.
@@ -102,9 +102,9 @@ struct JobPod: Sendable {
     if let time = pod.meta.deletionTimestamp {
       // It was asked to end so long before it has to.
       let grace = pod.at("metadata", "deletionGracePeriodSeconds")?.intValue ?? 0
-      return Timestamp(parsing: time)?.adding(seconds: -max(0, grace))
+      return time.adding(seconds: -max(0, grace))
     }
-    return Timestamp(parsing: pod.meta.creationTimestamp)
+    return pod.meta.creationTimestamp
   }
 
   var restarts: Int {

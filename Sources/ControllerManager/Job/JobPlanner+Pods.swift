@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension JobPlanner {
   /// Makes what is missing or deletes what is too much.

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Decides which pods of a Job are made, deleted and let go, and what its status says. Pure.
 ///
@@ -197,7 +197,7 @@ struct JobPlanner {
     let staying = active.filter { !going.contains($0.uid) }
     let count = staying.count + plan.create.count
     status["active"] = count == 0 ? nil : JSONValue(count)
-    status["ready"] = JSONValue(staying.count { PodFacts($0.pod).isReady })
+    status["ready"] = JSONValue(staying.count { CoreV1.Pod($0.pod).isReady })
     status["terminating"] = JSONValue(pods.count(where: \.isTerminating) + going.count)
   }
 

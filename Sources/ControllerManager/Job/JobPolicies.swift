@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What a Job's `podFailurePolicy` makes of a failed pod. Pure.
 struct PodFailureVerdict: Equatable {

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// The counters of a Job's status, and the pods that are on their way into them. Pure.
 struct JobTally {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Makes volumes out of folders on nodes, for claims of the default class and of others that name
 /// this provisioner. The folders themselves are made and removed by the nodes' agents.

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Volumes that are folders on the node of their first pod. Pure.
 enum LocalPathPlanner {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Empties namespaces that are being deleted, then lets them go.
 struct NamespaceController: Sendable {
@@ -28,7 +28,7 @@ struct NamespaceController: Sendable {
   /// What may stand in a namespace: each kind of stored object once.
   static let contents: [ResourceInfo] = {
     var seen: Set<GroupVersionResource> = []
-    return Catalogue.shared.resources.filter { resource in
+    return BuiltInResources.all.filter { resource in
       resource.namespaced && resource.verbs.contains("list") && resource.verbs.contains("delete")
         && seen.insert(resource.storageGVR).inserted
     }
@@ -146,9 +146,7 @@ enum NamespacePlanner {
 
   /// How long a namespace that is being deleted is left as it is.
   static func milliseconds(toLeave namespace: JSONValue, now: Timestamp) -> Int64 {
-    guard let since = namespace.meta.deletionTimestamp.flatMap(Timestamp.init(parsing:)) else {
-      return 0
-    }
+    guard let since = namespace.meta.deletionTimestamp else { return 0 }
     return max(0, graceMilliseconds - now.milliseconds(since: since))
   }
 

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// Notices nodes that fell silent, taints them, and evicts their pods when their time is up.
@@ -51,9 +51,9 @@ struct NodeLifecycleController: Sendable {
         Self.reportCalledOff(delta.object, evictions)
       }
       // A pod that comes to a tainted node is looked at too.
-      guard let pod = delta.new, !PodFacts(pod).nodeName.isEmpty,
-        PodFacts(pod).nodeName != delta.old.map({ PodFacts($0).nodeName }),
-        let node = nodes.get(name: PodFacts(pod).nodeName),
+      guard let pod = delta.new, !CoreV1.Pod(pod).spec.nodeName.isEmpty,
+        CoreV1.Pod(pod).spec.nodeName != delta.old.map({ CoreV1.Pod($0).spec.nodeName }),
+        let node = nodes.get(name: CoreV1.Pod(pod).spec.nodeName),
         node.at("spec", "taints")?.arrayValue?.isEmpty == false
       else { return }
       queue.add(node.meta.name, cause: delta.revision)
@@ -125,7 +125,7 @@ struct NodeLifecycleController: Sendable {
 
   /// Pods of a silent node serve no more, as far as anybody can tell.
   private func markNotReady(_ pods: [JSONValue], now: Timestamp) async throws {
-    for pod in pods where PodFacts(pod).isReady {
+    for pod in pods where CoreV1.Pod(pod).isReady {
       var status = pod["status"] ?? [:]
       let conditions = (status["conditions"]?.arrayValue ?? []).map { condition in
         guard condition["type"] == "Ready" else { return condition }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Watches heartbeats and decides what becomes of silent nodes and their pods. Pure: `now` is in
 /// milliseconds of a local monotonic clock, so that nodes' clocks need not be right.
@@ -74,7 +74,7 @@ struct NodeLifecyclePlanner {
       let position = conditions.firstIndex { $0["type"]?.stringValue == type }
       var condition =
         position.map { conditions[$0] } ?? [
-          "type": .string(type), "lastHeartbeatTime": .string(node.meta.creationTimestamp),
+          "type": .string(type), "lastHeartbeatTime": .string(node.meta.creationText),
         ]
       if condition["status"] == "Unknown" { continue }
       condition["status"] = "Unknown"
@@ -161,7 +161,7 @@ struct NodeLifecyclePlanner {
   /// else after the shortest toleration.
   static func eviction(of pod: JSONValue, taints: [JSONValue], now: Timestamp) -> Eviction {
     let evicting = taints.filter { $0["effect"] == "NoExecute" }
-    if evicting.isEmpty || pod.meta.isBeingDeleted || PodFacts(pod).isTerminal { return .stays }
+    if evicting.isEmpty || pod.meta.isBeingDeleted || CoreV1.Pod(pod).isTerminal { return .stays }
     let tolerations = pod.at("spec", "tolerations")?.arrayValue ?? []
     var rest: Int64?
     for taint in evicting {

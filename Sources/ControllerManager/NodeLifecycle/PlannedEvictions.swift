@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Pods that are to leave their node when their toleration ends. Pure.
 struct PlannedEvictions: Sendable {

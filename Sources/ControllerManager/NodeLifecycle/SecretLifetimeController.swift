@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// For how many seconds nodes may use Secrets and ConfigMaps without asking anew: the more nodes there

@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 
 /// How many nodes of each zone work. Where too many fail together the fault is more likely in between
 /// than in them, and their pods are better left alone. Pure; the rules and figures are upstream's.

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What happens next to a PersistentVolumeClaim, as upstream's binder decides it. Pure.
 struct ClaimPlanner {
@@ -147,7 +147,7 @@ struct ClaimPlanner {
       }
     }
     .min {
-      ($1.meta.creationTimestamp, $0.meta.name) < ($0.meta.creationTimestamp, $1.meta.name)
+      ($1.meta.creationText, $0.meta.name) < ($0.meta.creationText, $1.meta.name)
     }?.meta.name
   }
 }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Binds claims to volumes, and says what has become of volumes whose claims are gone.
 struct PersistentVolumeController: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Both sides of a binding whose claim wants more. Pure.
 enum VolumeExpansion {

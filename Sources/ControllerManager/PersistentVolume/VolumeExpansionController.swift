@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Sees to claims that want more than they have. Volumes out of local folders grow by saying so; of
 /// others it tells that whoever provides them is to do it.

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What happens next to a PersistentVolume, as upstream's binder decides it. Pure.
 struct VolumePlanner {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Removes pods that no kubelet will ever remove.
 struct PodGarbageController: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Which pods no kubelet will ever remove. Pure.
 struct PodGarbagePlanner {
@@ -24,7 +24,7 @@ struct PodGarbagePlanner {
   mutating func missing(pods: [JSONValue], nodes: Set<String>, now: Int64) -> Set<String> {
     var missed: [String: Int64] = [:]
     for pod in pods {
-      let node = PodFacts(pod).nodeName
+      let node = CoreV1.Pod(pod).spec.nodeName
       guard !node.isEmpty, !nodes.contains(node) else { continue }
       missed[node] = missedSince[node] ?? now
     }
@@ -49,15 +49,15 @@ struct PodGarbagePlanner {
     -> [Garbage]
   {
     var garbage = pods.compactMap { pod -> Garbage? in
-      let node = PodFacts(pod).nodeName
+      let node = CoreV1.Pod(pod).spec.nodeName
       if goneNodes.contains(node) { return Garbage(pod: pod, isOrphan: true) }
       // One that was deleted before it was bound no kubelet knows.
       let isAbandoned = node.isEmpty || outOfService.contains(node)
       return isAbandoned && pod.meta.isBeingDeleted ? Garbage(pod: pod) : nil
     }
-    let finished = pods.filter { PodFacts($0).isTerminal && !$0.meta.isBeingDeleted }
+    let finished = pods.filter { CoreV1.Pod($0).isTerminal && !$0.meta.isBeingDeleted }
     if finished.count > maximumFinished {
-      garbage += finished.sorted { $0.meta.creationTimestamp < $1.meta.creationTimestamp }
+      garbage += finished.sorted { $0.meta.creationText < $1.meta.creationText }
         .prefix(finished.count - maximumFinished).map { Garbage(pod: $0) }
     }
     return garbage
@@ -66,7 +66,7 @@ struct PodGarbagePlanner {
   /// What the pod's status is patched with before it is deleted; nil: it has ended already. Without it
   /// a pod that a finalizer holds would run for ever, as far as its Job can see.
   static func failure(of garbage: Garbage, now: String) -> JSONValue? {
-    guard !PodFacts(garbage.pod).isTerminal else { return nil }
+    guard !CoreV1.Pod(garbage.pod).isTerminal else { return nil }
     var status: JSONValue = ["phase": "Failed"]
     if garbage.isOrphan {
       status["conditions"] = [

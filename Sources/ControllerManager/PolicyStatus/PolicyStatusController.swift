@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Says in the status of ValidatingAdmissionPolicies how their expressions fit the kinds that they are
 /// about.
@@ -25,8 +25,7 @@ enum PolicyStatusController {
         guard let policy = policies[key], !policy.meta.isBeingDeleted else { return nil }
         var status = policy["status"] ?? [:]
         status["observedGeneration"] = .int(policy.meta.generation)
-        status["typeChecking"] = PolicyTypeCheck(definitions: definitions.list())
-          .result(of: policy)
+        status["typeChecking"] = context.options.policyTypeChecker?(policy, definitions.list())
         try await context.updateStatusIfPresent(Self.policies, of: policy, to: status)
         return nil
       }

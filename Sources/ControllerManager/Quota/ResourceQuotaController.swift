@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Counts what quotas have counted wrong or not yet: after deletions, for new quotas, and when
 /// their limits change. Whatever takes room is counted by the server that admits it.
@@ -114,7 +114,7 @@ enum QuotaPlanner {
     countedBy quota: JSONValue, definitions: [ServedDefinition]
   ) -> [GroupVersionResource] {
     var seen: Set<GroupVersionResource> = []
-    let resources = Catalogue.shared.resources.compactMap { info -> GroupVersionResource? in
+    let resources = BuiltInResources.all.compactMap { info -> GroupVersionResource? in
       guard info.namespaced, info.verbs.contains("list"), counts(quota, info.gvr),
         seen.insert(info.storageGVR).inserted
       else { return nil }
@@ -162,6 +162,11 @@ enum QuotaPlanner {
         ["Succeeded", "Failed"].contains(pod.at("status", "phase")?.stringValue ?? "")
       }
       return !isFinished(old) && isFinished(new) || old["spec"] != new["spec"]
+    }
+    if resource == .persistentVolumeClaims {
+      // A claim whose classes change enters or leaves the scope of a quota.
+      let classes = [old, new].map { QuotaScopes.attributesClasses(of: .init($0)) }
+      if classes[0] != classes[1] { return true }
     }
     return usage(old) != usage(new)
   }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Keeps as many pods as each ReplicaSet, or each ReplicationController, asks for.
 struct ReplicaSetController: Sendable {
@@ -66,8 +66,8 @@ struct ReplicaSetController: Sendable {
     var counts: [String: Int] = [:]
     for owner in owners {
       for pod in members.pods.list(index: SharedIndex.owner, value: owner)
-      where PodFacts(pod).isActive {
-        counts[PodFacts(pod).nodeName, default: 0] += 1
+      where CoreV1.Pod(pod).isActive {
+        counts[CoreV1.Pod(pod).spec.nodeName, default: 0] += 1
       }
     }
     return counts

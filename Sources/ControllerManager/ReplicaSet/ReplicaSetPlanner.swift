@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Decides how many pods a ReplicaSet or ReplicationController makes, which it deletes, and what its
 /// status says. Pure.
@@ -52,14 +52,13 @@ struct ReplicaSetPlanner {
   /// deleted.
   func status(active: [JSONValue], failure: (reason: String, message: String)?) -> JSONValue? {
     let old = replicaSet["status"] ?? [:]
-    let templateLabels = ObjectMeta.strings(
-      replicaSet.at("spec", "template", "metadata", "labels"))
+    let templateLabels = replicaSet.at("spec", "template", "metadata", "labels")?.stringMembers ?? [:]
     var labeled = 0
     var ready = 0
     var available = 0
     for pod in active {
-      let facts = PodFacts(pod)
-      let labels = pod.meta.labels
+      let facts = CoreV1.Pod(pod)
+      let labels = pod.meta.labels.dictionary
       if templateLabels.allSatisfy({ labels[$0.key] == $0.value }) { labeled += 1 }
       if facts.isReady {
         ready += 1
@@ -82,7 +81,7 @@ struct ReplicaSetPlanner {
     if kind == .replicaSet {
       // Others have no place for it. Here a zero says that they are counted.
       status["terminatingReplicas"] = JSONValue(
-        owned.count { $0.meta.isBeingDeleted && !PodFacts($0).isTerminal })
+        owned.count { $0.meta.isBeingDeleted && !CoreV1.Pod($0).isTerminal })
     }
     status["observedGeneration"] = .int(replicaSet.meta.generation)
     status["conditions"] = conditions(old: old, failure: failure)
@@ -113,7 +112,7 @@ struct ReplicaSetPlanner {
   func nextAvailability(active: [JSONValue]) -> Int64? {
     guard minReadySeconds > 0 else { return nil }
     return active.compactMap { pod -> Int64? in
-      guard let since = PodFacts(pod).readySince else { return nil }
+      guard let since = CoreV1.Pod(pod).readySince else { return nil }
       let rest = since.adding(seconds: minReadySeconds).milliseconds(since: now)
       return rest > 0 ? rest : nil
     }.min()

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Makes the claims of devices that pods have templates for, and takes the devices back when no pod uses
 /// them any more.
@@ -34,7 +34,7 @@ struct ResourceClaimController: Sendable {
       let extended = delta.object.at("status", "extendedResourceClaimStatus")
       guard !entries.isEmpty || extended != nil else { return }
       if delta.new != nil { queue.add(.pod(delta.key), cause: delta.revision) }
-      guard delta.new.map({ PodFacts($0).isTerminal }) ?? true else { return }
+      guard delta.new.map({ CoreV1.Pod($0).isTerminal }) ?? true else { return }
       let made = delta.object.at("status", "resourceClaimStatuses")?.arrayValue ?? []
       for name in (entries + made + (extended.map { [$0] } ?? [])).compactMap({
         $0["resourceClaimName"]?.stringValue
@@ -128,7 +128,7 @@ struct ResourceClaimController: Sendable {
           try await context.client.get(.pods, namespace: key.namespace, name: name)
         }
       }
-      if let pod, !PodFacts(pod).isTerminal { users.insert(pod.meta.uid) }
+      if let pod, !CoreV1.Pod(pod).isTerminal { users.insert(pod.meta.uid) }
     }
     switch ResourceClaimPlanner.step(claim, isUser: { users.contains($1) }) {
     case nil: return

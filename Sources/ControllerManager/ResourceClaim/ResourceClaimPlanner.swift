@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The claims of devices that are made for pods, and what becomes of claims when their pods are through.
 /// Pure.
@@ -16,7 +16,7 @@ enum ResourceClaimPlanner {
 
   /// The entries whose claims the pod's status does not name yet.
   static func missing(_ pod: JSONValue) -> [Entry] {
-    guard !pod.meta.isBeingDeleted, !PodFacts(pod).isTerminal else { return [] }
+    guard !pod.meta.isBeingDeleted, !CoreV1.Pod(pod).isTerminal else { return [] }
     let known = pod.at("status", "resourceClaimStatuses")?.arrayValue ?? []
     return (pod.at("spec", "resourceClaims")?.arrayValue ?? []).compactMap { entry in
       guard let name = entry["name"]?.stringValue,
@@ -43,7 +43,7 @@ enum ResourceClaimPlanner {
   }
 
   static func claim(for pod: JSONValue, _ entry: Entry, template: JSONValue) -> JSONValue {
-    var annotations = ObjectMeta.strings(template.at("spec", "metadata", "annotations"))
+    var annotations = template.at("spec", "metadata", "annotations")?.stringMembers ?? [:]
     annotations[entryAnnotation] = entry.name
     var metadata: JSONValue = [
       "generateName": .string(prefix(pod.meta.name, entry.name)),

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Turns on the API `metrics.k8s.io`, which API servers answer for while its APIService names no
 /// other server, and lets everybody read it who may view a namespace.

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Keeps cluster roles that are unions of others what they say they are.
 struct ClusterRoleAggregationController: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Gives each namespace one object of a fixed name, and mends it where it was changed or deleted.
 struct NamespacedObjectKeeper: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A Secret that somebody made to hold the token of a service account for good. Pure.
 struct TokenSecret {

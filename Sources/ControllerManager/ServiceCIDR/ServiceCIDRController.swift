@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Says which ranges of Services' addresses may be used, and keeps those that are to go for as long as
 /// Services need them.

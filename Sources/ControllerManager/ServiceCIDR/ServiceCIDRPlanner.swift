@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What becomes of a range of Services' addresses (KEP-1880). Pure.
 struct ServiceCIDRPlanner {
@@ -40,7 +40,7 @@ struct ServiceCIDRPlanner {
       return alone.contains { $0.contains(address) } && !others.contains { $0.contains(address) }
     }
     if isNeeded { return .block }
-    let age = Timestamp(parsing: time).map { now.milliseconds(since: $0) } ?? .max
+    let age = now.milliseconds(since: time)
     return age < Self.graceMilliseconds
       ? .wait(milliseconds: Self.graceMilliseconds - age) : .release
   }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The claims of a StatefulSet's pods, and who owns them.
 extension StatefulPod {
@@ -41,7 +41,7 @@ extension StatefulPod {
   ///
   /// - Parameter find: the claims that there are.
   func missingClaims(_ ordinal: Int, _ find: (ObjectKey) -> JSONValue?) -> [JSONValue] {
-    let selected = ObjectMeta.strings(statefulSet.at("spec", "selector", "matchLabels"))
+    let selected = statefulSet.at("spec", "selector", "matchLabels")?.stringMembers ?? [:]
     return templates.compactMap { template in
       let key = claimKey(template, ordinal)
       guard find(key) == nil else { return nil }
@@ -52,7 +52,7 @@ extension StatefulPod {
       claim.set(.string(key.name), at: "metadata", "name")
       claim.set(.string(key.namespace), at: "metadata", "namespace")
       claim.set(
-        JSONValue(strings: template.meta.labels.merging(selected) { $1 }), at: "metadata",
+        JSONValue(strings: template.meta.labels.dictionary.merging(selected) { $1 }), at: "metadata",
         "labels")
       if deletesClaims("whenDeleted") {
         claim.set(
@@ -81,7 +81,7 @@ extension StatefulPod {
     // Its claims are the next pod's, unless they go with it.
     if isWanted, pod.meta.isBeingDeleted { return [] }
     var steps: [ClaimStep] = []
-    if isWanted, PodFacts(pod).phase == "Pending" {
+    if isWanted, CoreV1.Pod(pod).status.phase == "Pending" {
       steps = missingClaims(ordinal, find).map { .create($0) }
     }
     for template in templates {

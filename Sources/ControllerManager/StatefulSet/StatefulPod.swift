@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The pods of a StatefulSet by number: their names, templates and claims. Pure.
 struct StatefulPod {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// Keeps the numbered pods of each StatefulSet, with their claims.
@@ -49,7 +49,7 @@ struct StatefulSetController: Sendable {
     let names = StatefulPod(statefulSet: statefulSet)
     let isSettled = members.isSettled(key)
     let pods = try await members.claim(for: statefulSet) {
-      PodFacts($0).isActive && names.ordinal(of: $0) != nil
+      CoreV1.Pod($0).isActive && names.ordinal(of: $0) != nil
     }
     guard let history = try await revisions.history(of: statefulSet), let update = history.present
     else {
@@ -91,7 +91,7 @@ struct StatefulSetController: Sendable {
 
   /// How long a pod that failed stays yet.
   private func pause(_ step: StatefulSetPlanner.Step, _ statefulSet: JSONValue) -> Int64? {
-    guard case .delete(let pod, isScaledAway: false) = step, PodFacts(pod).isTerminal else {
+    guard case .delete(let pod, isScaledAway: false) = step, CoreV1.Pod(pod).isTerminal else {
       return nil
     }
     let place = FailedPods.Place(

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Decides which pods of a StatefulSet are made and deleted next, and what its status says. Pure.
 ///
@@ -48,8 +48,8 @@ struct StatefulSetPlanner {
   }
 
   private func serves(_ pod: JSONValue) -> Bool {
-    PodFacts(pod).phase == "Running" && !pod.meta.isBeingDeleted
-      && PodFacts(pod).isAvailable(minReadySeconds: minReadySeconds, now: now)
+    CoreV1.Pod(pod).status.phase == "Running" && !pod.meta.isBeingDeleted
+      && CoreV1.Pod(pod).isAvailable(minReadySeconds: minReadySeconds, now: now)
   }
 
   private func revision(_ pod: JSONValue) -> String {
@@ -70,7 +70,7 @@ struct StatefulSetPlanner {
         if isOrdered || steps.count >= Self.burst { return steps }
         continue
       }
-      if PodFacts(pod).isTerminal {
+      if CoreV1.Pod(pod).isTerminal {
         if !pod.meta.isBeingDeleted { steps.append(.delete(pod, isScaledAway: false)) }
         if isOrdered { return steps }
       } else if isOrdered, !serves(pod) {
@@ -109,7 +109,7 @@ struct StatefulSetPlanner {
   /// The new status, or nil where it says so already.
   func status() -> JSONValue? {
     let existing = Array(pods.values)
-    let running = existing.filter { PodFacts($0).phase == "Running" && PodFacts($0).isReady }
+    let running = existing.filter { CoreV1.Pod($0).status.phase == "Running" && CoreV1.Pod($0).isReady }
     let staying = existing.filter { !$0.meta.isBeingDeleted }
     let updated = staying.count { revision($0) == update }
     var present = staying.count { revision($0) == current }
@@ -123,7 +123,7 @@ struct StatefulSetPlanner {
     status["observedGeneration"] = .int(statefulSet.meta.generation)
     status["replicas"] = JSONValue(existing.count)
     status["availableReplicas"] = JSONValue(
-      running.count { PodFacts($0).isAvailable(minReadySeconds: minReadySeconds, now: now) })
+      running.count { CoreV1.Pod($0).isAvailable(minReadySeconds: minReadySeconds, now: now) })
     for (key, count) in [
       ("readyReplicas", running.count), ("currentReplicas", present), ("updatedReplicas", updated),
     ] {
@@ -140,7 +140,7 @@ struct StatefulSetPlanner {
   func nextAvailability() -> Int64? {
     guard minReadySeconds > 0 else { return nil }
     return pods.values.compactMap { pod -> Int64? in
-      guard let since = PodFacts(pod).readySince else { return nil }
+      guard let since = CoreV1.Pod(pod).readySince else { return nil }
       let rest = since.adding(seconds: minReadySeconds).milliseconds(since: now)
       return rest > 0 ? rest : nil
     }.min()

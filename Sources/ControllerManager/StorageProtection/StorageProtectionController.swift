@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Lets go of claims, volumes and classes of volume attributes that are to be deleted once nobody
 /// uses them.

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// Runs a write for which "it is gone" is as good as done. Nil: it was gone.
 func ignoringNotFound<Result: Sendable>(_ body: () async throws -> Result) async throws -> Result? {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension ControllerContext {
   /// Deletes a pod that did nothing wrong, and says so in its status first.

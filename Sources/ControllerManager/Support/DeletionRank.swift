@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What makes a pod the next to be deleted, weightiest first; smaller goes first. The order is
 /// upstream's.
@@ -24,10 +24,10 @@ struct DeletionRank: Comparable {
   private var negativeCreation: Int64
 
   private init(_ pod: JSONValue, siblings: [String: Int]) {
-    let facts = PodFacts(pod)
-    isAssigned = !facts.nodeName.isEmpty
+    let facts = CoreV1.Pod(pod)
+    isAssigned = !facts.spec.nodeName.isEmpty
     phase =
-      switch facts.phase {
+      switch facts.status.phase {
       case "Running": 2
       case "Unknown": 1
       default: 0
@@ -35,11 +35,11 @@ struct DeletionRank: Comparable {
     isReady = facts.isReady
     cost =
       pod.meta.annotation("controller.kubernetes.io/pod-deletion-cost").flatMap { Int64($0) } ?? 0
-    negativeSiblings = -(siblings[facts.nodeName] ?? 0)
+    negativeSiblings = -(siblings[facts.spec.nodeName] ?? 0)
     // A pod that became ready later has served for a shorter time.
     readyAge = -(facts.readySince?.seconds ?? 0)
     negativeRestarts = -max(0, facts.restarts)
-    negativeCreation = -(Timestamp(parsing: pod.meta.creationTimestamp)?.seconds ?? 0)
+    negativeCreation = -(pod.meta.creationTimestamp?.seconds ?? 0)
   }
 
   static func < (left: Self, right: Self) -> Bool {

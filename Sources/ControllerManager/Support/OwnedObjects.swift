@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What owners of one kind have besides pods: Deployments their ReplicaSets, others their
 /// ControllerRevisions.

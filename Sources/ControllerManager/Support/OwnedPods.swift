@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// The pods of all owners of one kind: their events wake the owner's controller, which claims,
@@ -83,7 +83,7 @@ struct OwnedPods: Sendable {
   /// - Parameter mayAdopt: which of the orphans that match are taken.
   /// - Returns: its pods after that, also those that have finished or are being deleted.
   func claim(
-    for owner: JSONValue, mayAdopt: (JSONValue) -> Bool = { PodFacts($0).isActive }
+    for owner: JSONValue, mayAdopt: (JSONValue) -> Bool = { CoreV1.Pod($0).isActive }
   ) async throws -> [JSONValue] {
     let (owned, orphans) = candidates(for: owner)
     let claims = PodClaims(

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension OwnerReference {
   /// A reference that makes `owner` the controller.

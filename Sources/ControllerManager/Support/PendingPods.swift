@@ -1,4 +1,5 @@
 import KubernetesClient
+import KubernetesCore
 
 /// Pods that a controller has made or deleted and whose events have not come yet. Pure: times in
 /// nanoseconds are passed in.

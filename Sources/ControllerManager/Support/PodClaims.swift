@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Which pods an owner takes over and which it lets go. Pure.
 struct PodClaims: Equatable {
@@ -10,7 +10,7 @@ struct PodClaims: Equatable {
   var members: [JSONValue] = []
 
   /// Those that neither have finished nor are on their way out.
-  var active: [JSONValue] { members.filter { PodFacts($0).isActive } }
+  var active: [JSONValue] { members.filter { CoreV1.Pod($0).isActive } }
 
   /// - Parameters:
   ///   - owned: all pods whose controller the owner is.
@@ -18,7 +18,7 @@ struct PodClaims: Equatable {
   ///   - mayAdopt: which of the orphans that match are taken.
   init(
     owner: JSONValue, selector: LabelSelector, owned: [JSONValue], orphans: [JSONValue],
-    mayAdopt: (JSONValue) -> Bool = { PodFacts($0).isActive }
+    mayAdopt: (JSONValue) -> Bool = { CoreV1.Pod($0).isActive }
   ) {
     let isDeleted = owner.meta.isBeingDeleted
     for pod in owned {

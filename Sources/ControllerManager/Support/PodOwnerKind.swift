@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A kind of object that has pods made of a template and finds what it has by a selector.
 struct PodOwnerKind: Sendable, Equatable {

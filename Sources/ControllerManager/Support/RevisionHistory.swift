@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The pod templates that a DaemonSet or StatefulSet has had, each as a ControllerRevision. Pure.
 struct RevisionHistory {
@@ -69,7 +69,7 @@ struct RevisionHistory {
   private func revision(collisions: Int64) -> JSONValue {
     let template = owner.at("spec", "template") ?? [:]
     let hash = PodTemplate.hash(template, collisions: collisions)
-    var labels = ObjectMeta.strings(template.at("metadata", "labels"))
+    var labels = template.at("metadata", "labels")?.stringMembers ?? [:]
     labels[kind == .daemonSet ? Self.hashLabel : "controller.kubernetes.io/hash"] = hash
     var metadata: JSONValue = [
       "name": .string("\(owner.meta.name)-\(hash)"), "namespace": .string(owner.meta.namespace),

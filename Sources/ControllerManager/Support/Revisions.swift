@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Keeps the ControllerRevisions of the owners of one kind.
 struct Revisions: Sendable {

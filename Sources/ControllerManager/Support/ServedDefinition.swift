@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What a CustomResourceDefinition that is established serves, as far as collecting goes. Pure.
 struct ServedDefinition: Sendable, Equatable {
@@ -12,13 +12,15 @@ struct ServedDefinition: Sendable, Equatable {
 
   /// Nil where nothing is served.
   init?(_ object: JSONValue) {
-    let definition = CustomResourceDefinition(object)
+    let definition = ApiextensionsV1.CustomResourceDefinition(object)
     let versions = definition.servedVersions
-    guard let version = versions.first(where: \.isStorage) ?? versions.first else { return nil }
-    let names = definition.acceptedNames
+    guard let version = versions.first(where: { $0.storage == true }) ?? versions.first else {
+      return nil
+    }
+    let names = definition.status.acceptedNames
     served = ServedResource(
       resource: GroupVersionResource(
-        group: definition.group, version: version.name, resource: names.plural),
-      kind: names.kind, isNamespaced: definition.isNamespaced)
+        group: definition.spec.group, version: version.name, resource: names.plural),
+      kind: names.kind, isNamespaced: definition.spec.scope == "Namespaced")
   }
 }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A kind of objects and where they are.
 struct ServedResource: Sendable, Hashable {
@@ -31,7 +31,7 @@ struct ServedResources: Sendable {
   /// - Returns: nil where there is no such kind.
   /// - Throws: `APIStatus` where the server that would know does not answer.
   func find(_ reference: OwnerReference) async throws -> ServedResource? {
-    if let known = Catalogue.shared.resource(
+    if let known = BuiltInResources.resource(
       group: reference.group, version: reference.version, kind: reference.kind)
     {
       return ServedResource(resource: known.gvr, kind: known.kind, isNamespaced: known.namespaced)

@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 
 /// Indexes that several controllers ask of the same informer.
 enum SharedIndex {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The versions that a controller's own writes gave to objects, until its informer shows them. Pure.
 ///

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOHTTP1

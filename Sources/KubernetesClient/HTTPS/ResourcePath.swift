@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// Builds request paths; names are percent-encoded.
 package enum ResourcePath {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Cuts a watch's answer into lines and decodes the events; pieces may end anywhere.
 struct WatchDecoder {

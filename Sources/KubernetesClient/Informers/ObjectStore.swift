@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// The objects of one resource by key, with indexes. Pure; `Informer` guards it.
 struct ObjectStore {

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import NIOConcurrencyHelpers
 
 /// One informer for each resource, shared by every reconciler of a process.

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import Logging
 
 /// When a reconciler wants its key back.

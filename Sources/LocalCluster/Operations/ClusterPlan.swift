@@ -82,11 +82,11 @@ public struct ClusterPlan: Sendable {
     var plan = NodeNetworkPlan(
       cluster: ClusterIdentifier.make(home: home.path),
       hostAddress: configuration.bridgeAddress.description,
-      nodeNetwork: network(configuration.nodeNetwork), podRange: network(configuration.podRange),
-      serviceRange: network(configuration.serviceRange),
+      nodeNetwork: configuration.nodeNetwork, podRange: configuration.podRange,
+      serviceRange: configuration.serviceRange,
       nodes: configuration.nodes.map { node in
         NodeNetworkPlan.Node(
-          name: node.name, address: node.address.description, podRange: network(node.podRange))
+          name: node.name, address: node.address.description, podRange: node.podRange)
       })
     plan.endpointPort = configuration.nodeEndpointAddress.port
     return plan
@@ -96,7 +96,7 @@ public struct ClusterPlan: Sendable {
   {
     NodeRuntime(
       cluster: ClusterIdentifier.make(home: home.path), node: node.name,
-      directory: home.nodeFolder(node.name), podRange: network(node.podRange),
+      directory: home.nodeFolder(node.name), podRange: node.podRange,
       registryFolders: [home.registriesFolder, "/etc/containerd/certs.d"])
   }
 
@@ -122,12 +122,5 @@ public struct ClusterPlan: Sendable {
         node.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
           .joined(separator: ","),
       ] + (resolver.path == ResolverConfiguration.path ? [] : ["--resolv-conf", resolver.path]))
-  }
-
-  private static func network(_ range: IPv4Range) -> IPv4Network {
-    guard let network = IPv4Network(range.description) else {
-      preconditionFailure("\(range) must be a valid CIDR range")
-    }
-    return network
   }
 }

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The `status.allocation` of a claim, but for the time when it is written. Pure.
 enum DeviceAllocation {

@@ -1,5 +1,6 @@
+import CEL
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Chooses devices for claims on one node: all of them, or none. Pure.
 struct DeviceAllocator {

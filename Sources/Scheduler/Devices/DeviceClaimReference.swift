@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// One entry of a pod's `spec.resourceClaims`.
 struct DeviceClaimReference: Sendable, Hashable {

@@ -1,6 +1,7 @@
+import CEL
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Where a pod's claims of devices let it go, and what has to be written for them. The reasons are
 /// upstream's.

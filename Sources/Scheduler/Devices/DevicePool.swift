@@ -1,6 +1,7 @@
+import CEL
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 struct DeviceID: Sendable, Hashable {
   var driver: String

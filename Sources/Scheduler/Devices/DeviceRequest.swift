@@ -1,6 +1,7 @@
+import CEL
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Devices of one sort, and what they are set up with.
 struct DeviceClass: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The devices of the nodes, and who has them, with what was decided and has not been seen yet.
 struct DeviceSnapshot: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What a pod's claim asks for where its containers ask for devices as resources (KEP-5004), and which
 /// container each request is for. Pure.
@@ -39,10 +39,10 @@ struct ExtendedClaim: Sendable {
 
   /// - Parameter classes: the resources that devices are to serve, each with the devices' class.
   init(for pod: JSONValue, classes: [String: String]) {
-    let view = PodView(pod)
+    let spec = CoreV1.Pod(pod).spec
     let containers =
-      view.initContainers.map { Container($0, isInitial: true) }
-      + view.containers.map { Container($0, isInitial: false) }
+      spec.initContainers.map { Container($0.json, isInitial: true) }
+      + spec.containers.map { Container($0.json, isInitial: false) }
     for (resource, className) in classes.sorted(by: { $0.key < $1.key }) {
       add(resource, className, containers)
     }

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// Required affinity and anti-affinity between pods, computed once for a pod over all nodes.
 struct AffinityFilter {

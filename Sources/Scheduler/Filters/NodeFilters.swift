@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 
 /// What keeps a pod off a node, judged by the node alone. Each gives upstream's reasons, or none.
 enum NodeFilters {

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// Required topology spread, with the pods of each domain counted once for a pod.
 struct SpreadFilter {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Where a pod's claims let it go, and what has to be done for them. The reasons are upstream's.
 struct VolumeFilter {

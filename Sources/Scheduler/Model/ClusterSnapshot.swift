@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The nodes and what is on them: what a scheduling decision is made from.
 public struct ClusterSnapshot: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What PodDisruptionBudgets still allow: preemption spares the pods of others where it can.
 struct DisruptionBudgets: Sendable {

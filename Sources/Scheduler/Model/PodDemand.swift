@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What a pod takes of a node. Pure.
 enum PodDemand {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Amounts of resources: CPU in thousandths of a core, the rest in bytes or pieces.
 public struct Resources: Sendable, Hashable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A node with the pods that are on it, or are about to be.
 public struct SchedulingNode: Sendable {

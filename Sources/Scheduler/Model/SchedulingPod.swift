@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A pod as scheduling sees it, read once.
 public struct SchedulingPod: Sendable {
@@ -51,7 +51,7 @@ public struct SchedulingPod: Sendable {
   public var object: JSONValue
 
   public init(_ pod: JSONValue) {
-    let view = PodView(pod)
+    let view = CoreV1.Pod(pod).spec
     let spec = pod["spec"] ?? [:]
     key = pod.key
     uid = pod.meta.uid
@@ -63,21 +63,21 @@ public struct SchedulingPod: Sendable {
     let held = PodDemand.held(by: pod)
     requests = Resources(PodDemand.total(of: held))
     requestsForScore = PodDemand.forScore(held)
-    nodeSelector = view.nodeSelector
-    tolerations = view.tolerations
+    nodeSelector = view.nodeSelector.object
+    tolerations = view.tolerations.map(\.json)
     neededFeatures = FeatureFilter.needed(by: spec)
-    isBeingDeleted = view.isBeingDeleted
+    isBeingDeleted = pod.meta.isBeingDeleted
     object = pod
     deviceClaims = DeviceClaimReference.all(of: pod)
     claims = ClaimFacts.claims(of: pod).map {
       ObjectKey(namespace: pod.meta.namespace, name: $0.name)
     }
-    hostPorts = view.containers.flatMap { $0["ports"]?.arrayValue ?? [] }.compactMap { port in
-      guard let number = port["hostPort"]?.intValue, number > 0 else { return nil }
-      let address = port["hostIP"]?.stringValue ?? ""
+    hostPorts = view.containers.flatMap(\.ports).compactMap { port in
+      guard let number = port.hostPort, number > 0 else { return nil }
+      let address = port.hostIP
       return HostPort(
         address: address.isEmpty ? "0.0.0.0" : address,
-        protocol: port["protocol"]?.stringValue ?? "TCP", port: number)
+        protocol: port.protocol.isEmpty ? "TCP" : port.protocol, port: number)
     }
     let node = spec.at("affinity", "nodeAffinity")
     requiredNodeTerms = node?

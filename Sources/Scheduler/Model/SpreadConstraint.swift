@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// How evenly some pods are to be spread over the values of a label of nodes.
 struct SpreadConstraint: Sendable {

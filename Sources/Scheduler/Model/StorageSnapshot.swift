@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 
 /// What is written for a claim once its pod has a node.
 public struct VolumeStep: Sendable, Hashable {

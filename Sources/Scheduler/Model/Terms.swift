@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 extension NodeTerm {
   func matches(_ node: SchedulingNode) -> Bool { matches(name: node.name, labels: node.labels) }

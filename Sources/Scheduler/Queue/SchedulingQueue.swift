@@ -1,4 +1,5 @@
 import KubernetesClient
+import KubernetesCore
 
 /// The pods that wait for a node. Pure: times in milliseconds are passed in.
 ///

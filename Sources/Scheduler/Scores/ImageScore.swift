@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Prefers nodes that have a pod's images already. Pure; the figures are upstream's.
 struct ImageScore {
@@ -14,8 +14,8 @@ struct ImageScore {
   /// Nil where no node has any of them.
   init?(_ pod: SchedulingPod, cluster: ClusterSnapshot) {
     guard !cluster.imageNodes.isEmpty else { return nil }
-    let view = PodView(pod.object)
-    let images = (view.initContainers + view.containers).compactMap { $0["image"]?.stringValue }
+    let spec = CoreV1.Pod(pod.object).spec
+    let images = (spec.initContainers + spec.containers).map(\.image).filter { !$0.isEmpty }
       .map(Self.tagged)
     shares = images.compactMap { image in
       cluster.imageNodes[image].map { (image, Double($0) / Double(cluster.names.count)) }

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// How well a pod fits the nodes that can take it: upstream's plugins, each from 0 to 100 in whole numbers,
 /// with their weights.

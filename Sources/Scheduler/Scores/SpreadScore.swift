@@ -1,6 +1,6 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// How evenly pods are spread if one more goes to a node. Pure; the figures are upstream's.
 enum SpreadScore {

@@ -119,16 +119,17 @@ struct NetworkPolicy: Sendable, Hashable {
 
   /// None for what is not IPv4.
   static func addresses(_ block: String, except holes: [String]) -> [ClosedRange<UInt32>] {
-    guard let whole = IPv4Network(block)?.addresses else { return [] }
-    return holes.compactMap { IPv4Network($0)?.addresses }.reduce([whole]) { left, hole in
+    guard let whole = IPRange(lenient: block)?.addresses else { return [] }
+    return holes.compactMap { IPRange(lenient: $0)?.addresses }.reduce([whole]) { left, hole in
       left.flatMap { $0.without(hole) }
     }
   }
 }
 
-extension IPv4Network {
-  fileprivate var addresses: ClosedRange<UInt32> {
-    base...(base | UInt32.max >> UInt32(prefixLength))
+extension IPRange {
+  fileprivate var addresses: ClosedRange<UInt32>? {
+    guard let lower = first.ipv4Value, let upper = last.ipv4Value else { return nil }
+    return lower...upper
   }
 }
 

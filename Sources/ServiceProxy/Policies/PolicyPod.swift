@@ -43,7 +43,7 @@ struct PolicyPod: Sendable, Hashable {
     }
     // The next pod may have the address of one that has ended.
     if !["Succeeded", "Failed"].contains(status?["phase"]?.stringValue) {
-      address = status?["podIP"]?.stringValue.flatMap(IPv4Network.address)
+      address = status?["podIP"]?.stringValue.flatMap { IPAddress(lenient: $0)?.ipv4Value }
     }
   }
 
@@ -52,7 +52,7 @@ struct PolicyPod: Sendable, Hashable {
   }
 
   /// - Parameter text: empty: it has none.
-  mutating func setAddress(_ text: String) { address = IPv4Network.address(text) }
+  mutating func setAddress(_ text: String) { address = IPAddress(lenient: text)?.ipv4Value }
 
   /// Whether rules are the same for both.
   func isAlike(_ other: PolicyPod) -> Bool {

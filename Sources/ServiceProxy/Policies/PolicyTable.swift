@@ -1,3 +1,4 @@
+import KubernetesCore
 import PodNetwork
 
 /// The nftables table that enforces `PolicyRules`: what it holds, and by which names. Pure.
@@ -98,8 +99,10 @@ struct PolicyTable: Sendable {
     """
   }
 
+  static func text(_ address: UInt32) -> String { IPAddress(ipv4Value: address).description }
+
   private func own(_ rules: PolicyRules) -> Set<String> {
-    Set(rules.isolated.map { "\(IPv4Network.text($0)) . \(IPv4Network.text($0))" })
+    Set(rules.isolated.map { "\(Self.text($0)) . \(Self.text($0))" })
   }
 
   private mutating func newName(_ kind: String) -> String {
@@ -118,15 +121,15 @@ struct PolicyTable: Sendable {
       sets[group] = name
       let texts = ranges.map { range in
         range.count == 1
-          ? IPv4Network.text(range.lowerBound)
-          : "\(IPv4Network.text(range.lowerBound))-\(IPv4Network.text(range.upperBound))"
+          ? Self.text(range.lowerBound)
+          : "\(Self.text(range.lowerBound))-\(Self.text(range.upperBound))"
       }
       return "add set ip \(self.name) \(name) { type ipv4_addr; flags interval; }\n"
         + elements(name, from: [], to: Set(texts))
     }
     let members = rules.members[group] ?? []
     func texts(_ members: Set<PolicyRules.Member>) -> Set<String> {
-      Set(members.map { IPv4Network.text($0.address) + ($0.port > 0 ? " . \($0.port)" : "") })
+      Set(members.map { Self.text($0.address) + ($0.port > 0 ? " . \($0.port)" : "") })
     }
     if let known {
       return elements(
@@ -180,10 +183,10 @@ struct PolicyTable: Sendable {
     -> String
   {
     let new = rules.clauses[direction] ?? [:]
-    let gone = old.filter { new[$0.key] != $0.value }.keys.map(IPv4Network.text)
+    let gone = old.filter { new[$0.key] != $0.value }.keys.map(Self.text)
     let come = new.filter { old[$0.key] != $0.value }.compactMap { address, clauses in
       chains[Chain(direction: direction, clauses: clauses)].map {
-        "\(IPv4Network.text(address)) : jump \($0)"
+        "\(Self.text(address)) : jump \($0)"
       }
     }
     return [("delete", gone), ("add", come)].filter { !$0.1.isEmpty }

@@ -1,7 +1,9 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import CEL
+@testable import KubernetesRules
+@testable import KubernetesSchema
 
 @Suite struct CELTests {
   /// Evaluates an expression over `self`, a string, and `n`, a number.
@@ -173,6 +175,37 @@ import Testing
       """
     #expect(try Self.rules(schema, #"{"a":null,"m":{"k":null}}"#).errors.isEmpty)
     #expect(try Self.rules(schema, #"{"a":"x"}"#).errors.count == 1)
+  }
+
+  @Test(arguments: [
+    ("self.set == ['b', 'a']", true), ("self.set != ['b', 'a']", false),
+    ("self.set == ['a', 'a']", false), ("self.set == ['a', 'b', 'c']", false),
+    ("self.set == oldSelf.set", true), ("self.numbers == [2.5, 1.5]", true),
+    ("self.numbers == [1.5, 1.5]", false), ("self.list == ['b', 'a']", false),
+    ("self.map == oldSelf.map", true), ("self.map == [self.map[1], self.map[0]]", true),
+    ("self.map == [self.map[0], self.map[0]]", false), ("self.map[0] == oldSelf.map[1]", true),
+    ("self.map[0] == oldSelf.map[0]", false), ("self == oldSelf", false),
+  ])
+  func equalityIgnoresTheOrderOfSetAndMapLists(rule: String, holds: Bool) throws {
+    let list = #""type":"array","maxItems":9,"items":{"type":"string","maxLength":9}"#
+    let set = #"{\#(list),"x-kubernetes-list-type":"set"}"#
+    let schema = """
+      {"type":"object","x-kubernetes-validations":[{"rule":"\(rule)"}],"properties":{
+        "set":\(set),"list":{\(list)},
+        "numbers":{"type":"array","items":{"type":"number"},"x-kubernetes-list-type":"set"},
+        "map":{"type":"array","x-kubernetes-list-type":"map","x-kubernetes-list-map-keys":["k"],
+          "items":{"type":"object","properties":{"k":{"type":"string"},"v":\(set)}}}}}
+      """
+    let object = #"""
+      {"set":["a","b"],"list":["a","b"],"numbers":[1.5,2.5],
+       "map":[{"k":"x","v":["a","b"]},{"k":"y"}]}
+      """#
+    let old = #"""
+      {"set":["b","a"],"list":["b","a"],"numbers":[1.5,2.5],
+       "map":[{"k":"y"},{"k":"x","v":["b","a"]}]}
+      """#
+    let errors = try Self.rules(schema, object, old: old).errors
+    #expect(errors.map(\.detail) == (holds ? [] : ["failed rule: \(rule)"]))
   }
 
   @Test func elementsOfLongListsAreComparedWithThoseOfTheirKeys() throws {

@@ -1,7 +1,7 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesRules
 
 /// What the documents say of custom resources; who generates clients takes the names from there.
 @Suite struct DescriptionTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesSchema
 
 @Suite struct RegularExpressionTests {
   @Test(arguments: [

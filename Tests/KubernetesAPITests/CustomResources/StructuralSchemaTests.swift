@@ -1,7 +1,8 @@
 import JSONDocument
 import Testing
 
-@testable import KubernetesAPI
+@testable import KubernetesCore
+@testable import KubernetesSchema
 
 @Suite struct StructuralSchemaTests {
   static func json(_ text: String) throws -> JSONValue { try JSONValue(parsing: text) }

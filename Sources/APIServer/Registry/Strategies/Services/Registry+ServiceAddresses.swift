@@ -58,7 +58,7 @@ extension Registry {
         Self.givesOutAddresses(object)
       else { continue }
       for text in object.at("spec", "cidrs")?.arrayValue ?? [] {
-        guard let range = AddressRange(text.stringValue ?? ""), !ranges.contains(range) else {
+        guard let range = IPRange(serviceRange: text.stringValue ?? ""), !ranges.contains(range) else {
           continue
         }
         ranges.append(range)

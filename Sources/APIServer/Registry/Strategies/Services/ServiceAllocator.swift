@@ -105,7 +105,7 @@ struct ServiceAllocator {
 
   private func problem(ofAddress text: String) -> String? {
     guard text != "None" else { return nil }
-    guard let number = AddressRange.address(text), ranges.contains(where: { $0.isUsable(number) })
+    guard let number = IPAddress(ipv4: text), ranges.contains(where: { $0.isUsable(number) })
     else { return "the provided network does not match the current range" }
     return !isDryRun && isTaken(Allocations.address(text))
       ? "provided IP is already allocated" : nil
@@ -114,7 +114,7 @@ struct ServiceAllocator {
   private func freeAddress(in range: AddressRange) -> String? {
     let start = Int.random(in: 1...range.usableCount)
     for step in 0..<range.usableCount {
-      let candidate = range.address(at: (start + step - 1) % range.usableCount + 1)
+      let candidate = range.clusterIP(at: (start + step - 1) % range.usableCount + 1)
       if candidate != reservedAddress, !isTaken(Allocations.address(candidate)) {
         return candidate
       }

@@ -1,0 +1,4 @@
+@_exported import CEL
+@_exported import KubernetesCore
+@_exported import KubernetesRules
+@_exported import KubernetesSchema
