@@ -92,6 +92,14 @@ let package = Package(
     // Requests and connections that are passed on to another server.
     .target(name: "HTTPRelay", dependencies: [nio, nioPosix, nioSSL, nioHTTP1, nioTLS]),
 
+    // An HTTP/1.1 and HTTP/2 server with its limits; independent of Kubernetes.
+    .target(
+      name: "HTTPServing",
+      dependencies: [
+        "ConnectionLimits", "HTTPRelay", nio, nioPosix, nioSSL, nioHTTP1, nioHTTP2, nioHPACK,
+        nioWebSocket,
+      ]),
+
     // The API.
     .target(name: "KubernetesCore", dependencies: ["JSONDocument"]),
     .target(name: "KubernetesSchema", dependencies: ["KubernetesCore", "JSONDocument"]),
@@ -117,8 +125,8 @@ let package = Package(
     .target(
       name: "APIServer",
       dependencies: [
-        "ConnectionLimits", "HTTPRelay", "KubernetesCore", "KubernetesAPI", "JSONDocument",
-        "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix, nioSSL, nioHTTP1, nioHTTP2, nioHPACK,
+        "HTTPRelay", "HTTPServing", "KubernetesCore", "KubernetesAPI", "JSONDocument",
+        "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix, nioSSL, nioHTTP1,
         nioWebSocket, x509, asn1, crypto, cryptoExtras, yams, logging, "TLSCredentials",
       ]),
 
@@ -276,6 +284,7 @@ let package = Package(
     .testTarget(
       name: "APIServerTests",
       dependencies: [
+        "HTTPServing",
         "APIServer", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesAPI",
         "JSONDocument", "KubernetesClient", "SeededRuns", "CZlib", "HTTPRelay", nio, nioPosix,
         nioEmbedded, nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto,

@@ -1,11 +1,11 @@
 import Foundation
+import HTTPServing
 import JSONDocument
 import Keyspace
 import KubernetesAPI
 import Logging
 import MetricFamilies
 import NIOCore
-import NIOHTTP1
 import NIOPosix
 import TLSCredentials
 
@@ -30,7 +30,7 @@ public final class APIServer: Sendable {
   public let boundAddresses: [APIServerConfiguration.Address]
 
   private let listener: HTTPListener
-  private let handler: RequestDispatcher
+  let dispatcher: RequestDispatcher
   private let group: MultiThreadedEventLoopGroup
   /// Ends when the objects that every cluster has are there, or on shutdown.
   private let bootstrapping: Task<Void, Never>
@@ -51,38 +51,35 @@ public final class APIServer: Sendable {
     let tokens = ServiceAccountTokens(
       keys: try TokenKeys { try? String(contentsOfFile: keyPath, encoding: .utf8) },
       issuer: configuration.serviceAccountIssuer)
-    let extensions = try ExtensionHandler(
-      routes: routes, stallSeconds: configuration.limits.stallSeconds, logger: logger)
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
     do {
       let authorizer = Authorizer(store: store, logger: logger)
       let registry = Registry(
         store: store, configuration: settings, loops: group, access: authorizer, logger: logger)
-      let tlsContexts = TLSContexts()
-      let handler = RequestDispatcher(
-        registry: registry,
-        authenticator: Authenticator(
-          tokens: tokens, store: store, anonymousAuth: configuration.anonymousAuth),
-        authorizer: authorizer, tokens: tokens,
-        kubelets: try KubeletClient(configuration, contexts: tlsContexts),
-        tlsContexts: tlsContexts, servingTLS: tls,
-        aggregation: AggregationClient(
-          registry: registry, contexts: tlsContexts,
-          certificatePath: configuration.frontProxyCertificatePath,
-          keyPath: configuration.frontProxyKeyPath),
-        limiter: RequestLimiter(
-          reading: .init(places: max(1, configuration.maximumRequestsInFlight)),
-          mutating: .init(places: max(1, configuration.maximumMutatingInFlight)),
-          waitMilliseconds: configuration.maximumQueueMilliseconds),
-        flowControl: FlowControl(
-          store: store,
-          places: configuration.maximumRequestsInFlight + configuration.maximumMutatingInFlight,
-          waitMilliseconds: configuration.maximumQueueMilliseconds),
-        clusterStatus: clusterStatus, serverMetrics: serverMetrics,
-        clusterChange: clusterChange, extensions: extensions, settings: configuration.flags,
+      let limiter = RequestLimiter(
+        reading: .init(places: max(1, configuration.maximumRequestsInFlight)),
+        mutating: .init(places: max(1, configuration.maximumMutatingInFlight)),
+        waitMilliseconds: configuration.maximumQueueMilliseconds)
+      let flowControl = FlowControl(
+        store: store,
+        places: configuration.maximumRequestsInFlight + configuration.maximumMutatingInFlight,
+        waitMilliseconds: configuration.maximumQueueMilliseconds)
+      let handlers = try Handlers(
+        configuration: configuration, registry: registry, authorizer: authorizer, tokens: tokens,
+        servingTLS: tls, limiter: limiter, flowControl: flowControl, serverMetrics: serverMetrics,
         logger: logger)
-      let listener = try await listen(configuration, tls, handler, on: group)
-      return APIServer(configuration, handler, listener, group, logger)
+      let dispatcher = RequestDispatcher(
+        filters: FilterChain(
+          authenticator: Authenticator(
+            tokens: tokens, store: store, anonymousAuth: configuration.anonymousAuth),
+          flowControl: flowControl, limiter: limiter, authorizer: authorizer),
+        routes: try RouteTable(
+          handlers,
+          extensions: NonResourceRoute.cluster(status: clusterStatus, change: clusterChange)
+            + routes, registry: registry),
+        handlers: handlers)
+      let listener = try await listen(configuration, tls, dispatcher, on: group)
+      return APIServer(configuration, registry, dispatcher, listener, group, logger)
     } catch {
       try? await group.shutdownGracefully()
       throw error
@@ -91,15 +88,15 @@ public final class APIServer: Sendable {
 
   private static func listen(
     _ configuration: APIServerConfiguration, _ tls: Reloading<ServingTLS>,
-    _ handler: RequestDispatcher, on group: MultiThreadedEventLoopGroup
+    _ dispatcher: RequestDispatcher, on group: MultiThreadedEventLoopGroup
   ) async throws -> HTTPListener {
     do {
       return try await HTTPListener.start(
-        addresses: configuration.addresses.map { ($0.host, $0.port) }, tls: tls,
-        group: group, limits: configuration.limits,
-        routes: handler.extensions.routes,
-        responder: { await handler.respond(to: $0) },
-        isStreamed: { handler.isStreamed($0) }, decideEarly: { handler.decideEarly($0) })
+        name: "the API server", addresses: configuration.addresses.map { ($0.host, $0.port) },
+        tls: {
+          let current = tls.current
+          return ListenerTLS(context: current.context) { current.verifier.verify($0, into: $1) }
+        }, group: group, limits: configuration.limits, application: dispatcher)
     } catch {
       let places = configuration.addresses.map(\.description).joined(separator: ", ")
       let code = (error as? IOError)?.errnoCode
@@ -111,10 +108,9 @@ public final class APIServer: Sendable {
 
   /// Begins what the server does by itself.
   private init(
-    _ configuration: APIServerConfiguration, _ handler: RequestDispatcher,
+    _ configuration: APIServerConfiguration, _ registry: Registry, _ dispatcher: RequestDispatcher,
     _ listener: HTTPListener, _ group: MultiThreadedEventLoopGroup, _ logger: Logger
   ) {
-    let registry = handler.registry
     let bound = zip(configuration.addresses, listener.boundAddresses).map { asked, bound in
       APIServerConfiguration.Address(host: asked.host, port: bound.port ?? asked.port)
     }
@@ -122,11 +118,12 @@ public final class APIServer: Sendable {
     if advertised.advertisePort == 0 { advertised.advertisePort = bound.first?.port ?? 0 }
     let bootstrap = Bootstrap(registry: registry, configuration: advertised, logger: logger)
     let bootstrapping = Task {
-      if await bootstrap.makeObjects() { handler.markStarted() }
+      if await bootstrap.makeObjects() { dispatcher.handlers.health.markBootstrapped() }
     }
     let definitions = DefinitionController(registry: registry, logger: logger)
     let aggregations = AggregationController(
-      apis: registry.aggregated, client: handler.aggregation, logger: logger)
+      apis: dispatcher.handlers.aggregation.apis, client: dispatcher.handlers.aggregation.client,
+      logger: logger)
     background = Task {
       await withTaskGroup(of: Void.self) { group in
         group.addTask { await definitions.run() }
@@ -137,7 +134,7 @@ public final class APIServer: Sendable {
         }
         group.addTask {
           await bootstrapping.value
-          await bootstrap.keepSchemas(of: handler.flowControl)
+          await bootstrap.keepSchemas(of: dispatcher.filters.flowControl)
         }
         group.addTask {
           await bootstrapping.value
@@ -148,51 +145,37 @@ public final class APIServer: Sendable {
     self.registry = registry
     boundAddresses = bound
     self.listener = listener
-    self.handler = handler
+    self.dispatcher = dispatcher
     self.group = group
     self.bootstrapping = bootstrapping
   }
 
   /// True once the objects that every cluster has are there.
-  public var isReady: Bool { handler.isStarted }
+  public var isReady: Bool { dispatcher.handlers.health.isBootstrapped }
 
   /// Returns when `isReady` holds, or when the server was told to stop before.
   public func waitUntilReady() async { await bootstrapping.value }
 
-  /// Reads a path of the API with the rights of `user`, also where another server answers for it.
-  public func read(path: String, as user: UserInfo) async throws(APIStatus) -> JSONValue {
-    try await handler.read(path: path, as: user)
-  }
-
-  /// Whether another server answers for the resources of a group and version.
-  public func isAnsweredElsewhere(_ resource: GroupVersionResource) -> Bool {
-    registry.aggregated.service(group: resource.group, version: resource.version) != nil
-  }
-
-  /// Has that server read or change an object on behalf of `user`.
+  /// Returns the API for a component in this process.
   ///
-  /// - Parameter path: percent-encoded, with the query.
-  /// - Throws: what the answer is where it is a failure.
-  public func askElsewhere(
-    _ method: String, path: String, as user: UserInfo, body: JSONValue? = nil,
-    contentType: String = "application/json"
-  ) async throws(APIStatus) -> JSONValue {
-    try await handler.ask(
-      HTTPMethod(rawValue: method), path, as: user, body: body, contentType: contentType)
-  }
-
-  /// Answers a TokenRequest for a service account.
-  public func token(
-    _ request: JSONValue, of account: String, namespace: String, context: RequestContext
-  ) async throws(APIStatus) -> JSONValue {
-    try await handler.answer(request, account: account, namespace: namespace, context)
+  /// - Parameters:
+  ///   - agent: Recorded in the log in place of a User-Agent.
+  ///   - cause: Returns the revision that the current write reacts to.
+  public func inProcess(
+    as user: UserInfo, agent: String = "", cause: @escaping @Sendable () -> Revision = { 0 },
+    onDenial: @escaping InProcessAPI.DenialHandler = { _, _ in }
+  ) -> InProcessAPI {
+    InProcessAPI(
+      dispatcher: dispatcher, registry: registry, user: user, agent: agent, cause: cause,
+      onDenial: onDenial)
   }
 
   /// The token that a Secret is to hold for a service account.
   public func token(heldBy secret: JSONValue, for account: JSONValue) async throws(APIStatus)
     -> String
   {
-    try await handler.tokens.token(of: SecretHeldToken(secret: secret, account: account).claims)
+    try await dispatcher.handlers.issuer.tokens.token(
+      of: SecretHeldToken(secret: secret, account: account).claims)
   }
 
   /// Stops listening, answers what was asked for, ends the watches and closes the connections.
@@ -201,10 +184,10 @@ public final class APIServer: Sendable {
     bootstrapping.cancel()
     background.cancel()
     registry.customResources.stop()
-    registry.aggregated.stop()
+    dispatcher.handlers.aggregation.apis.stop()
     await background.value
     await listener.stop()
-    handler.stop()
+    dispatcher.filters.stop()
     try? await group.shutdownGracefully()
   }
 

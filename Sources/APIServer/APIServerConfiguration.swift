@@ -1,3 +1,4 @@
+import HTTPServing
 import KubernetesCore
 
 /// The settings of an API server. Certificate files are reloaded when they change.

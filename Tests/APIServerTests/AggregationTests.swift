@@ -127,11 +127,13 @@ import Testing
         #expect(response.status == 502 && response.headers["location"].isEmpty)
 
         let denial = await #expect(throws: APIStatus.self) {
-          try await server.api.read(path: path, as: UserInfo(component: "system:kube-scheduler"))
+          try await server.api.inProcess(as: UserInfo(component: "system:kube-scheduler"))
+            .read(path: path)
         }
         #expect(denial?.code == 403)
         let collector = "system:serviceaccount:kube-system:generic-garbage-collector"
-        _ = try? await server.api.read(path: path + "/a", as: UserInfo(component: collector))
+        _ = try? await server.api.inProcess(as: UserInfo(component: collector))
+          .read(path: path + "/a")
         let heads = backend.requests.filter { $0.contains(path + "/a ") }
         #expect(heads.count == 1)
         #expect(heads.allSatisfy { $0.contains(collector) && !$0.contains("system:masters") })

@@ -5,6 +5,7 @@ import NIOHTTP1
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// What the heads of answers say besides the form of their content.
 @Suite struct AnswerStampTests {

@@ -5,6 +5,7 @@ import NIOHTTP2
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// Bodies that do not come with the heads of their requests.
 @Suite struct AwaitedBodyTests {
@@ -19,8 +20,8 @@ import Testing
     return limits
   }
 
-  private static func refuse(_: APIRequest) -> EarlyDecision {
-    .answer(APIResponse(status: .unauthorized, bytes: [1, 2, 3]))
+  private static func refuse() -> EarlyDecision {
+    .answer(HTTPResponse(status: .unauthorized, bytes: [1, 2, 3]))
   }
 
   @Test func whoIsRefusedIsToldBeforeTheBodyComes() throws {

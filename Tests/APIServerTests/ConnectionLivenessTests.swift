@@ -4,6 +4,7 @@ import NIOHTTP2
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// A connection is looked at every 15 s; a client may be silent for 30 and idle for 60.
 @Suite struct ConnectionLivenessTests {

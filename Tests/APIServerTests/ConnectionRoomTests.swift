@@ -3,6 +3,7 @@ import NIOHTTP1
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// A client that opens connections without end does not keep others out.
 @Suite struct ConnectionRoomTests {

@@ -4,6 +4,7 @@ import NIOHTTP1
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// What a connection of HTTP/1.1 is told, and whether it goes on.
 @Suite struct ConnectionRuleTests {

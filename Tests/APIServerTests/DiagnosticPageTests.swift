@@ -30,7 +30,7 @@ import Testing
 
   @Test func foldersAreThoseOfTheServerItself() {
     #expect(
-      RequestDispatcher.folders(of: ["/", "/api/v1", "/healthz", "/healthz/ping", "/openapi/v2"])
+      DiagnosticsHandler.folders(of: ["/", "/api/v1", "/healthz", "/healthz/ping", "/openapi/v2"])
         == ["/healthz"])
   }
 

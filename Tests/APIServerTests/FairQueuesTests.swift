@@ -2,6 +2,7 @@ import SeededRuns
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 @Suite struct FairQueuesTests {
   private func queues(places: Int, ofOne: Int, waitingOfOne: Int, waiting: Int) -> FairQueues {

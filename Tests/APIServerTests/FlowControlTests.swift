@@ -4,6 +4,7 @@ import NIOHTTP1
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 @Suite struct FlowControlTests {
   /// With the schemas that every cluster begins with.

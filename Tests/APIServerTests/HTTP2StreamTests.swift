@@ -6,6 +6,7 @@ import NIOHTTP2
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// What streams of HTTP/2 write, frame by frame. What they read comes through a real connection elsewhere.
 @Suite struct HTTP2StreamTests {
@@ -110,7 +111,7 @@ import Testing
     for requests in client.requests.suffix(2) {
       requests.state = .responding(keepAlive: true, version: .http1_1)
       requests.write(
-        APIResponse(bytes: Array(repeating: 7, count: 1 << 20)), stream: nil, version: .http1_1,
+        HTTPResponse(bytes: Array(repeating: 7, count: 1 << 20)), stream: nil, version: .http1_1,
         isHead: false, keepAlive: true)
       // Once much waits on the connection each stream has one piece there.
       client.connection.unsentBytes = HTTP2Connection.waitingBytes
@@ -126,7 +127,7 @@ import Testing
     requests.state = .responding(keepAlive: true, version: .http1_1)
     client.send(0, on: 3, window: 10, isLast: true)
     requests.write(
-      APIResponse(text: "a"), stream: nil, version: .http1_1, isHead: false, keepAlive: true)
+      HTTPResponse(text: "a"), stream: nil, version: .http1_1, isHead: false, keepAlive: true)
     #expect(try written() == ["200", "1 end"])
     channel.embeddedEventLoop.advanceTime(by: .seconds(HTTPLimits().stallSeconds + 1))
     #expect(try written() == ["\(HTTP2ErrorCode.cancel)"])

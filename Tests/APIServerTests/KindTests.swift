@@ -166,13 +166,13 @@ import Testing
   @Test func logsSayWhyAContainerHasNotBegun() {
     func waiting(_ reason: String) -> String? {
       let status: JSONValue = ["name": "c", "state": ["waiting": ["reason": .string(reason)]]]
-      return RequestDispatcher.waiting(
+      return PodLogHandler.waiting(
         "c", in: ["metadata": ["name": "a"], "status": ["containerStatuses": [status]]])
     }
     let start = "container \"c\" in pod \"a\" is waiting to start: "
     #expect(waiting("ContainerCreating") == start + "ContainerCreating")
     #expect(waiting("ImagePullBackOff") == start + "trying and failing to pull image")
-    #expect(RequestDispatcher.waiting("c", in: Self.pod("a")) == nil)
+    #expect(PodLogHandler.waiting("c", in: Self.pod("a")) == nil)
   }
 
   @Test func aNamespaceTakesNothingNewWhileItGoes() async throws {

@@ -3,6 +3,7 @@ import NIOHTTP1
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// Clients that ask for too much, or are too slow.
 @Suite struct LoadTests {

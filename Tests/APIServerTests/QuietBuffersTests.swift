@@ -3,6 +3,7 @@ import NIOEmbedded
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// The handlers on both sides of TLS that keep a quiet connection small.
 @Suite struct QuietBuffersTests {

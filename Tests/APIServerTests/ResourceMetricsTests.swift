@@ -61,9 +61,8 @@ import Testing
         let begun = ContinuousClock.now
         try await read(admin)
         // Those in the same process get the same.
-        let list = try await server.api.read(
-          path: Self.root + "/namespaces/default/pods?labelSelector=app%3Dweb",
-          as: UserInfo(name: "a", groups: ["system:masters"]))
+        let list = try await server.api.inProcess(as: UserInfo(name: "a", groups: ["system:masters"]))
+          .read(path: Self.root + "/namespaces/default/pods?labelSelector=app%3Dweb")
         #expect(list["items"]?.arrayValue?.count == 1)
         // All who ask within some seconds make one request.
         let spans = (ContinuousClock.now - begun) / NodeSummaries.lifetime

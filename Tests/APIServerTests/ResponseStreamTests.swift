@@ -5,6 +5,7 @@ import NIOHTTP1
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 @Suite struct ResponseStreamTests {
   /// Keeps what is written.

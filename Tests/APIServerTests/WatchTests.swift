@@ -85,6 +85,27 @@ import Testing
     }
   }
 
+  @Test(arguments: ["configmaps", "pods"])
+  func aStreamingListAsATableEndsWithARowThatCarriesTheMark(resource: String) async throws {
+    try await TestServer.run { server in
+      _ = try await server.admin.send(.POST, Self.path, ObjectTests.configMap("a"))
+      let client = server.admin.with("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io")
+      let watch = try await client.open(
+        .GET,
+        "/api/v1/namespaces/default/\(resource)?watch=true&sendInitialEvents=true"
+          + "&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan&includeObject=Object")
+      defer { watch.close() }
+      if resource == "configmaps" {
+        #expect(try await watch.event()?.object["rows"]?[0]?["object"]?.name == "a")
+      }
+      let mark = try #require(try await watch.event())
+      #expect(mark.type == "BOOKMARK" && mark.object["rows"]?.arrayValue?.count == 1)
+      let object = try #require(mark.object["rows"]?[0]?["object"])
+      #expect(object.annotations["k8s.io/initial-events-end"] == "true")
+      #expect(object.resourceVersion == mark.object.resourceVersion)
+    }
+  }
+
   /// Clients of long ago ask for a watch without a version, and want to know as well where it stands.
   @Test(arguments: [("", true), ("&resourceVersion=0", true), ("&sendInitialEvents=false", false)])
   func aWatchFromNoVersionMarksTheEndOfWhatThereWas(parameters: String, isMarked: Bool)

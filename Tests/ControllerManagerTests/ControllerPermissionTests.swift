@@ -190,10 +190,11 @@ import Testing
       let resource = GroupVersionResource(group: names.dropFirst().first ?? "", resource: names[0])
       for verb in words[0].split(separator: ",") {
         do throws(APIStatus) {
-          try server.api.registry.authorize(
-            .init(component: user), to: String(verb), resource,
-            subresource: path.dropFirst().first ?? "", namespace: words.dropFirst(2).first ?? "",
-            name: words.dropFirst(3).first ?? "")
+          try server.api.inProcess(as: .init(component: user)).authorize(
+            String(verb),
+            .init(
+              resource, namespace: words.dropFirst(2).first, name: words.dropFirst(3).first ?? "",
+              subresource: path.dropFirst().first ?? ""))
         } catch {
           denials.append(error.message)
         }

@@ -1,3 +1,4 @@
+import HTTPServing
 import Keyspace
 import KubernetesAPI
 import TLSCredentials
@@ -12,9 +13,6 @@ struct Authenticator: Sendable {
   static let unauthorized = APIStatus(
     code: 401, reason: "Unauthorized", message: "Unauthorized")
 
-  /// Paths that answer anybody.
-  static let publicPaths: Set<String> = ["/healthz", "/livez", "/readyz", "/version"]
-
   private func user(ofToken token: String) -> UserInfo? {
     if let found = tokens?.user(of: token, reader: store.current()) { return found.user }
     return BootstrapTokens.user(
@@ -25,12 +23,12 @@ struct Authenticator: Sendable {
   ///
   /// - Parameter request: loses credentials that whoever it is passed on to must not see.
   /// - Throws: 401 where there are only wrong ones, or none where some are needed.
-  func authenticate(_ request: inout APIRequest, path: String) throws(APIStatus) -> UserInfo {
+  func authenticate(_ request: inout APIRequest) throws(APIStatus) -> UserInfo {
     var isWrong = false
-    switch request.peer.kind {
-    case .verified(let user, let validity):
+    switch request.peer {
+    case .verified(let client):
       // The chain is verified once per connection, and a connection can outlive it.
-      if validity.isCurrent { return user }
+      if let client = client as? CertifiedUser, client.validity.isCurrent { return client.user }
       isWrong = true
     case .rejected: isWrong = true
     case .none: break
@@ -49,7 +47,7 @@ struct Authenticator: Sendable {
       }
       isWrong = true
     }
-    guard !isWrong, anonymousAuth || request.info.isPublicPath || Self.publicPaths.contains(path) else {
+    guard !isWrong, anonymousAuth || request.info.access != .authorized else {
       throw Self.unauthorized
     }
     return .anonymous

@@ -1,33 +1,22 @@
 import Crypto
 import Foundation
+import HTTPServing
 import KubernetesAPI
 import NIOCore
 import NIOSSL
 import TLSCredentials
 import X509
 
-/// Who makes a request, as authentication found out.
-public struct UserInfo: Sendable, Hashable {
-  public var name: String
-  public var uid: String
-  public var groups: [String]
-  /// Further facts, e.g. the pod a service account token is bound to.
-  public var extra: [String: [String]]
+/// The user of a verified client certificate.
+final class CertifiedUser: VerifiedClient {
+  let user: UserInfo
+  /// The period in which the whole chain is valid.
+  let validity: CertificateValidity
 
-  public init(
-    name: String, uid: String = "", groups: [String] = [], extra: [String: [String]] = [:]
-  ) {
-    self.name = name
-    self.uid = uid
-    self.groups = groups
-    self.extra = extra
+  init(_ user: UserInfo, _ validity: CertificateValidity) {
+    self.user = user
+    self.validity = validity
   }
-
-  public static let anonymous = UserInfo(
-    name: "system:anonymous", groups: ["system:unauthenticated"])
-
-  /// May do everything, whatever RBAC holds.
-  public var isMaster: Bool { groups.contains("system:masters") }
 }
 
 /// Verifies client certificates against the client CA: the common name is the user, the
@@ -53,10 +42,10 @@ struct ClientCertificates: Sendable {
   /// Verifies off the event loop, once for each connection.
   func verify(_ chain: [NIOSSLCertificate], into promise: EventLoopPromise<PeerIdentity>) {
     let encoded = chain.compactMap { try? $0.toDERBytes() }
-    Task { promise.succeed(PeerIdentity(await identity(of: encoded))) }
+    Task { promise.succeed(await identity(of: encoded)) }
   }
 
-  func identity(of chain: [[UInt8]]) async -> PeerIdentity.Kind {
+  func identity(of chain: [[UInt8]]) async -> PeerIdentity {
     guard let roots else { return .rejected("no client CA is configured") }
     let certificates: [Certificate]
     do {
@@ -87,7 +76,7 @@ struct ClientCertificates: Sendable {
   /// - Parameter digest: of the certificate, SHA-256 in hexadecimal; names the credential.
   private static func user(
     of certificate: Certificate, digest: String, validity: CertificateValidity
-  ) -> PeerIdentity.Kind {
+  ) -> PeerIdentity {
     if let usage = try? certificate.extensions.extendedKeyUsage, !usage.contains(.clientAuth),
       !usage.contains(.any)
     {
@@ -106,9 +95,9 @@ struct ClientCertificates: Sendable {
       }
     }
     guard !name.isEmpty else { return .rejected("the client certificate has no common name") }
-    return .verified(
-      UserInfo(
-        name: name, groups: groups + ["system:authenticated"],
-        extra: ["authentication.kubernetes.io/credential-id": ["X509SHA256=\(digest)"]]), validity)
+    let user = UserInfo(
+      name: name, groups: groups + ["system:authenticated"],
+      extra: ["authentication.kubernetes.io/credential-id": ["X509SHA256=\(digest)"]])
+    return .verified(CertifiedUser(user, validity))
   }
 }

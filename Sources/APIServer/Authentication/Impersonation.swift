@@ -108,3 +108,14 @@ enum Impersonation {
     }
   }
 }
+
+extension UserInfo {
+  /// Creates the identity of a control plane component, with the groups that authentication gives a
+  /// client of that name.
+  public init(component name: String) {
+    let accountGroups = Impersonation.serviceAccount(name).map {
+      ["system:serviceaccounts", "system:serviceaccounts:\($0.namespace)"]
+    }
+    self.init(name: name, groups: (accountGroups ?? []) + ["system:authenticated"])
+  }
+}

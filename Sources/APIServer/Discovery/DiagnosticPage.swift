@@ -1,3 +1,4 @@
+import HTTPServing
 import JSONDocument
 import KubernetesAPI
 
@@ -24,14 +25,14 @@ struct DiagnosticPage: Sendable {
   private var name: String { kind.lowercased() }
 
   /// - Throws: 406 where a client takes none of the forms; plain JSON is none, since it would tell no version.
-  func answer(accept: String?) throws(APIStatus) -> APIResponse {
+  func answer(accept: String?) throws(APIStatus) -> HTTPResponse {
     guard let form = Self.form(of: kind, accept: accept) else {
       throw APIStatus(
         code: 406, reason: "NotAcceptable",
         message: "only the following media types are accepted: "
           + "application/json, application/yaml, text/plain")
     }
-    guard case .object(let format, let version) = form else { return APIResponse(text: text) }
+    guard case .object(let format, let version) = form else { return HTTPResponse(text: text) }
     var object: JSONObject = [
       "kind": .string(kind), "apiVersion": .string("\(Self.group)/\(version)"),
       "metadata": ["name": .string(Self.component)],
@@ -39,7 +40,7 @@ struct DiagnosticPage: Sendable {
     for (name, value) in content { object[name] = value }
     var representation = Representation()
     representation.format = format
-    var response = APIResponse(
+    var response = HTTPResponse(
       contentType: representation.contentType,
       bytes: format == .yaml
         ? RequestBody.yamlBytes(of: .object(object)) : JSONValue.object(object).serialized())

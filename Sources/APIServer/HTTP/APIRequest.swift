@@ -1,9 +1,8 @@
-import HTTPRelay
+import HTTPServing
 import JSONDocument
 import KubernetesAPI
 import NIOCore
 import NIOHTTP1
-import TLSCredentials
 
 /// One request as it came over HTTP/1.1 or HTTP/2.
 struct APIRequest: Sendable {
@@ -15,8 +14,9 @@ struct APIRequest: Sendable {
     let headers: HTTPHeaders
     let contentType: String
     let info: RequestInfo
+    let pathRoute: PathRoute?
 
-    init(_ head: HTTPRequestHead, routes: [NonResourceRoute]) {
+    init(_ head: HTTPRequestHead, routes: RouteTable?) {
       method = head.method
       let uri = head.uri
       let mark = uri.utf8.firstIndex(of: UInt8(ascii: "?")) ?? uri.endIndex
@@ -30,13 +30,11 @@ struct APIRequest: Sendable {
       contentType = type.isEmpty ? typeText : type
       var info = RequestInfo(method, rawPath, query)
       if method == .OPTIONS, uri == "*" { info.foregone = .serverWide }
-      if !info.isResource,
-        let route = routes.first(where: { [path = info.path] in
-          $0.path == path && $0.method.rawValue == head.method.rawValue
-        })
-      {
-        info.isLongRunningPath = route.isLongRunning
-        info.isPublicPath = route.isPublic
+      pathRoute = info.isResource ? nil : routes?.pathRoute(method, info.path)
+      // The exceptions of a route hold only for its own method and spelling.
+      if let pathRoute, pathRoute.accepts(method) {
+        info.isLongRunningPath = pathRoute.isLongRunning
+        if pathRoute.pattern == info.path { info.access = pathRoute.access }
       }
       self.info = info
     }
@@ -48,6 +46,7 @@ struct APIRequest: Sendable {
       self.headers = headers
       contentType = other.contentType
       info = other.info
+      pathRoute = other.pathRoute
     }
   }
 
@@ -58,8 +57,8 @@ struct APIRequest: Sendable {
   /// Of a request that is passed on.
   var streamed: StreamedRequest?
 
-  /// - Parameter routes: The routes of the embedding process.
-  init(head: HTTPRequestHead, routes: [NonResourceRoute] = []) {
+  /// - Parameter routes: Resolves `pathRoute`.
+  init(head: HTTPRequestHead, routes: RouteTable? = nil) {
     self.head = Head(head, routes: routes)
   }
 
@@ -75,6 +74,8 @@ struct APIRequest: Sendable {
   var contentType: String { head.contentType }
   /// What path and method ask for.
   var info: RequestInfo { head.info }
+  /// The route of a non-resource path.
+  var pathRoute: PathRoute? { head.pathRoute }
   var userAgent: String { headers.first(name: "user-agent") ?? "" }
   /// The media type of the body as it is written: types of patches count as they stand.
   var writtenContentType: String {
@@ -85,24 +86,6 @@ struct APIRequest: Sendable {
   var isApply: Bool { method == .PATCH && contentType == Self.applyType }
 
   static let applyType = "application/apply-patch+yaml"
-}
-
-/// What a request brings with it that is passed on while it comes. An object, as most requests have
-/// none and are copied with the room for it.
-final class StreamedRequest: Sendable {
-  let body: IncomingBody
-  /// Path and query as they were written.
-  let uri: String
-  /// The address of the client.
-  let client: String?
-  let isHTTP2: Bool
-
-  init(body: IncomingBody, uri: String, client: String?, isHTTP2: Bool) {
-    self.body = body
-    self.uri = uri
-    self.client = client
-    self.isHTTP2 = isHTTP2
-  }
 }
 
 /// The parameters of a query string, in their order.
@@ -159,6 +142,24 @@ func hasOnlyEscapes(_ bytes: some Collection<UInt8>) -> Bool {
   return missing == 0
 }
 
+/// Encodes every byte except letters, digits, `-`, `.` and `_` as %XX.
+func percentEncoded(_ text: String) -> String {
+  var result = ""
+  let digits = Array("0123456789ABCDEF")
+  for byte in text.utf8 {
+    let scalar = UnicodeScalar(byte)
+    if scalar.isASCII,
+      ("a"..."z").contains(scalar) || ("A"..."Z").contains(scalar)
+        || ("0"..."9").contains(scalar) || scalar == "-" || scalar == "." || scalar == "_"
+    {
+      result.unicodeScalars.append(scalar)
+    } else {
+      result += "%\(digits[Int(byte >> 4)])\(digits[Int(byte & 15)])"
+    }
+  }
+  return result
+}
+
 /// Decodes %XX; bytes that are no valid escape stay as they are.
 func percentDecoded(_ bytes: some Collection<UInt8>, plusIsSpace: Bool = false) -> String {
   let input = Array(bytes)
@@ -179,104 +180,4 @@ func percentDecoded(_ bytes: some Collection<UInt8>, plusIsSpace: Bool = false) 
     position += 1
   }
   return String(decoding: output, as: UTF8.self)
-}
-
-/// Who is at the other end of the connection, by its TLS certificate.
-final class PeerIdentity: Sendable {
-  enum Kind: Sendable {
-    /// No certificate was sent.
-    case none
-    /// A certificate that the client CA vouches for.
-    case verified(UserInfo, CertificateValidity)
-    /// A certificate that nobody vouches for, and why.
-    case rejected(String)
-  }
-
-  let kind: Kind
-  init(_ kind: Kind) { self.kind = kind }
-
-  static let none = PeerIdentity(.none)
-}
-
-/// A long body: `next` makes its next piece, on the connection's event loop; `nil` at the end.
-struct ResponsePieces: Sendable {
-  var next: @Sendable () -> ByteBuffer?
-
-  init(_ next: @escaping @Sendable () -> ByteBuffer?) { self.next = next }
-
-  /// Those of bytes that are there, and that many clients may ask for.
-  ///
-  /// - Parameter endsLine: whether a line break follows them.
-  init(_ bytes: [UInt8], endsLine: Bool) {
-    let position = LockedValue(0)
-    next = {
-      let start = position.get()
-      guard start < bytes.count else { return nil }
-      let end = min(start + ListPieces.largeBytes, bytes.count)
-      position.set(end)
-      var piece = ByteBuffer(bytes: bytes[start..<end])
-      if endsLine, end == bytes.count { piece.writeInteger(UInt8(ascii: "\n")) }
-      return piece
-    }
-  }
-}
-
-/// The answer to a request.
-struct APIResponse: Sendable {
-  enum Body: Sendable {
-    case bytes([UInt8])
-    /// Made piece by piece while the client takes it, so that a long answer to a slow client
-    /// occupies no more than a piece.
-    case pieces(ResponsePieces)
-    /// Written piece by piece after the head; the closure gets the open stream and returns at
-    /// once or when the stream is done, and sees to `finish()` itself.
-    case stream(@Sendable (ResponseStream) async -> Void)
-    /// The connection goes over to what a backend has agreed to speak, carried by WebSocket messages
-    /// where there is a payload.
-    case upgraded(BackendExchange, PodStreamUpgrade.Payload?)
-  }
-
-  /// Of an answer with an object.
-  private static let usualHeaders = 8
-
-  var status: HTTPResponseStatus
-  var headers: HTTPHeaders
-  var body: Body
-  /// Whether a line break follows the bytes of the body.
-  var endsLine = false
-
-  init(
-    status: HTTPResponseStatus = .ok, contentType: String = "application/json", bytes: [UInt8]
-  ) {
-    self.status = status
-    headers = HTTPHeaders()
-    headers.reserveCapacity(Self.usualHeaders)
-    headers.add(name: "Content-Type", value: contentType)
-    body = .bytes(bytes)
-  }
-
-  init(json value: JSONValue, status: HTTPResponseStatus = .ok) {
-    self.init(status: status, bytes: value.serialized())
-  }
-
-  init(text: String, status: HTTPResponseStatus = .ok) {
-    self.init(
-      status: status, contentType: "text/plain; charset=utf-8", bytes: Array(text.utf8))
-    headers.add(name: "X-Content-Type-Options", value: "nosniff")
-  }
-
-  init(_ failure: APIStatus) {
-    self.init(json: failure.object, status: HTTPResponseStatus(statusCode: failure.code))
-    if failure.retryAfterSeconds > 0 {
-      headers.add(name: "Retry-After", value: String(failure.retryAfterSeconds))
-    }
-  }
-
-  init(
-    contentType: String, stream: @escaping @Sendable (ResponseStream) async -> Void
-  ) {
-    status = .ok
-    headers = ["Content-Type": contentType]
-    body = .stream(stream)
-  }
 }

@@ -1,3 +1,4 @@
+import HTTPServing
 import Synchronization
 
 /// How much of a list is made at a time. What waits for a client to take it is in memory,
@@ -40,7 +41,7 @@ final class ListPieces: Sendable {
   static let fewLists = 64
   /// Objects that are read at a time.
   static let objects = 32
-  static let largeBytes = 64 * 1024
+  static let largeBytes = ResponsePieces.chunkBytes
   static let smallBytes = 30 * 1024
 
   private let active = Atomic<Int>(0)

@@ -37,6 +37,6 @@ enum PodLogOptions {
   private static func integer(_ query: QueryParameters, _ name: String) throws(APIStatus) -> Int64?
   {
     if query[name] == "" { throw .badRequest("strconv.ParseInt: parsing \"\": invalid syntax") }
-    return try RequestDispatcher.integer(query, name)
+    return try query.integer(name)
   }
 }

@@ -33,10 +33,10 @@ struct RequestInfo: Sendable, Hashable {
   /// Whether there is a place for a namespace in the path, and nothing in it.
   var lacksNamespace = false
   var name = ""
-  /// Whether the request is for a long-running `NonResourceRoute`.
+  /// Whether the request is for a long-running `PathRoute`.
   var isLongRunningPath: Bool = false
-  /// Whether the request is for a public `NonResourceRoute`.
-  var isPublicPath: Bool = false
+  /// The access rule of the request's route.
+  var access: PathRoute.Access = .authorized
 
   init() {}
 

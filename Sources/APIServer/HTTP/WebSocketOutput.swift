@@ -1,3 +1,4 @@
+import HTTPServing
 import KubernetesAPI
 import NIOCore
 import NIOHTTP1
@@ -44,8 +45,8 @@ struct WebSocketOutput: Sendable {
     form = isText ? .text : .binary
   }
 
-  func response(_ write: @escaping @Sendable (ResponseStream) async -> Void) -> APIResponse {
-    var response = APIResponse(status: .switchingProtocols, bytes: [])
+  func response(_ write: @escaping @Sendable (ResponseStream) async -> Void) -> HTTPResponse {
+    var response = HTTPResponse(status: .switchingProtocols, bytes: [])
     response.headers = handshake.headers(agreeingTo: subprotocol == "" ? nil : subprotocol)
     response.body = .stream(write)
     return response
@@ -54,38 +55,13 @@ struct WebSocketOutput: Sendable {
   /// The bytes as one whole message.
   @Sendable func frame(_ bytes: ByteBuffer) -> ByteBuffer {
     switch form {
-    case .binary: Self.binary(bytes)
-    case .text: Self.frame(opcode: 1, bytes)
+    case .binary: WebSocketFrames.binary(bytes)
+    case .text: WebSocketFrames.text(bytes)
     case .base64:
-      Self.frame(opcode: 1, ByteBuffer(string: Base64.encode(Array(bytes.readableBytesView))))
+      WebSocketFrames.text(ByteBuffer(string: Base64.encode(Array(bytes.readableBytesView))))
     }
   }
 
   /// The message that nothing more comes, with the status 1000 of section 7.4.1.
-  @Sendable func end() -> ByteBuffer { Self.end }
-
-  static var end: ByteBuffer { frame(opcode: 8, ByteBuffer(integer: UInt16(1000))) }
-
-  /// The answer to a client that asks whether the server is still there.
-  static func pong(_ payload: ByteBuffer) -> ByteBuffer { frame(opcode: 10, payload) }
-
-  /// A message of bytes.
-  static func binary(_ bytes: ByteBuffer) -> ByteBuffer { frame(opcode: 2, bytes) }
-
-  /// A final frame of a server, which is not masked (section 5.2).
-  private static func frame(opcode: UInt8, _ payload: ByteBuffer) -> ByteBuffer {
-    let count = payload.readableBytes
-    var frame = ByteBuffer(integer: 0x80 | opcode)
-    switch count {
-    case ..<126: frame.writeInteger(UInt8(count))
-    case ..<65_536:
-      frame.writeInteger(UInt8(126))
-      frame.writeInteger(UInt16(count))
-    default:
-      frame.writeInteger(UInt8(127))
-      frame.writeInteger(UInt64(count))
-    }
-    frame.writeImmutableBuffer(payload)
-    return frame
-  }
+  @Sendable func end() -> ByteBuffer { WebSocketFrames.end }
 }

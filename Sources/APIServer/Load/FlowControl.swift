@@ -1,3 +1,4 @@
+import HTTPServing
 import JSONDocument
 import Keyspace
 import KubernetesAPI
@@ -24,8 +25,8 @@ final class FlowControl: Sendable {
     /// Tells the client, by identifiers that say nothing to whoever may not read the objects.
     func tell(_ headers: inout HTTPHeaders) {
       guard !levelUID.isEmpty, !schemaUID.isEmpty else { return }
-      headers.add(name: "X-Kubernetes-PF-FlowSchema-UID", value: schemaUID)
-      headers.add(name: "X-Kubernetes-PF-PriorityLevel-UID", value: levelUID)
+      headers.add(name: FlowControl.schemaHeader, value: schemaUID)
+      headers.add(name: FlowControl.levelHeader, value: levelUID)
     }
   }
 
@@ -49,6 +50,8 @@ final class FlowControl: Sendable {
   }
 
   static let group = "flowcontrol.apiserver.k8s.io"
+  static let schemaHeader: String = "X-Kubernetes-PF-FlowSchema-UID"
+  static let levelHeader: String = "X-Kubernetes-PF-PriorityLevel-UID"
 
   private let store: any EventStore
   private let places: Int

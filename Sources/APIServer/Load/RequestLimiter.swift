@@ -1,3 +1,4 @@
+import HTTPServing
 import KubernetesAPI
 import Synchronization
 

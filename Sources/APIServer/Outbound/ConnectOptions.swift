@@ -1,3 +1,4 @@
+import HTTPServing
 import JSONDocument
 import KubernetesAPI
 

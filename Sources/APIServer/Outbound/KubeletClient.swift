@@ -75,3 +75,19 @@ struct KubeletClient: Sendable {
     return address?["address"]?.stringValue
   }
 }
+
+extension KubeletClient {
+  /// Returns the address of a node's kubelet.
+  ///
+  /// - Throws: For a missing node, the 404 of a pod with the node's name, as kube-apiserver does.
+  func backend(ofNode name: String, in registry: Registry) async throws(APIStatus) -> Backend {
+    let nodes = try registry.resource(.nodes)
+    let node: StoredObject
+    do throws(APIStatus) {
+      node = try await registry.get(nodes, namespace: nil, name: name)
+    } catch {
+      throw error.code == 404 ? .notFound(.pods, name: name) : error
+    }
+    return try checkedBackend(of: try node.value())
+  }
+}

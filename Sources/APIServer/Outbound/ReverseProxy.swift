@@ -1,4 +1,5 @@
 import HTTPRelay
+import HTTPServing
 import KubernetesAPI
 import NIOCore
 import NIOHTTP1
@@ -39,7 +40,7 @@ struct ReverseProxy: Sendable {
   }
 
   static func forward(_ request: APIRequest, _ streamed: StreamedRequest, to route: Route)
-    async throws(Failure) -> APIResponse
+    async throws(Failure) -> HTTPResponse
   {
     response(try await begin(request, streamed, to: route), to: request, route.links)
   }
@@ -98,11 +99,11 @@ struct ReverseProxy: Sendable {
 
   static func response(
     _ exchange: BackendExchange, to request: APIRequest, _ links: ProxiedLinks? = nil
-  ) -> APIResponse {
-    var response = APIResponse(status: exchange.head.status, bytes: [])
+  ) -> HTTPResponse {
+    var response = HTTPResponse(status: exchange.head.status, bytes: [])
     response.headers = ForwardedHeaders.response(exchange.head)
     guard !exchange.isUpgraded else {
-      response.body = .upgraded(exchange, nil)
+      response.body = .upgraded(exchange, codec: { [] })
       return response
     }
     var pageLinks: ProxiedLinks?

@@ -1,4 +1,5 @@
 import HTTPRelay
+import HTTPServing
 import JSONDocument
 import KubernetesAPI
 import NIOCore
@@ -49,7 +50,7 @@ struct PodStreamUpgrade: Sendable {
   /// A client whose streams are this server's is agreed with whatever the node says, and learns from the
   /// stream for errors why it gets nowhere.
   func answer(_ request: APIRequest, _ streamed: StreamedRequest, to route: ReverseProxy.Route)
-    async throws(ReverseProxy.Failure) -> APIResponse
+    async throws(ReverseProxy.Failure) -> HTTPResponse
   {
     var request = request
     request.headers = forwarded(request.headers)
@@ -62,7 +63,9 @@ struct PodStreamUpgrade: Sendable {
       let reason = "error sending request: Post \(GoFormat.quoted(url)): \(error.message)"
       return refusal(channels.refusal(APIStatus.internalError(reason).object))
     }
-    if exchange.isUpgraded { return agreement(.upgraded(exchange, payload)) }
+    if exchange.isUpgraded {
+      return agreement(.upgraded(exchange, codec: { PodStreamHandler.handlers(payload) }))
+    }
     guard case .channels(let channels) = payload else {
       return ReverseProxy.response(exchange, to: request)
     }
@@ -83,18 +86,18 @@ struct PodStreamUpgrade: Sendable {
     return APIStatus.internalError("unable to upgrade connection: \(reason)").object
   }
 
-  private func agreement(_ body: APIResponse.Body) -> APIResponse {
-    var response = APIResponse(status: .switchingProtocols, bytes: [])
+  private func agreement(_ body: HTTPResponse.Body) -> HTTPResponse {
+    var response = HTTPResponse(status: .switchingProtocols, bytes: [])
     response.headers = handshake.headers(agreeingTo: subprotocol)
     response.body = body
     return response
   }
 
-  private func refusal(_ messages: [ByteBuffer]) -> APIResponse {
+  private func refusal(_ messages: [ByteBuffer]) -> HTTPResponse {
     agreement(
       .stream { stream in
-        for message in messages { stream.write(WebSocketOutput.binary(message)) }
-        stream.write(WebSocketOutput.end)
+        for message in messages { stream.write(WebSocketFrames.binary(message)) }
+        stream.write(WebSocketFrames.end)
         stream.finish()
       })
   }

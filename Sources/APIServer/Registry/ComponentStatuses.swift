@@ -60,24 +60,3 @@ extension Registry {
     return ListResult(objects: objects, revision: reader.revision, continueToken: "")
   }
 }
-
-extension RequestDispatcher {
-  func answerComponentStatuses(_ call: ResourceCall) async throws(APIStatus) -> APIResponse {
-    let resource = call.resource
-    var result = try await registry.componentStatuses(resource)
-    if call.info.verb == "get" {
-      let key = registry.key(resource, namespace: nil, name: call.info.name)
-      guard let object = result.objects.first(where: { $0.key == key }) else {
-        throw .notFound(GroupVersionResource(resource: "componentstatus"), name: call.info.name)
-      }
-      return try respond(object, call)
-    }
-    let selection = try selection(call)
-    var selected: [StoredObject] = []
-    for object in result.objects where selection.matches(try object.value(), resource) {
-      selected.append(object)
-    }
-    result.objects = selected
-    return try respond(result, call)
-  }
-}

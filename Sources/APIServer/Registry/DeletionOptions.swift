@@ -30,9 +30,9 @@ public struct DeletionOptions: Sendable, Hashable {
       preconditionResourceVersion: object.at("preconditions", "resourceVersion")?.stringValue)
     orphanDependents = object["orphanDependents"]?.boolValue
     func invalid(_ field: String, _ reason: String, _ message: String) -> APIStatus {
-      RequestDispatcher.invalidOptions("DeleteOptions", field: field, reason: reason, message)
+      APIStatus.invalidOptions("DeleteOptions", field: field, reason: reason, message)
     }
-    try RequestDispatcher.checkDryRun(object.strings("dryRun"), of: "DeleteOptions")
+    try APIStatus.checkDryRun(object.strings("dryRun"), of: "DeleteOptions")
     guard let policy = propagationPolicy else { return }
     if orphanDependents != nil {
       throw invalid(

@@ -26,7 +26,6 @@ public final class Registry: Sendable {
   let access: Authorizer?
   let queues = NamespaceQueues()
   let customResources: CustomResources
-  let aggregated: AggregatedAPIs
 
   public convenience init(
     store: any EventStore, configuration: RegistryConfiguration, loops: any EventLoopGroup,
@@ -48,7 +47,6 @@ public final class Registry: Sendable {
     webhooks = WebhookCaller(group: loops)
     catalogue = .shared
     customResources = CustomResources(store: store, logger: logger)
-    aggregated = AggregatedAPIs(store: store)
     clock = { WallClock.milliseconds() }
   }
 

@@ -96,3 +96,24 @@ public struct NonResourceResponse: Sendable {
     body = .stream(stream)
   }
 }
+
+/// Changes the members of the store: takes a request body and returns a status and a response.
+public typealias ClusterChange =
+  @Sendable (_ body: [UInt8]) async -> (status: Int, body: JSONValue)
+
+extension NonResourceRoute {
+  /// The routes that report and change the members of the store.
+  static func cluster(status: @escaping @Sendable () async -> JSONValue, change: ClusterChange?)
+    -> [NonResourceRoute]
+  {
+    let report = NonResourceRoute(.get, "/taffrail/status") { _ in
+      NonResourceResponse(json: await status())
+    }
+    guard let change else { return [report] }
+    let members = NonResourceRoute(.post, "/taffrail/members") { request in
+      let result = await change(request.body)
+      return NonResourceResponse(status: result.status, json: result.body)
+    }
+    return [report, members]
+  }
+}

@@ -37,17 +37,4 @@ extension Registry {
     defer { watch.cancel() }
     for await failure in failures { throw failure }
   }
-
-  /// Sets the replicas of an object to those of a `Scale`.
-  ///
-  /// - Returns: the `Scale` as it is now.
-  public func scale(
-    _ info: ResourceInfo, namespace: String?, name: String, scale: JSONValue,
-    context: RequestContext
-  ) async throws(APIStatus) -> JSONValue {
-    let scaled = try await self.scale(
-      info, namespace: namespace, name: name, context: context, verb: "update"
-    ) { (_: JSONValue) throws(APIStatus) in scale }
-    return try Scale.of(try scaled.value(), info)
-  }
 }

@@ -1,3 +1,4 @@
+import KubernetesAPI
 import NIOCore
 import NIOEmbedded
 import NIOHPACK
@@ -7,6 +8,7 @@ import NIOPosix
 import Testing
 
 @testable import APIServer
+@testable import HTTPServing
 
 /// The streams of a connection of HTTP/2 without network and protocol: frames go in and come out.
 final class EmbeddedHTTP2 {
@@ -15,6 +17,23 @@ final class EmbeddedHTTP2 {
   /// What answers the streams that the client began.
   var requests: [HTTPRequestHandler] { others.all }
   private let others: Others
+
+  /// Responds to every request with an empty body.
+  private final class Application: HTTPApplication, PendingRequest {
+    let indexedHeaders: [String] = []
+    let policy: RequestPolicy = RequestPolicy()
+    let decide: @Sendable () -> EarlyDecision
+
+    init(decide: @escaping @Sendable () -> EarlyDecision) { self.decide = decide }
+
+    func accept(_ head: HTTPRequestHead) -> any PendingRequest { self }
+    func response(to rejection: HTTPRejection) -> HTTPResponse { .init(APIStatus(rejection)) }
+    func timeout() -> RequestTimeout { .milliseconds(60_000) }
+    func decideEarly(peer: PeerIdentity) -> EarlyDecision { decide() }
+    func respond(body: ByteBuffer, streamed: StreamedRequest?, peer: PeerIdentity) -> HTTPResponse {
+      HTTPResponse(text: "")
+    }
+  }
 
   private final class Others {
     var all: [HTTPRequestHandler] = []
@@ -25,17 +44,17 @@ final class EmbeddedHTTP2 {
   /// - Parameter decide: what is said to requests whose bodies are still to come.
   init(
     limits: HTTPLimits = HTTPLimits(),
-    decide: @escaping EarlyDecisions = { _ in .takeBody(of: "somebody") }
+    decide: @escaping @Sendable () -> EarlyDecision = { .takeBody(of: "somebody") }
   ) throws {
     let loop = channel.eventLoop
     let group = MultiThreadedEventLoopGroup.singleton
     let connections = OpenConnections(
-      maximum: 1, executors: LoopExecutors(group), timeouts: LoopTimeouts(group),
-      rooms: BodyRooms([loop], limits: limits, decide: decide))
+      name: "test", maximum: 1, executors: LoopExecutors(group), timeouts: LoopTimeouts(group),
+      rooms: BodyRooms([loop], limits: limits))
     let timeouts = RequestTimeouts(loop)
     let others = Others {
       HTTPRequestHandler(
-        responder: { _ in APIResponse(text: "") }, isStreamed: { _ in false },
+        application: Application(decide: decide),
         peer: ConnectionPeer(loop.makeSucceededFuture(PeerIdentity.none)), timeouts: timeouts,
         limits: limits, connections: connections)
     }

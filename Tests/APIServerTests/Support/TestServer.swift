@@ -33,7 +33,7 @@ final class TestServer: Sendable {
   /// Runs `body` with a server, and removes everything afterwards.
   static func run(
     anonymousAuth: Bool = false, disabledAdmissionPlugins: Set<String> = ["ServiceAccount"],
-    serviceRange: String = "10.96.0.0/16",
+    serviceRange: String = "10.96.0.0/16", routes: [NonResourceRoute] = [],
     adjust: (inout APIServerConfiguration) -> Void = { _ in },
     store: (Replica) -> any EventStore = { $0 }, body: (TestServer) async throws -> Void
   ) async throws {
@@ -51,7 +51,7 @@ final class TestServer: Sendable {
       let api = try await start(
         keys: keys, store: store(replica), anonymousAuth: anonymousAuth,
         disabledAdmissionPlugins: disabledAdmissionPlugins, serviceRange: serviceRange,
-        adjust: adjust)
+        routes: routes, adjust: adjust)
       let server = TestServer(api: api, replica: replica, keys: keys, folder: folder)
       do {
         try await body(server)
@@ -70,7 +70,7 @@ final class TestServer: Sendable {
   static func start(
     keys: StandalonePKI, store: any EventStore, anonymousAuth: Bool = false,
     disabledAdmissionPlugins: Set<String> = ["ServiceAccount"],
-    serviceRange: String = "10.96.0.0/16",
+    serviceRange: String = "10.96.0.0/16", routes: [NonResourceRoute] = [],
     adjust: (inout APIServerConfiguration) -> Void = { _ in }
   ) async throws -> APIServer {
     var configuration = APIServerConfiguration(
@@ -86,8 +86,8 @@ final class TestServer: Sendable {
     configuration.frontProxyCAPath = keys.frontProxyAuthority
     adjust(&configuration)
     let api = try await APIServer.start(
-      configuration: configuration, store: store, clusterStatus: { ["replicas": []] }, logger: quiet
-    )
+      configuration: configuration, store: store, clusterStatus: { ["replicas": []] },
+      routes: routes, logger: quiet)
     while !api.isReady { try await Task.sleep(nanoseconds: 5_000_000) }
     return api
   }

@@ -51,14 +51,3 @@ final class NamespaceStrategy: ResourceStrategy {
     [NamespaceGuard.key(namespace.name)]
   }
 }
-
-extension Registry {
-  /// Replaces a namespace's `spec.finalizers`. Removing the last one removes a terminating namespace.
-  public func finalize(name: String, object: JSONValue, context: RequestContext)
-    async throws(APIStatus) -> StoredObject
-  {
-    try await update(
-      try resource(.namespaces), namespace: nil, name: name, object: object,
-      subresource: "finalize", context: context)
-  }
-}

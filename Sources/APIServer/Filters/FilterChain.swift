@@ -1,0 +1,164 @@
+import HTTPServing
+import KubernetesAPI
+
+/// A request on its way through the `FilterChain`, which alone can change its identity.
+struct FilteredRequest: Sendable {
+  let info: RequestInfo
+  /// Nil for a request from this process.
+  fileprivate(set) var http: APIRequest?
+  /// The user that the request runs as, after impersonation.
+  fileprivate(set) var user: UserInfo
+  /// The authenticated user that impersonates `user`; empty without impersonation.
+  fileprivate(set) var impersonator: String = ""
+
+  fileprivate var priorityLevel: FlowControl.Place?
+  fileprivate var holdsLevelSeat: Bool = false
+  /// The seat held in the server-wide limiter.
+  fileprivate var serverSeat: (kind: RequestLimiter.Kind, user: String)?
+
+  init(_ request: APIRequest) {
+    info = request.info
+    http = request
+    user = .anonymous
+  }
+
+  /// Creates a request of a component in this process, whose identity needs no credentials.
+  init(_ info: RequestInfo, inProcessAs user: UserInfo) {
+    self.info = info
+    self.user = user
+  }
+}
+
+/// The filters that every request passes before it reaches a route, over HTTP or in process.
+final class FilterChain: Sendable {
+  private let authenticator: Authenticator
+  let flowControl: FlowControl
+  private let limiter: RequestLimiter
+  private let impersonation: ImpersonationGate
+  private let authorizer: Authorizer
+
+  init(
+    authenticator: Authenticator, flowControl: FlowControl, limiter: RequestLimiter,
+    authorizer: Authorizer
+  ) {
+    self.authenticator = authenticator
+    self.flowControl = flowControl
+    self.limiter = limiter
+    impersonation = ImpersonationGate(authorizer: authorizer)
+    self.authorizer = authorizer
+  }
+
+  /// Ends the subscriptions to roles and flow control objects.
+  func stop() {
+    authorizer.stop()
+    flowControl.stop()
+  }
+
+  /// Runs all filters. An HTTP request must then go to `finish`, also if this throws.
+  ///
+  /// Flow control precedes impersonation, so that a request and its impersonation checks count
+  /// against the authenticated user.
+  ///
+  /// - Throws: 401, 429, 403, or 400 for malformed impersonation headers.
+  func run(_ request: inout FilteredRequest) async throws(APIStatus) {
+    try authenticate(&request)
+    classify(&request)
+    try await acquireSeats(&request)
+    try impersonate(&request)
+    try authorize(request)
+  }
+
+  /// Runs the same filters without taking seats, to reject a request before its body is read.
+  func precheck(_ request: inout FilteredRequest) throws(APIStatus) {
+    try authenticate(&request)
+    classify(&request)
+    try checkQueue(request)
+    try impersonate(&request)
+    try authorize(request)
+  }
+
+  /// Adds the flow control headers and releases the seats. A stream keeps its seat until it ends.
+  func finish(_ request: FilteredRequest, _ response: inout HTTPResponse) {
+    if let (kind, user) = request.serverSeat {
+      let limiter = limiter
+      switch response.body {
+      case .stream(let run) where kind == .longRunning:
+        response.body = .stream { stream in
+          stream.onClose { limiter.leave(kind, user: user) }
+          await run(stream)
+        }
+      case .upgraded(let exchange, _) where kind == .longRunning:
+        exchange.whenClosed { limiter.leave(kind, user: user) }
+      default: limiter.leave(kind, user: user)
+      }
+    }
+    guard let level = request.priorityLevel else { return }
+    if request.holdsLevelSeat { level.queue?.leave(user: level.flow) }
+    level.tell(&response.headers)
+  }
+
+  // MARK: Authentication
+
+  private func authenticate(_ request: inout FilteredRequest) throws(APIStatus) {
+    guard var http = request.http.take() else { return }
+    defer { request.http = http }
+    request.user = try authenticator.authenticate(&http)
+    // A node can name this server as its kubelet, and so have it receive its own proxied requests.
+    if request.user.name == KubeletIdentity.client { throw Authenticator.unauthorized }
+  }
+
+  // MARK: Flow control
+
+  // In-process requests are exempt: each component bounds its own concurrency with its workers.
+
+  /// Finds the priority level. Of the long-running requests only watches have one.
+  private func classify(_ request: inout FilteredRequest) {
+    guard request.http != nil, !request.info.isLongRunning || request.info.verb == "watch" else {
+      return
+    }
+    request.priorityLevel = flowControl.place(of: request.info, request.user)
+  }
+
+  /// Waits for a seat in the priority level, then for one in the server-wide limiter.
+  private func acquireSeats(_ request: inout FilteredRequest) async throws(APIStatus) {
+    guard request.http != nil else { return }
+    let kind = RequestLimiter.Kind(of: request.info, request.user)
+    if kind != .longRunning, let level = request.priorityLevel, let queue = level.queue {
+      guard await queue.enter(user: level.flow) else { throw RequestLimiter.tooMany }
+      request.holdsLevelSeat = true
+    }
+    guard await limiter.enter(kind, user: request.user.name) else { throw RequestLimiter.tooMany }
+    request.serverSeat = (kind, request.user.name)
+  }
+
+  private func checkQueue(_ request: FilteredRequest) throws(APIStatus) {
+    guard let level = request.priorityLevel, let queue = level.queue else { return }
+    if queue.isFull(for: level.flow) { throw RequestLimiter.tooMany }
+  }
+
+  // MARK: Impersonation
+
+  private func impersonate(_ request: inout FilteredRequest) throws(APIStatus) {
+    guard let http = request.http, let requested = try Impersonation.requested(http.headers) else {
+      return
+    }
+    let action = AccessAttributes(request.info, user: request.user, query: http.query)
+    request.impersonator = request.user.name
+    request.user = try impersonation.identity(requested, by: request.user, action: action)
+  }
+
+  // MARK: Authorization
+
+  private func authorize(_ request: FilteredRequest) throws(APIStatus) {
+    switch request.info.access {
+    case .public: return
+    case .probe where request.info.verb == "get": return
+    case .probe, .authorized: break
+    }
+    let access = AccessAttributes(request.info, user: request.user, query: request.http?.query)
+    if request.http == nil ? authorizer.allowsComponent(access) : authorizer.allows(access) {
+      return
+    }
+    throw access.denial(authorizer.decide(access).reason)
+  }
+}

@@ -1,0 +1,48 @@
+import KubernetesAPI
+
+extension AccessAttributes {
+  /// Creates the attributes by which a request is authorized.
+  init(_ info: RequestInfo, user: UserInfo, query: QueryParameters?) {
+    guard info.isResource else {
+      self.init(user: user, verb: info.verb, path: info.path)
+      return
+    }
+    self.init(
+      user: user, verb: info.verb, group: info.group, resource: info.resource,
+      subresource: info.subresource, namespace: info.namespace,
+      name: info.name.isEmpty ? info.listedName : info.name)
+    // Only the node authorizer reads field selectors.
+    if NodeIdentity.nodeName(of: user) != nil, let text = query?["fieldSelector"] {
+      for term in (try? FieldSelector(parsing: text))?.terms ?? [] where !term.negated {
+        selectedFields[term.field] = term.value
+      }
+    }
+  }
+}
+
+extension RequestLimiter.Kind {
+  /// Selects the concurrency limit of a request.
+  ///
+  /// Probes, Leases and node statuses have their own limit, so that an overload by other clients
+  /// does not make nodes and leaders look dead.
+  init(of info: RequestInfo, _ user: UserInfo) {
+    if info.isLongRunning {
+      self = .longRunning
+    } else if !info.isResource {
+      self = info.access == .probe ? .system : .reading
+    } else if Self.isHeartbeat(info), Self.isComponent(user) {
+      self = .system
+    } else {
+      self = info.isMutating ? .mutating : .reading
+    }
+  }
+
+  private static func isHeartbeat(_ info: RequestInfo) -> Bool {
+    info.resource == "leases" || info.resource == "nodes" && info.subresource == "status"
+  }
+
+  private static func isComponent(_ user: UserInfo) -> Bool {
+    user.groups.contains("system:nodes") || user.name.hasPrefix("system:kube-")
+      || user.name.hasPrefix("system:serviceaccount:kube-system:")
+  }
+}

@@ -1,0 +1,62 @@
+import HTTPServing
+import Logging
+import MetricFamilies
+import TLSCredentials
+
+/// The handlers that the route table leads to.
+final class Handlers: Sendable {
+  // Resources.
+  let resources: ResourceHandler
+  let rest: RESTHandler
+  let resourceMetrics: ResourceMetricsHandler
+  let aggregation: AggregationHandler
+
+  // Non-resource paths.
+  let discovery: DiscoveryHandler
+  let openAPI: OpenAPIHandler
+  let health: HealthHandler
+  let metrics: MetricsHandler
+  let diagnostics: DiagnosticsHandler
+  let issuer: TokenIssuerHandler
+  let extensions: ExtensionHandler
+
+  /// - Throws: `APIServerError` if the kubelet client's credentials are unusable.
+  init(
+    configuration: APIServerConfiguration, registry: Registry, authorizer: Authorizer,
+    tokens: ServiceAccountTokens, servingTLS: Reloading<ServingTLS>, limiter: RequestLimiter,
+    flowControl: FlowControl, serverMetrics: @escaping @Sendable () async -> [MetricFamily],
+    logger: Logger
+  ) throws {
+    let tlsContexts = TLSContexts()
+    let kubelets = try KubeletClient(configuration, contexts: tlsContexts)
+    let requests = Metrics()
+    let aggregatedAPIs = AggregatedAPIs(store: registry.store)
+    resources = ResourceHandler(
+      registry: registry,
+      reviews: ReviewHandler(registry: registry, authorizer: authorizer, tokens: tokens),
+      tokenRequests: TokenRequestHandler(registry: registry, tokens: tokens))
+    rest = RESTHandler(
+      registry: registry, resources: resources,
+      watches: WatchHandler(registry: registry, metrics: requests),
+      logs: PodLogHandler(registry: registry, kubelets: kubelets),
+      connections: ConnectHandler(
+        registry: registry, authorizer: authorizer, kubelets: kubelets, tlsContexts: tlsContexts))
+    resourceMetrics = ResourceMetricsHandler(registry: registry, kubelets: kubelets)
+    aggregation = AggregationHandler(
+      apis: aggregatedAPIs,
+      client: AggregationClient(
+        registry: registry, contexts: tlsContexts,
+        certificatePath: configuration.frontProxyCertificatePath,
+        keyPath: configuration.frontProxyKeyPath))
+    discovery = DiscoveryHandler(registry: registry, aggregatedAPIs: aggregatedAPIs)
+    openAPI = OpenAPIHandler(
+      registry: registry, aggregatedAPIs: aggregatedAPIs, aggregation: aggregation)
+    health = HealthHandler(store: registry.store, servingTLS: servingTLS)
+    metrics = MetricsHandler(
+      registry: registry, requests: requests, health: health.results, limiter: limiter,
+      flowControl: flowControl, serverMetrics: serverMetrics)
+    diagnostics = DiagnosticsHandler(discovery: discovery, settings: configuration.flags)
+    issuer = TokenIssuerHandler(tokens: tokens)
+    extensions = ExtensionHandler(stallSeconds: configuration.limits.stallSeconds, logger: logger)
+  }
+}

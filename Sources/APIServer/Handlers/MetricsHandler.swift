@@ -1,0 +1,60 @@
+import HTTPServing
+import JSONDocument
+import KubernetesAPI
+import MetricFamilies
+
+/// Serves Prometheus metrics.
+struct MetricsHandler: Sendable {
+  let registry: Registry
+  let requests: Metrics
+  let health: HealthFigures
+  let limiter: RequestLimiter
+  let flowControl: FlowControl
+  /// The metrics of the embedding process.
+  let serverMetrics: @Sendable () async -> [MetricFamily]
+
+  func all(_ request: PathRequest) async -> HTTPResponse {
+    Self.response(
+      [Self.build] + storedObjects + requests.families(limiter: limiter) + flowControl.families
+        + (await serverMetrics()))
+  }
+
+  func serviceLevelIndicators(_ request: PathRequest) -> HTTPResponse {
+    Self.response([health.results, health.counts])
+  }
+
+  private static func response(_ families: [MetricFamily]) -> HTTPResponse {
+    HTTPResponse(
+      contentType: "text/plain; version=0.0.4; charset=utf-8",
+      bytes: Array(MetricFamily.text(families).utf8))
+  }
+
+  private static let build: MetricFamily = {
+    func text(_ name: String) -> String { Discovery.version[name]?.stringValue ?? "" }
+    var family = MetricFamily("kubernetes_build_info", .gauge, "Server version; the value is always 1.")
+    family.add(
+      1,
+      [
+        "git_version": text("gitVersion"), "major": text("major"), "minor": text("minor"),
+        "platform": text("platform"),
+      ])
+    return family
+  }()
+
+  /// Object counts by resource, under the metric's older name too.
+  private var storedObjects: [MetricFamily] {
+    let help = "Objects in the store, by resource."
+    var objects = MetricFamily("apiserver_resource_objects", .gauge, help)
+    var older = MetricFamily("apiserver_storage_objects", .gauge, help)
+    let reader = registry.store.current()
+    let resources = registry.catalogue.resources + registry.customResources.current().resources
+    for info in resources
+    where info.gvr == info.storageGVR && ["create", "list"].allSatisfy(info.verbs.contains) {
+      let prefix = registry.prefix(info, namespace: nil)
+      let count = reader.count(from: prefix, to: prefix.prefixEnd)
+      objects.add(count, ["group": info.group, "resource": info.resource])
+      older.add(count, ["resource": info.groupResource])
+    }
+    return [objects, older]
+  }
+}

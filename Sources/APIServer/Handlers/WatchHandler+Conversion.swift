@@ -1,0 +1,65 @@
+import HTTPServing
+import Keyspace
+import KubernetesAPI
+
+extension WatchHandler {
+  /// The limit of batches that wait for the webhook. Beyond it the watch ends.
+  private static let maximumWaiting = 1_000
+
+  /// Runs a watch whose events pass a conversion webhook, in order, before the selectors apply.
+  func runConverted(
+    _ call: ResourceCall, _ request: WatchRequest, _ custom: CustomResource,
+    _ webhook: ConversionWebhook, _ session: WatchSession, timeoutSeconds: Int64,
+    on stream: ResponseStream
+  ) async {
+    let info = call.resource
+    var everything = request
+    everything.selection.labels = nil
+    everything.selection.fields = nil
+    do throws(APIStatus) {
+      let start = try await registry.watchStart(
+        info, namespace: call.namespace, name: call.info.name.isEmpty ? nil : call.info.name,
+        request: everything)
+      var position: Key? = start.reader == nil ? nil : start.prefix
+      while let key = position {
+        let (objects, next) = try start.objects(from: key, limit: ListPieces.objects)
+        let changes = try await registry.converted(
+          objects.map { WatchChange(kind: .added, source: .object($0)) }, info, custom, webhook,
+          request.selection)
+        session.receive(.changes(changes, upTo: next == nil ? start.after : 0))
+        position = next
+        await stream.waitUntilTaken()
+        if stream.isClosed { return }
+      }
+      if request.sendInitialEvents == true, request.allowBookmarks {
+        session.receive(.initialEventsEnd(start.after))
+      }
+      let (deliveries, waiting) = AsyncStream<WatchDelivery>.makeStream(
+        bufferingPolicy: .bufferingOldest(Self.maximumWaiting))
+      let watch = try registry.watch(from: start, loop: stream.eventLoop) { delivery in
+        if case .dropped = waiting.yield(delivery) { session.finish() }
+      }
+      let forget = registry.customResources.whenGone(info.gvr) { session.finish() }
+      stream.onClose { waiting.finish() }
+      let bookmarks =
+        request.allowBookmarks
+        ? WatchBookmarks(of: session, on: stream.eventLoop, timeoutSeconds: timeoutSeconds) : nil
+      defer {
+        forget()
+        watch.cancel()
+        bookmarks?.cancel()
+      }
+      for await delivery in deliveries {
+        guard case .changes(let changes, let upTo) = delivery else {
+          session.receive(delivery)
+          continue
+        }
+        let converted = try await registry.converted(
+          changes, info, custom, webhook, request.selection)
+        session.receive(.changes(converted, upTo: upTo))
+      }
+    } catch {
+      session.receive(.failure(error))
+    }
+  }
+}

@@ -1,0 +1,216 @@
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+import NIOHTTP1
+
+/// The API for a component in the server's process.
+///
+/// Requests pass the same filter chain, route table and handlers as over HTTP, but as values:
+/// nothing is serialized unless another server serves the resource.
+public struct InProcessAPI: Sendable {
+  /// The object or collection that a request addresses.
+  public struct Target: Sendable {
+    public var resource: GroupVersionResource
+    public var namespace: String?
+    public var name: String
+    public var subresource: String
+
+    public init(
+      _ resource: GroupVersionResource, namespace: String?, name: String = "",
+      subresource: String = ""
+    ) {
+      self.resource = resource
+      self.namespace = namespace
+      self.name = name
+      self.subresource = subresource
+    }
+  }
+
+  /// Receives each denial by the filter chain, with the request's verb and resource.
+  public typealias DenialHandler = @Sendable (_ denial: APIStatus, _ request: String) -> Void
+
+  private enum Destination {
+    case local(ResourceEndpoint, ResourceRequest)
+    case aggregated(AggregatedService)
+  }
+
+  /// Watches of aggregated APIs are not followed; their callers relist at this interval.
+  private static let relistInterval: Duration = .seconds(30)
+
+  let dispatcher: RequestDispatcher
+  let registry: Registry
+  let user: UserInfo
+  let agent: String
+  /// Returns the revision that the current write reacts to.
+  let cause: @Sendable () -> Revision
+  let onDenial: DenialHandler
+
+  public func get(_ target: Target) async throws(APIStatus) -> JSONValue {
+    try await perform("get", .get(resourceVersion: ""), target)
+  }
+
+  public func create(_ object: JSONValue, in target: Target) async throws(APIStatus) -> JSONValue {
+    try await perform("create", .create(object), target)
+  }
+
+  /// Replaces an object. Unlike a PUT, this never creates one.
+  public func update(_ target: Target, to object: JSONValue) async throws(APIStatus) -> JSONValue {
+    try await perform("update", .update(object, mayCreate: false), target)
+  }
+
+  public func patch(_ target: Target, with patch: ObjectPatch, fieldManager: String = "")
+    async throws(APIStatus) -> JSONValue
+  {
+    try await perform("patch", .patch(patch), target, fieldManager: fieldManager)
+  }
+
+  public func delete(_ target: Target, options: DeletionOptions) async throws(APIStatus) {
+    _ = try await perform("delete", .delete(options), target)
+  }
+
+  public func list(_ target: Target, labelSelector: String, fieldSelector: String) async throws
+    -> (items: [JSONValue], resourceVersion: String)
+  {
+    switch try await route("list", target) {
+    case .aggregated(let api):
+      let query = [("labelSelector", labelSelector), ("fieldSelector", fieldSelector)]
+      let list = try await dispatcher.handlers.aggregation.send(
+        .GET, target.path(query: query), to: api, as: user)
+      return (list["items"]?.arrayValue ?? [], list.resourceVersion)
+    case .local(let endpoint, let request):
+      let selection = try Self.selection(labelSelector, fieldSelector, request.resource)
+      let result = try await dispatcher.handlers.resources.perform(
+        .list(selection), endpoint, request)
+      guard case .list(let list) = result else { throw APIStatus.methodNotAllowed }
+      return (try list.objects.map { try $0.value() }, String(list.revision))
+    }
+  }
+
+  /// Watches until the task is cancelled, and calls `receive` with each batch in order.
+  ///
+  /// - Throws: The reason why the watch ended; 410 if the caller must relist.
+  public func watch(
+    _ target: Target, after resourceVersion: String, labelSelector: String, fieldSelector: String,
+    receive: @escaping @Sendable ([ObjectChange]) -> Void
+  ) async throws {
+    guard case .local(_, let request) = try await route("watch", target) else {
+      try await Task.sleep(for: Self.relistInterval)
+      throw APIStatus(code: 410, reason: "Expired", message: "\(target.resource) must be relisted")
+    }
+    var selection = try Self.selection(labelSelector, fieldSelector, request.resource)
+    selection.resourceVersion = resourceVersion
+    try await registry.watch(
+      request.resource, namespace: target.namespace, request: WatchRequest(selection: selection),
+      receive: receive)
+  }
+
+  /// Gets the JSON document at any path, such as discovery or metrics.
+  ///
+  /// - Parameter path: Percent-encoded, with the query.
+  public func read(path: String) async throws(APIStatus) -> JSONValue {
+    let request = APIRequest(
+      head: HTTPRequestHead(
+        version: .http1_1, method: .GET, uri: path, headers: ["Accept": "application/json"]),
+      routes: dispatcher.routes)
+    let filtered = try await filter(request.info)
+    if case .aggregated(let api) = try dispatcher.routes.route(for: request.info) {
+      return try await dispatcher.handlers.aggregation.send(.GET, path, to: api, as: user)
+    }
+    let response = await dispatcher.route(request, filtered)
+    var bytes: [UInt8] = []
+    switch response.body {
+    case .bytes(let all): bytes = all
+    case .pieces(let pieces):
+      while let piece = pieces.next() { bytes += piece.readableBytesView }
+    case .stream, .upgraded: throw .notADocument(path)
+    }
+    return try JSONValue(response: bytes, status: Int(response.status.code), from: path)
+  }
+
+  /// Runs the filter chain for a request without performing it.
+  ///
+  /// - Throws: 403 if the request would be denied.
+  public func authorize(_ verb: String, _ target: Target) throws(APIStatus) {
+    var request = FilteredRequest(target.info(verb: verb), inProcessAs: user)
+    try dispatcher.filters.precheck(&request)
+  }
+
+  private func filter(_ info: RequestInfo) async throws(APIStatus) -> FilteredRequest {
+    var request = FilteredRequest(info, inProcessAs: user)
+    do throws(APIStatus) {
+      try await dispatcher.filters.run(&request)
+    } catch {
+      onDenial(error, "\(info.verb) \(info.group)/\(info.resource)/\(info.subresource)")
+      throw error
+    }
+    return request
+  }
+
+  private func route(_ verb: String, _ target: Target, fieldManager: String = "")
+    async throws(APIStatus) -> Destination
+  {
+    let filtered = try await filter(target.info(verb: verb))
+    switch try dispatcher.routes.route(for: filtered.info) {
+    case .aggregated(let api): return .aggregated(api)
+    case .resource(let resource):
+      let context = RequestContext(
+        user: filtered.user, agent: agent, cause: cause(), fieldManager: fieldManager)
+      return .local(
+        try ResourceEndpoint(filtered.info, of: resource),
+        ResourceRequest(
+          resource: resource, subresource: target.subresource, namespace: target.namespace,
+          name: target.name, context: context))
+    case .nonResource, .resourceMetrics, .unknownGroup: throw .unknownResource
+    }
+  }
+
+  /// - Returns: The resulting object; null for a deletion.
+  private func perform(
+    _ verb: String, _ operation: ResourceOperation, _ target: Target, fieldManager: String = ""
+  ) async throws(APIStatus) -> JSONValue {
+    switch try await route(verb, target, fieldManager: fieldManager) {
+    case .aggregated(let api):
+      let form = try operation.httpForm(fieldManager: fieldManager)
+      return try await dispatcher.handlers.aggregation.send(
+        form.method, target.path(query: form.query), body: form.body, to: api, as: user)
+    case .local(let endpoint, let request):
+      let result = try await dispatcher.handlers.resources.perform(
+        Self.decoded(operation, endpoint, request.resource), endpoint, request)
+      switch result {
+      case .object(let object, _): return try object.value()
+      case .unstored(let value), .scale(let value): return value
+      case .list, .deletion: return .null
+      }
+    }
+  }
+
+  /// Treats an object as decoding would: defaults its kind and version, which list items lack, and
+  /// prunes unknown fields.
+  private static func decoded(
+    _ operation: ResourceOperation, _ endpoint: ResourceEndpoint, _ resource: ResourceInfo
+  ) -> ResourceOperation {
+    func complete(_ object: JSONValue) -> JSONValue {
+      var object = object
+      if object["kind"] == nil { object["kind"] = .string(resource.kind) }
+      if object["apiVersion"] == nil { object["apiVersion"] = .string(resource.apiVersion) }
+      FieldValidation.prune(&object, resource: resource)
+      return object
+    }
+    switch (operation, endpoint) {
+    case (.create(let object), .object), (.create(let object), .review):
+      return .create(complete(object))
+    case (.update(let object, let mayCreate), .object):
+      return .update(complete(object), mayCreate: mayCreate)
+    default: return operation
+    }
+  }
+
+  private static func selection(_ labels: String, _ fields: String, _ resource: ResourceInfo)
+    throws -> ListSelection
+  {
+    var selection = ListSelection()
+    if !labels.isEmpty { selection.labels = try LabelSelector(parsing: labels) }
+    if !fields.isEmpty { selection.fields = try FieldSelector(parsing: fields, resource: resource) }
+    return selection
+  }
+}

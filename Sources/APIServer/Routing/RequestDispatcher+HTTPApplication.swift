@@ -1,0 +1,63 @@
+import HTTPServing
+import KubernetesAPI
+import NIOCore
+import NIOHTTP1
+
+extension RequestDispatcher: HTTPApplication {
+  var indexedHeaders: [String] { [FlowControl.schemaHeader, FlowControl.levelHeader] }
+
+  func accept(_ head: HTTPRequestHead) -> any PendingRequest {
+    AcceptedRequest(APIRequest(head: head, routes: routes), self)
+  }
+
+  func response(to rejection: HTTPRejection) -> HTTPResponse { HTTPResponse(APIStatus(rejection)) }
+}
+
+/// An API request whose head is parsed, as the listener sees it.
+private final class AcceptedRequest: PendingRequest {
+  let policy: RequestPolicy
+  private let head: APIRequest
+  private let dispatcher: RequestDispatcher
+
+  init(_ head: APIRequest, _ dispatcher: RequestDispatcher) {
+    let info = head.info
+    let isLongRunning = info.isLongRunning
+    policy = RequestPolicy(
+      streamsBody: dispatcher.routes.streamsBody(info), isLongRunning: isLongRunning,
+      isShort: !isLongRunning && Self.isForOneObject(info),
+      maximumBodyBytes: info.access == .public ? NonResourceRoute.maximumPublicBodyBytes : .max)
+    self.head = head
+    self.dispatcher = dispatcher
+  }
+
+  private static func isForOneObject(_ info: RequestInfo) -> Bool {
+    switch info.verb {
+    case "get", "create", "update", "patch", "delete": info.isResource
+    default: false
+    }
+  }
+
+  func timeout() -> RequestTimeout {
+    do throws(APIStatus) {
+      return .milliseconds(try RequestDeadline.milliseconds(head.query["timeout"]))
+    } catch {
+      return .invalid(HTTPResponse(error))
+    }
+  }
+
+  func decideEarly(peer: PeerIdentity) -> EarlyDecision {
+    var request = head
+    request.peer = peer
+    return dispatcher.decideEarly(request)
+  }
+
+  func respond(body: ByteBuffer, streamed: StreamedRequest?, peer: PeerIdentity) async
+    -> HTTPResponse
+  {
+    var request = head
+    request.body = body
+    request.streamed = streamed
+    request.peer = peer
+    return await dispatcher.respond(to: request)
+  }
+}
