@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import Foundation
+import LocalCluster
 
 /// Selects the configuration of a cluster on this machine.
 struct ConfigurationOptions: ParsableArguments {
@@ -29,6 +30,15 @@ struct ConfigurationOptions: ParsableArguments {
   func load() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
     let configuration = try ClusterConfiguration.load(path: existingPath ?? Self.fileName)
     return (configuration, TaffrailHome.resolve(configuration))
+  }
+
+  /// Throws if the data directory belongs to `init` or `join`, whose service manages it.
+  func rejectHostDirectory() throws {
+    let home = existingPath == nil ? BuiltInConfiguration.home() : try load().home
+    guard FileManager.default.fileExists(atPath: home.hostFile) else { return }
+    throw OperationError(
+      "\(home.path) belongs to a host created by `taffrail init` or `join`; use its service or "
+        + "`taffrail reset`, or set TAFFRAIL_HOME to another directory")
   }
 
   /// Like `load()`, but returns the built-in configuration if no cluster has been created yet.

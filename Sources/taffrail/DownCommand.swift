@@ -16,6 +16,7 @@ struct DownCommand: AsyncParsableCommand {
   var wipe = false
 
   func run() async throws {
+    try options.rejectHostDirectory()
     let (configuration, home) = try options.loadOrDefault()
     try await ClusterStop(configuration: configuration, home: home).run(wipe: wipe)
   }

@@ -21,6 +21,7 @@ struct UpCommand: AsyncParsableCommand {
   var images: String?
 
   func run() async throws {
+    try options.rejectHostDirectory()
     if options.usesBuiltInConfiguration { try prepareBuiltInConfiguration() }
     let (configuration, home) = try options.load()
     try configuration.checkControllers()
