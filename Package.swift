@@ -123,8 +123,15 @@ let package = Package(
         nioLocks, nioTLS, "TLSCredentials",
       ]),
     .target(
+      name: "APIRegistry",
+      dependencies: [
+        "KubernetesCore", "KubernetesAPI", "JSONDocument", "Keyspace", nio, x509, asn1, crypto,
+        logging,
+      ]),
+    .target(
       name: "APIServer",
       dependencies: [
+        "APIRegistry",
         "HTTPRelay", "HTTPServing", "KubernetesCore", "KubernetesAPI", "JSONDocument",
         "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix, nioSSL, nioHTTP1,
         nioWebSocket, x509, asn1, crypto, cryptoExtras, yams, logging, "TLSCredentials",
@@ -284,6 +291,7 @@ let package = Package(
     .testTarget(
       name: "APIServerTests",
       dependencies: [
+        "APIRegistry",
         "HTTPServing",
         "APIServer", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesAPI",
         "JSONDocument", "KubernetesClient", "SeededRuns", "CZlib", "HTTPRelay", nio, nioPosix,

@@ -55,7 +55,8 @@ public final class APIServer: Sendable {
     do {
       let authorizer = Authorizer(store: store, logger: logger)
       let registry = Registry(
-        store: store, configuration: settings, loops: group, access: authorizer, logger: logger)
+        store: store, configuration: settings, loops: group, access: authorizer,
+        webhooks: WebhookCaller(group: group), logger: logger)
       let limiter = RequestLimiter(
         reading: .init(places: max(1, configuration.maximumRequestsInFlight)),
         mutating: .init(places: max(1, configuration.maximumMutatingInFlight)),

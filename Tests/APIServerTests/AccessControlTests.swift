@@ -6,6 +6,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Who may do what, asked over HTTPS.

@@ -1,6 +1,7 @@
 import JSONDocument
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 @Suite struct AccessPolicyTests {
@@ -191,7 +192,7 @@ import Testing
     let roles = objects.filter { $0["kind"] == "ClusterRole" }
     #expect(Set(roles.map(\.name)).count == roles.count)
     for binding in objects where binding["roleRef"] != nil {
-      let reference = AccessPolicy.role(of: binding)
+      let reference = RoleReference(binding: binding)
       let isThere = objects.contains {
         $0["kind"]?.stringValue == reference.kind && $0.name == reference.name
           && $0.namespace == reference.namespace

@@ -4,6 +4,7 @@ import JSONDocument
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 @Suite struct AccessTests {

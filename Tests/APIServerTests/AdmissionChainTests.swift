@@ -5,6 +5,7 @@ import NIOHTTP1
 import Synchronization
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// The order of admission plugins, their resolution per resource, and the pod template cache.

@@ -3,6 +3,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What webhooks are shown of a write, and what becomes of what they change.

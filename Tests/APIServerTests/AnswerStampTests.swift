@@ -4,6 +4,7 @@ import NIOHPACK
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import HTTPServing
 

@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Autoscalers in `autoscaling/v1`, which has some of what they say in annotations.

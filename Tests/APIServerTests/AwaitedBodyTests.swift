@@ -4,6 +4,7 @@ import NIOHTTP1
 import NIOHTTP2
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import HTTPServing
 

@@ -3,6 +3,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 @Suite struct BoundPolicyTests {

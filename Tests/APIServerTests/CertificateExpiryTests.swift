@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import ClusterConfiguration
 

@@ -4,6 +4,7 @@ import SwiftASN1
 import Testing
 import X509
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What people read when a webhook's certificate is wrong.

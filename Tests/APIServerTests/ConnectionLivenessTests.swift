@@ -3,6 +3,7 @@ import NIOEmbedded
 import NIOHTTP2
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import HTTPServing
 

@@ -2,6 +2,7 @@ import NIOCore
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import HTTPServing
 

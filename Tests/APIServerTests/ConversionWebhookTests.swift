@@ -5,6 +5,7 @@ import NIOHTTP1
 import Synchronization
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Definitions whose versions differ, and a webhook that knows how.

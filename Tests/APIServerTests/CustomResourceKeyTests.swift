@@ -5,6 +5,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// A CRD's storage keys overlap those of no other resource.

@@ -4,6 +4,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Webhooks and policies that ask for another version than the one that is written.

@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What a cluster can't do without comes back, and which ranges Services' addresses come from.

@@ -1,6 +1,7 @@
 import SeededRuns
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import HTTPServing
 

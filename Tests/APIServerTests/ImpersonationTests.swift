@@ -3,6 +3,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Acting as others, above all by the rights of constrained impersonation.

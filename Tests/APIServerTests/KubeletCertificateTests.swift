@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// By what kubelets are trusted.

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 @Suite struct ListPiecesTests {

@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Who is said to manage what, beside server-side apply.

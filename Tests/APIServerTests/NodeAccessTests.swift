@@ -6,6 +6,7 @@ import SwiftASN1
 import Testing
 import X509
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// The Node authorizer and the NodeRestriction admission plugin, as the node `one` meets them.

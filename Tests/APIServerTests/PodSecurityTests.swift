@@ -1,6 +1,7 @@
 import JSONDocument
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What the security levels of namespaces forbid.

@@ -5,6 +5,7 @@ import NIOHTTP1
 import NIOWebSocket
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 struct PodStreamTests {

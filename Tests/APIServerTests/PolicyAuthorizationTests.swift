@@ -3,6 +3,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// The permissions that admission policies need, and the resources that they and webhooks skip.

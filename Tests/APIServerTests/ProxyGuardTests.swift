@@ -3,6 +3,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// The limits on where a proxied request goes and on the credentials that it carries.

@@ -5,6 +5,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Requests that are passed on to pods, services and nodes.

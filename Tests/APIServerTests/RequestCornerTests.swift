@@ -3,6 +3,7 @@ import KubernetesAPI
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What requests ask for in ways that few clients use.
@@ -106,7 +107,7 @@ import Testing
     ("system:serviceaccount::a", false), ("system:serviceaccount:n:a:b", false), ("a", false),
   ])
   func usersThatAreServiceAccounts(user: String, isAccount: Bool) {
-    #expect((Impersonation.serviceAccount(user) != nil) == isAccount)
+    #expect((ServiceAccountIdentity.account(ofUser: user) != nil) == isAccount)
   }
 
   @Test(arguments: [

@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What nodes and pods use, as their kubelets measure it.

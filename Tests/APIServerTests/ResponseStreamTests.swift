@@ -4,6 +4,7 @@ import NIOEmbedded
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import HTTPServing
 

@@ -5,6 +5,7 @@ import NIOHTTP1
 import Synchronization
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Walks the route table, so that a new route is covered without a change here.

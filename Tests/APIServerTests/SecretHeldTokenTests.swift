@@ -3,6 +3,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Tokens that upstream's controller manager wrote into Secrets.

@@ -3,6 +3,7 @@ import Keyspace
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What Services are given, and what becomes of it when they change.

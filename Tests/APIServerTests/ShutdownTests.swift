@@ -1,6 +1,7 @@
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// A server that stops while clients work with it, as in a rolling restart.

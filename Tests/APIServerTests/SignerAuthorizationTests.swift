@@ -5,6 +5,7 @@ import SwiftASN1
 import Testing
 import X509
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// The admission checks of CertificateSigningRequests.

@@ -2,6 +2,7 @@ import JSONDocument
 import Keyspace
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Answers that commit nothing must not rest on a replica that is behind.

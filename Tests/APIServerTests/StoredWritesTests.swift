@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// What writes leave behind, whose fields these are, and what is no write at all.

@@ -3,6 +3,7 @@ import JSONDocument
 import KubernetesAPI
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// The boundary between the generic operations and the resource strategies.
@@ -12,7 +13,7 @@ import Testing
 
   @Test func genericOperationsNameNoKind() throws {
     let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appendingPathComponent("../../Sources/APIServer/Registry").standardized
+      .appendingPathComponent("../../Sources/APIRegistry/Operations").standardized
     var names: Set<String> = []
     for info in Catalogue.shared.resources {
       let plural = info.kind + info.resource.dropFirst(info.kind.count)
@@ -22,8 +23,10 @@ import Testing
         "== .\(member)", "(.\(member)", "\(info.kind)Strategy",
       ])
     }
-    for operation in ["Create", "Update", "UpdatePreparation", "Patch", "Apply", "Read", "Delete"] {
-      let file = directory.appendingPathComponent("Registry+\(operation).swift")
+    let files = try FileManager.default.contentsOfDirectory(
+      at: directory, includingPropertiesForKeys: nil)
+    #expect(files.contains { $0.lastPathComponent == "Registry+Create.swift" })
+    for file in files + [directory.appendingPathComponent("../Watch/Registry+Watch.swift")] {
       let text = try String(contentsOf: file, encoding: .utf8)
       #expect(names.filter { text.contains($0) } == [], "\(file.lastPathComponent)")
     }

@@ -5,6 +5,7 @@ import NIOPosix
 import Synchronization
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 @Suite struct WatchPacerTests {

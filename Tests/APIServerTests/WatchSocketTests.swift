@@ -2,6 +2,7 @@ import JSONDocument
 import NIOHTTP1
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 /// Watches of pages in browsers, which take messages instead of a body that does not end.

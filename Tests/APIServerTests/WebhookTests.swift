@@ -5,6 +5,7 @@ import NIOHTTP1
 import NIOPosix
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 
 @Suite struct WebhookTests {

@@ -45,15 +45,6 @@ enum Impersonation {
       + "Extra:map[string][]string\(extra.isEmpty ? "(nil)" : "{\(members)}")}"
   }
 
-  static func serviceAccount(_ user: String) -> (namespace: String, name: String)? {
-    let parts = user.split(separator: ":", omittingEmptySubsequences: false)
-    guard parts.count == 4, parts[0] == "system", parts[1] == "serviceaccount",
-      NameRules.dns1123Label(String(parts[2])).isEmpty,
-      NameRules.dns1123Subdomain(String(parts[3])).isEmpty
-    else { return nil }
-    return (String(parts[2]), String(parts[3]))
-  }
-
   /// The node that a user's name speaks of.
   static func node(_ user: String) -> String? {
     guard user.hasPrefix(NodeIdentity.prefix) else { return nil }
@@ -78,14 +69,14 @@ enum Impersonation {
       switch self {
       case .associatedNode:
         guard isNameOnly, let own = Impersonation.node(asked.name) else { return false }
-        return Impersonation.serviceAccount(caller.name) != nil
+        return ServiceAccountIdentity.account(ofUser: caller.name) != nil
           && caller.extra["authentication.kubernetes.io/node-name"] == [own]
       case .arbitraryNode: return isNameOnly && Impersonation.node(asked.name) != nil
       case .serviceAccount:
-        return isNameOnly && Impersonation.serviceAccount(asked.name) != nil
+        return isNameOnly && ServiceAccountIdentity.account(ofUser: asked.name) != nil
       case .userInfo:
         return Impersonation.node(asked.name) == nil
-          && Impersonation.serviceAccount(asked.name) == nil
+          && ServiceAccountIdentity.account(ofUser: asked.name) == nil
       case .unconstrained: return true
       }
     }
@@ -96,7 +87,7 @@ enum Impersonation {
       if self != .unconstrained, Impersonation.node(asked.name) != nil {
         user.groups = [NodeIdentity.group]
       }
-      if asked.groups.isEmpty, let account = Impersonation.serviceAccount(asked.name) {
+      if asked.groups.isEmpty, let account = ServiceAccountIdentity.account(ofUser: asked.name) {
         user.groups = ["system:serviceaccounts", "system:serviceaccounts:\(account.namespace)"]
       }
       let strangers = "system:unauthenticated"
@@ -113,7 +104,7 @@ extension UserInfo {
   /// Creates the identity of a control plane component, with the groups that authentication gives a
   /// client of that name.
   public init(component name: String) {
-    let accountGroups = Impersonation.serviceAccount(name).map {
+    let accountGroups = ServiceAccountIdentity.account(ofUser: name).map {
       ["system:serviceaccounts", "system:serviceaccounts:\($0.namespace)"]
     }
     self.init(name: name, groups: (accountGroups ?? []) + ["system:authenticated"])

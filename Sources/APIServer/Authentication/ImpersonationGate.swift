@@ -59,7 +59,7 @@ final class ImpersonationGate: Sendable {
       question.resource = "nodes"
       // Whoever may be the node it runs on may be that wherever it runs.
       question.name = mode == .associatedNode ? "*" : node
-    } else if let account = Impersonation.serviceAccount(name) {
+    } else if let account = ServiceAccountIdentity.account(ofUser: name) {
       question.resource = "serviceaccounts"
       question.namespace = account.namespace
       question.name = account.name

@@ -2,18 +2,6 @@ import JSONDocument
 
 /// All roles and bindings of a cluster in the form in which they are asked: by who asks. Pure.
 struct AccessPolicy: Sendable {
-  /// Where a role is.
-  struct RoleReference: Sendable, Hashable {
-    /// Role or ClusterRole.
-    var kind: String
-    /// Empty for cluster roles.
-    var namespace: String
-    var name: String
-
-    /// What upstream says of a role that a binding names and that is not there.
-    var missing: String { "\(kind.lowercased()).rbac.authorization.k8s.io \"\(name)\" not found" }
-  }
-
   enum Subject: Sendable, Hashable {
     case user(String)
     case group(String)
@@ -56,7 +44,7 @@ struct AccessPolicy: Sendable {
   /// Bindings are added after the roles.
   mutating func add(binding value: JSONValue) {
     let namespace = value.namespace
-    let role = Self.role(of: value)
+    let role = RoleReference(binding: value)
     for subject in value["subjects"]?.arrayValue ?? [] {
       guard let (key, text) = Self.subject(subject, bindingNamespace: namespace) else { continue }
       let grant = Grant(
@@ -68,15 +56,6 @@ struct AccessPolicy: Sendable {
         grants[namespace, default: [:]][key, default: []].append(grant)
       }
     }
-  }
-
-  /// The role that a binding binds.
-  static func role(of binding: JSONValue) -> RoleReference {
-    let reference = binding["roleRef"]
-    let kind = reference?["kind"]?.stringValue ?? ""
-    return RoleReference(
-      kind: kind, namespace: kind == "ClusterRole" ? "" : binding.namespace,
-      name: reference?["name"]?.stringValue ?? "")
   }
 
   private static func subject(_ value: JSONValue, bindingNamespace: String) -> (Subject, String)? {

@@ -6,7 +6,7 @@ import Synchronization
 
 /// Decides who may do what: administrators everything, nodes what concerns them, all others what
 /// the roles in the store say. The roles are compiled anew when one of them changes.
-final class Authorizer: Sendable {
+final class Authorizer: RequestAuthorizer {
   private struct State {
     var policy: AccessPolicy?
     /// Counts changes, so that a policy compiled from an older state is not kept.
@@ -98,7 +98,7 @@ final class Authorizer: Sendable {
   }
 
   /// `nil` where there is no such role.
-  func rules(of role: AccessPolicy.RoleReference) -> [PolicyRule]? {
+  func rules(of role: RoleReference) -> [PolicyRule]? {
     currentPolicy().rules(of: role)
   }
 

@@ -10,9 +10,7 @@ struct Bootstrap: Sendable {
   let configuration: APIServerConfiguration
   let logger: Logger
 
-  static let context = RequestContext(
-    user: UserInfo(name: "system:apiserver", groups: ["system:masters"]),
-    agent: "kube-apiserver")
+  static let context = RequestContext.system
 
   /// Tries until all is there, or until cancelled; returns whether it is.
   func makeObjects() async -> Bool {

@@ -44,23 +44,6 @@ struct MediaType: Sendable, Hashable {
   private var isWildcard: Bool { type.utf8.last == UInt8(ascii: "*") }
 }
 
-extension String {
-  /// Without blanks and tabs at both ends.
-  var trimmed: String { Substring(self).trimmed }
-  /// Whether Go's parser of booleans takes it for true.
-  var isTrueToGo: Bool { ["1", "t", "T", "true", "TRUE", "True"].contains(self) }
-}
-
-extension Substring {
-  var trimmed: String {
-    func isBlank(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
-    guard let first = utf8.firstIndex(where: { !isBlank($0) }),
-      let last = utf8.lastIndex(where: { !isBlank($0) })
-    else { return "" }
-    return String(self[first...last])
-  }
-}
-
 /// In which form objects are answered.
 struct Representation: Sendable, Hashable {
   enum Format: Sendable { case json, yaml, protobuf }

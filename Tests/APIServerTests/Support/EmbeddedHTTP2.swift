@@ -7,6 +7,7 @@ import NIOHTTP2
 import NIOPosix
 import Testing
 
+@testable import APIRegistry
 @testable import APIServer
 @testable import HTTPServing
 

@@ -1,0 +1,15 @@
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+
+extension Registry {
+  /// The bytes of a stored object in the version that was asked for.
+  package func servedBytes(_ entry: Entry, _ info: ResourceInfo) -> [UInt8] {
+    guard let custom = info.custom,
+      entry.modRevision <= custom.schemaRevision || info.gvr != info.storageGVR,
+      var object = try? JSONValue(parsing: entry.value)
+    else { return entry.value }
+    custom.convert(&object, isStored: false)
+    return ObjectCodec.encode(object).bytes(at: entry.modRevision)
+  }
+}

@@ -1,0 +1,210 @@
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+
+// The path of a create: defaulting, mutating admission, preparation by the strategy, validation,
+// validating admission, commit.
+extension Registry {
+  /// Creates an object.
+  ///
+  /// - Parameters:
+  ///   - isApply: the request is a server-side apply, so the user needs `create` as well.
+  ///   - isUpdate: the request is a PUT, so the user needs `create` as well.
+  /// - Returns: the object as stored, with its uid and resourceVersion.
+  /// - Throws: 409 if the name is taken, 422 if the object is invalid, 403 if admission denies it.
+  public func create(
+    _ info: ResourceInfo, namespace: String?, object: JSONValue, context: RequestContext,
+    isApply: Bool = false, isUpdate: Bool = false
+  ) async throws(APIStatus) -> StoredObject {
+    var object = object
+    try checkType(of: object, info)
+    try checkNamespace(of: &object, info, requested: namespace)
+    var write = WriteRequest(
+      registry: self, info: info, strategy: info.strategy, context: context, requestName: "")
+    write.strategy.assignName(to: &object)
+    uniteOwners(of: &object, context)
+    let new = try await admitted(object, namespace: namespace, write, isApply: isApply)
+    let isCreateOnUpdate = isApply || isUpdate
+    if isCreateOnUpdate { write.requestName = new.object.name }
+    try write.strategy.authorize(new.object, write)
+    let prefix = new.object.name.isEmpty ? new.object.shownName : ""
+    for attempt in 0..<8 {
+      var candidate = new
+      if !prefix.isEmpty {
+        candidate.subject.name = Identifier.name(prefix: prefix)
+        candidate.object.set(.string(candidate.subject.name), at: "metadata", "name")
+      }
+      do throws(APIStatus) {
+        return try await store(
+          candidate, namespace: namespace, write, isCreateOnUpdate: isCreateOnUpdate)
+      } catch {
+        let isCollision = error.reason == "AlreadyExists" && error.name == candidate.object.name
+        // The CRD of a custom resource changed or was removed.
+        let isOvertaken = info.custom != nil && error.reason == "Conflict"
+        guard attempt < 7, isOvertaken || isCollision && !prefix.isEmpty else { throw error }
+      }
+    }
+    throw .internalError("cannot generate a unique name; try again")
+  }
+
+  /// A new object after mutating admission, without the fields that the server assigns.
+  private struct AdmittedObject {
+    var object: JSONValue
+    /// The object before admission, with its defaults.
+    var defaulted: JSONValue
+    var managedFields: JSONValue?
+    var cachedSpec: CachedSpec?
+    var subject: AdmissionSubject
+  }
+
+  /// Applies defaults and mutating admission.
+  private func admitted(
+    _ object: JSONValue, namespace: String?, _ write: WriteRequest, isApply: Bool
+  ) async throws(APIStatus) -> AdmittedObject {
+    var object = object
+    var subject = AdmissionSubject(.create, write.info, name: object.name, namespace: namespace)
+    let sent = object.at("metadata", "managedFields")
+    object.dropSystemMetadata()
+    let cachedSpec = write.strategy.cachedSpec(of: object, in: self)
+    subject.podTemplate = cachedSpec
+    applyDefaults(to: &object, write.info, cachedSpec)
+    var managedFields =
+      isApply ? sent : managedFieldsOfCreation(object, sent: sent, write, cachedSpec)
+    let defaulted = object
+    let mutators = try mutators(of: subject)
+    if mutators != nil { object.set(managedFields, at: "metadata", "managedFields") }
+    try await mutate(&object, old: nil, subject, by: mutators, write.context) {
+      (object: inout JSONValue) throws(APIStatus) in
+      try self.checkNamespace(of: &object, write.info, requested: namespace)
+    }
+    if mutators != nil {
+      try checkNamespace(of: &object, write.info, requested: namespace)
+      managedFields = object.at("metadata", "managedFields")
+      object.dropSystemMetadata()
+      uniteOwners(of: &object, write.context, isAfterAdmission: true)
+    }
+    return AdmittedObject(
+      object: object, defaulted: defaulted, managedFields: managedFields,
+      cachedSpec: cachedSpec?.applies(to: object) == true ? cachedSpec : nil, subject: subject)
+  }
+
+  /// Prepares, validates and commits an admitted object that has its final name.
+  private func store(
+    _ new: AdmittedObject, namespace: String?, _ write: WriteRequest, isCreateOnUpdate: Bool
+  ) async throws(APIStatus) -> StoredObject {
+    var object = new.object
+    prepareForCreate(&object, defaulted: new.defaulted, new.cachedSpec, write)
+    object.set(new.managedFields, at: "metadata", "managedFields")
+    let allocated = try await write.strategy.allocator?.allocate(
+      for: &object, old: nil, dryRun: write.context.dryRun, in: self)
+
+    let isSpecValid = new.cachedSpec?.isValid(&object) ?? false
+    try await validate(object, write, isSpecValid: isSpecValid)
+    let warnings =
+      (isSpecValid ? new.cachedSpec?.warnings(forValid: object) : nil)
+      ?? write.strategy.warnings(for: object, old: nil)
+    for warning in warnings { write.context.warnings.add(warning) }
+
+    var subject = new.subject
+    subject.name = object.name
+    if isCreateOnUpdate { try authorizeCreateOnUpdate(subject, write.context.user) }
+    try await validateAdmission(object, old: nil, subject, write.context)
+    write.strategy.prepareForStorage(&object)
+    if !isSpecValid, warnings.isEmpty { new.cachedSpec?.noteValid(object) }
+
+    let key = key(write.info, namespace: namespace, name: object.name)
+    var plan = WritePlan(
+      key: key, object: object, compares: [Compare(key: key, revision: 0)], verb: "create",
+      admission: admissionCommit(object, old: nil, subject, write.context),
+      allocated: allocated ?? [],
+      carriesResourceVersion: Revision(object.resourceVersion) ?? 0 != 0)
+    try write.strategy.extend(&plan, write)
+    plan.object = try await storedForm(object, write.info)
+    let stored = try await commit(
+      &plan, write.info, allocator: write.strategy.allocator, old: nil, write.context)
+    return try await shown(stored, write.info)
+  }
+
+  /// Creates all of the server's own objects or none, in one transaction and without admission.
+  package func createAll(
+    _ objects: [(info: ResourceInfo, object: JSONValue)], context: RequestContext
+  ) async throws(APIStatus) {
+    var compares: [Compare] = []
+    var mutations: [Mutation] = []
+    var targets: [Key: (resource: GroupVersionResource, name: String)] = [:]
+    for (info, object) in objects {
+      let write = WriteRequest(
+        registry: self, info: info, strategy: info.strategy, context: context, requestName: "")
+      var object = object
+      object.dropSystemMetadata()
+      applyDefaults(to: &object, info, nil)
+      let managedFields = managedFieldsOfCreation(object, sent: nil, write, nil)
+      prepareForCreate(&object, defaulted: nil, nil, write)
+      object.set(managedFields, at: "metadata", "managedFields")
+      try await validate(object, write)
+      let key = key(info, namespace: object.namespace, name: object.name)
+      let encoded = ObjectCodec.encode(storageForm(object, info))
+      targets[key] = (info.gvr, object.name)
+      compares.append(Compare(key: key, revision: 0))
+      mutations.append(
+        .put(key: key, value: encoded.bytes, revisionOffset: encoded.revisionOffset))
+    }
+    let result = try await commit(
+      transaction(compares: compares, mutations: mutations, context: context, verb: "create"))
+    if case .conflict(let key, _) = result {
+      let target = targets[key] ?? (GroupVersionResource(resource: ""), key.description)
+      throw .conflict(target.resource, name: target.name, APIStatus.modified)
+    }
+  }
+
+  /// Applies the defaults that kube-apiserver applies while decoding.
+  private func applyDefaults(
+    to object: inout JSONValue, _ info: ResourceInfo, _ cachedSpec: CachedSpec?
+  ) {
+    let complete = cachedSpec?[\.complete]
+    if let complete { object["spec"] = complete }
+    Defaulting.apply(to: &object, resource: info, stored: complete.map { ["spec": $0] })
+    if complete == nil { cachedSpec?[\.complete] = object["spec"] }
+  }
+
+  /// Assigns system metadata, clears the status and runs the strategy around defaulting.
+  ///
+  /// - Parameter defaulted: An earlier state with its defaults; shared subtrees are skipped.
+  private func prepareForCreate(
+    _ object: inout JSONValue, defaulted: JSONValue?, _ cachedSpec: CachedSpec?,
+    _ write: WriteRequest
+  ) {
+    let (strategy, traits) = (write.strategy, write.strategy.traits)
+    object.editMetadata { metadata in
+      metadata["uid"] = .string(Identifier.uuid())
+      if traits.contains(.initializesGeneration) { metadata["generation"] = 1 }
+      metadata["creationTimestamp"] = .string(WallClock.now())
+    }
+    if write.info.subresource("status") != nil, !traits.contains(.keepsStatusOnCreate) {
+      object["status"] = nil
+    }
+    let admittedSpec = cachedSpec == nil ? nil : object["spec"]
+    if let admittedSpec, let spec = cachedSpec?.preparedSpec(for: admittedSpec) {
+      object["spec"] = spec
+      Defaulting.apply(to: &object, resource: write.info, stored: object)
+    } else {
+      object.nullify(emptyLists: strategy.nullableLists)
+      strategy.prepareForCreate(&object, write.context)
+      DisabledFields.drop(strategy.disabledFields, from: &object, old: nil)
+      Defaulting.apply(to: &object, resource: write.info, stored: defaulted)
+      if let admittedSpec { cachedSpec?.notePrepared(object, admitted: admittedSpec) }
+    }
+    strategy.completeCreate(&object, cachedSpec: cachedSpec, write.context)
+  }
+
+  /// Returns the object in the storage version of its resource, without a conversion webhook.
+  func storageForm(_ object: JSONValue, _ info: ResourceInfo) -> JSONValue {
+    var object = object
+    if let custom = info.custom {
+      if info.gvr != info.storageGVR { custom.convert(&object, isStored: true) }
+      return object
+    }
+    Conversion.convert(&object, from: info.gvr, to: info.storageGVR)
+    return object
+  }
+}

@@ -1,0 +1,57 @@
+import Keyspace
+import KubernetesAPI
+
+/// What a call says about its maker and about how it is to be done.
+public struct RequestContext: Sendable {
+  /// What happens to fields that the catalogue does not know.
+  public enum FieldValidationMode: String, Sendable {
+    case strict = "Strict"
+    case warn = "Warn"
+    case ignore = "Ignore"
+  }
+
+  public var user: UserInfo
+  /// The authenticated user that acts as `user`; empty where nobody does.
+  public var impersonator: String
+  /// The client's User-Agent.
+  public var agent: String
+  /// The revision that this call reacts to; 0 where it begins a chain.
+  public var cause: Revision
+  public var dryRun: Bool
+  public var fieldValidation: FieldValidationMode
+  /// Whether the caller has said so.
+  public var isFieldValidationAsked = false
+  public var fieldManager: String
+  /// Whether this write is part of what was admitted as a whole, such as an eviction: nobody is asked again,
+  /// and nobody owns what it sets.
+  package var isPartOfAdmitted = false
+  /// What the text of a patch says twice.
+  public var patchProblems = TextProblems()
+  /// Filled while the call runs; an HTTP answer carries them as Warning headers.
+  public var warnings: WarningCollector
+
+  public init(
+    user: UserInfo, impersonator: String = "", agent: String = "", cause: Revision = 0,
+    dryRun: Bool = false, fieldValidation: FieldValidationMode = .ignore,
+    fieldManager: String = ""
+  ) {
+    self.user = user
+    self.impersonator = impersonator
+    self.agent = agent
+    self.cause = cause
+    self.dryRun = dryRun
+    self.fieldValidation = fieldValidation
+    self.fieldManager = fieldManager
+    warnings = WarningCollector()
+  }
+
+  /// The context of the server's own writes.
+  package static let system: RequestContext = RequestContext(
+    user: UserInfo(name: "system:apiserver", groups: ["system:masters"]), agent: "kube-apiserver")
+
+  func provenance(verb: String, subresource: String) -> Provenance {
+    Provenance(
+      user: user.name, impersonator: impersonator, agent: agent, verb: verb,
+      subresource: subresource, cause: cause)
+  }
+}
