@@ -129,8 +129,14 @@ let package = Package(
         logging,
       ]),
     .target(
+      name: "Admission",
+      dependencies: [
+        "APIRegistry", "JSONDocument", "Keyspace", "KubernetesAPI", x509, asn1, logging,
+      ]),
+    .target(
       name: "APIServer",
       dependencies: [
+        "Admission",
         "APIRegistry",
         "HTTPRelay", "HTTPServing", "KubernetesCore", "KubernetesAPI", "JSONDocument",
         "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix, nioSSL, nioHTTP1,
@@ -291,6 +297,7 @@ let package = Package(
     .testTarget(
       name: "APIServerTests",
       dependencies: [
+        "Admission",
         "APIRegistry",
         "HTTPServing",
         "APIServer", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesAPI",

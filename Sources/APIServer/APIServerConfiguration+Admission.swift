@@ -1,3 +1,5 @@
+import Admission
+
 extension APIServerConfiguration {
   /// The names of the admission plugins that this server runs, in order.
   public static var admissionPluginNames: [String] { AdmissionPlugins.names }

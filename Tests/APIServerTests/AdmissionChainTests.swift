@@ -7,6 +7,7 @@ import Testing
 
 @testable import APIRegistry
 @testable import APIServer
+@testable import Admission
 
 /// The order of admission plugins, their resolution per resource, and the pod template cache.
 @Suite struct AdmissionChainTests {

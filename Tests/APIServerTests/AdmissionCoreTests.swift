@@ -4,6 +4,7 @@ import Testing
 
 @testable import APIRegistry
 @testable import APIServer
+@testable import Admission
 @testable import HTTPServing
 
 @Suite struct AdmissionCoreTests {

@@ -3,6 +3,7 @@ import Testing
 
 @testable import APIRegistry
 @testable import APIServer
+@testable import Admission
 
 @Suite struct MountableSecretsTests {
   private static let account: JSONValue = [

@@ -8,6 +8,7 @@ import X509
 
 @testable import APIRegistry
 @testable import APIServer
+@testable import Admission
 
 /// The Node authorizer and the NodeRestriction admission plugin, as the node `one` meets them.
 @Suite struct NodeAccessTests {

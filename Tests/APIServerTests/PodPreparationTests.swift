@@ -5,6 +5,7 @@ import Testing
 
 @testable import APIRegistry
 @testable import APIServer
+@testable import Admission
 
 /// What the server makes of pods, and of the pods of workloads.
 @Suite struct PodPreparationTests {

@@ -3,6 +3,7 @@ import Testing
 
 @testable import APIRegistry
 @testable import APIServer
+@testable import Admission
 
 /// What the security levels of namespaces forbid.
 @Suite struct PodSecurityTests {

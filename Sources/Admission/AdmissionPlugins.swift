@@ -1,0 +1,51 @@
+import APIRegistry
+
+/// The built-in admission plugins.
+package enum AdmissionPlugins {
+  /// Returns new instances of all plugins. Each phase runs its plugins in this order.
+  package static func ordered(tolerations: DefaultTolerations = DefaultTolerations())
+    -> [any AdmissionStage]
+  {
+    [
+      NamespaceLifecyclePlugin(),
+      LimitRangerPlugin(),
+      PodTemplateCache([
+        ServiceAccountPlugin(),
+        PriorityPlugin(),
+        DefaultTolerationSecondsPlugin(tolerations),
+        RuntimeClassPlugin(),
+      ]),
+      PodTopologyLabelsPlugin(),
+      NodeRestrictionPlugin(),
+      TaintNodesByConditionPlugin(),
+      StorageObjectInUseProtectionPlugin(),
+      DefaultStorageClassPlugin(),
+      DefaultIngressClassPlugin(),
+      PersistentVolumeClaimResizePlugin(),
+      NodeDeclaredFeatureValidatorPlugin(),
+      PodResizeValidatorPlugin(),
+      CertificateApprovalPlugin(),
+      CertificateSigningPlugin(),
+      CertificateSubjectRestrictionPlugin(),
+      PodSecurityPlugin(),
+      // Add new plugins above: policies and webhooks must see the result of all built-in plugins.
+      MutatingAdmissionPolicyPlugin(),
+      MutatingAdmissionWebhookPlugin(),
+      ValidatingAdmissionPolicyPlugin(),
+      ValidatingAdmissionWebhookPlugin(),
+      ResourceQuotaPlugin(),
+    ]
+  }
+
+  /// The names of all plugins, in order.
+  package static let names: [String] = AdmissionChain.plugins(in: ordered()).map { $0.name }
+
+  /// The kube-apiserver plugins that Taffrail lacks. Disabling one is accepted and has no effect.
+  package static let upstreamOnlyNames: Set<String> = [
+    "AlwaysAdmit", "AlwaysDeny", "AlwaysPullImages", "ClusterTrustBundleAttest",
+    "DenyServiceExternalIPs", "EventRateLimit", "ExtendedResourceToleration", "ImagePolicyWebhook",
+    "JobValidation", "LimitPodHardAntiAffinityTopology", "NamespaceAutoProvision",
+    "NamespaceExists", "OwnerReferencesPermissionEnforcement", "PodGroupProtection",
+    "PodGroupWorkloadExists", "PodNodeSelector", "PodTolerationRestriction",
+  ]
+}

@@ -1,0 +1,22 @@
+import APIRegistry
+import JSONDocument
+import KubernetesAPI
+
+/// Sets the default IngressClass on an Ingress that names none.
+final class DefaultIngressClassPlugin: MutatingAdmission {
+  let name: String = "DefaultIngressClass"
+
+  func mutates(_ target: AdmissionTarget) -> Bool {
+    target.matches(.create, "ingresses.networking.k8s.io")
+  }
+
+  func mutate(_ ingress: inout JSONValue, _ request: AdmissionRequest) {
+    guard ingress.at("spec", "ingressClassName")?.isNull ?? true,
+      ingress.annotations["kubernetes.io/ingress.class"] == nil,
+      let name = request.cluster.defaultClass(
+        "ingressclasses", group: "networking.k8s.io",
+        annotations: ["ingressclass.kubernetes.io/is-default-class"])
+    else { return }
+    ingress.set(.string(name), at: "spec", "ingressClassName")
+  }
+}

@@ -1,0 +1,25 @@
+import APIRegistry
+import JSONDocument
+import KubernetesAPI
+
+/// Sets the default StorageClass on a claim that names none.
+final class DefaultStorageClassPlugin: MutatingAdmission {
+  let name: String = "DefaultStorageClass"
+
+  func mutates(_ target: AdmissionTarget) -> Bool {
+    target.matches(.create, "persistentvolumeclaims")
+  }
+
+  func mutate(_ claim: inout JSONValue, _ request: AdmissionRequest) {
+    guard claim.at("spec", "storageClassName")?.isNull ?? true,
+      claim.annotations["volume.beta.kubernetes.io/storage-class"] == nil,
+      let name = request.cluster.defaultClass(
+        "storageclasses", group: "storage.k8s.io",
+        annotations: [
+          "storageclass.kubernetes.io/is-default-class",
+          "storageclass.beta.kubernetes.io/is-default-class",
+        ])
+    else { return }
+    claim.set(.string(name), at: "spec", "storageClassName")
+  }
+}

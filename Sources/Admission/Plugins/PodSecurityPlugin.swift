@@ -1,0 +1,134 @@
+import APIRegistry
+import JSONDocument
+import Keyspace
+import KubernetesAPI
+
+/// Enforces a namespace's Pod Security level on pods, and warns about workloads and level changes.
+final class PodSecurityPlugin: ValidatingAdmission {
+  let name: String = "PodSecurity"
+
+  private static let securityPrefix: [UInt8] = Array(SecurityLevel.prefix.utf8)
+  /// The number of existing pods checked when a namespace's level changes; upstream's default.
+  private static let maximumCheckedPods: Int = 3000
+  /// Pod subresources that cannot make a pod less secure.
+  private static let ignoredSubresources: Set<String> = ["status", "binding", "eviction"]
+
+  func validates(_ target: AdmissionTarget) -> Bool {
+    guard target.isCreateOrUpdate else { return false }
+    if target.groupResource == "pods" { return !Self.ignoredSubresources.contains(target.subresource) }
+    return target.subresource.isEmpty
+      && (target.groupResource == "namespaces"
+        || PodSecurity.templatePath(group: target.group, resource: target.resource) != nil)
+  }
+
+  func validate(_ object: JSONValue, _ request: AdmissionRequest) throws(APIStatus) {
+    let info = request.resource
+    if info.groupResource == "namespaces" {
+      return try checkNamespaceLevels(object, old: request.oldObject, request)
+    }
+    guard let labels = securityLabels(request) else { return }
+    if info.groupResource == "pods" {
+      if let old = request.oldObject, !PodSecurity.isSignificant(new: object, old: old) { return }
+      try checkPod(object, labels, request)
+    } else if let path = PodSecurity.templatePath(group: info.group, resource: info.resource),
+      let template = object.at(path: path)
+    {
+      warn(about: template, level: SecurityPolicy(labels: labels).warned, request)
+    }
+  }
+
+  private func checkPod(
+    _ pod: JSONValue, _ labels: [String: String], _ request: AdmissionRequest
+  ) throws(APIStatus) {
+    let policy = SecurityPolicy(labels: labels)
+    let enforced = policy.enforced
+    let violations = PodSecurity.violations(
+      metadata: pod["metadata"], spec: pod["spec"], level: enforced)
+    if let text = PodSecurity.text(violations, level: enforced) {
+      throw request.forbidden(pod.name, "violates \(text)")
+    }
+    if policy.warned != enforced { warn(about: pod, level: policy.warned, request) }
+  }
+
+  private func warn(about pod: JSONValue, level: SecurityLevel, _ request: AdmissionRequest) {
+    let violations = PodSecurity.violations(
+      metadata: pod["metadata"], spec: pod["spec"], level: level)
+    if let text = PodSecurity.text(violations, level: level) {
+      request.warn("would violate \(text)")
+    }
+  }
+
+  /// Returns the namespace's labels if one of them configures Pod Security. Other namespaces are not
+  /// parsed.
+  private func securityLabels(_ request: AdmissionRequest) -> [String: String]? {
+    let key = Key(resource: "namespaces", group: "", namespace: "", name: request.namespace)
+    guard let entry = request.cluster.entry(key), entry.value.contains(Self.securityPrefix),
+      let value = try? JSONValue(parsing: entry.value)
+    else { return nil }
+    let labels = value.labels
+    return labels.keys.contains { $0.hasPrefix(SecurityLevel.prefix) } ? labels : nil
+  }
+
+  // MARK: Namespaces
+
+  private func checkNamespaceLevels(
+    _ namespace: JSONValue, old: JSONValue?, _ request: AdmissionRequest
+  ) throws(APIStatus) {
+    let new = SecurityPolicy(labels: namespace.labels)
+    let previous = old.map { SecurityPolicy(labels: $0.labels) }
+    // An existing namespace may keep its invalid labels.
+    guard new.problems.isEmpty || new.problems == previous?.problems else {
+      throw APIStatus.invalid(
+        kind: request.resource.kind, group: "", name: namespace.name, errors: new.problems)
+    }
+    guard let before = previous?.enforced, new.enforced != before,
+      new.enforced.level != .privileged,
+      new.enforced.version != before.version || new.enforced.level > before.level
+    else { return }
+    warnAboutPods(of: namespace.name, level: new.enforced, request)
+  }
+
+  /// Warns about existing pods that violate the new level.
+  private func warnAboutPods(of namespace: String, level: SecurityLevel, _ request: AdmissionRequest)
+  {
+    let prefix = Key(resource: "pods", group: "", namespace: namespace, name: "")
+    var first: [JSONValue] = []
+    var more: [JSONValue] = []
+    var owners: Set<String> = []
+    for entry in request.cluster.entries(prefix: prefix) {
+      guard let pod = try? JSONValue(parsing: entry.value) else { continue }
+      let owner = pod.at("metadata", "ownerReferences")?.arrayValue?.first {
+        $0["controller"]?.boolValue == true
+      }
+      // One pod of each controller is checked before any of its replicas.
+      let isFirst = owner?["uid"]?.stringValue.map { owners.insert($0).inserted } ?? true
+      if isFirst { first.append(pod) } else { more.append(pod) }
+    }
+    let pods = first + more
+    var names: [String: [String]] = [:]
+    for pod in pods.prefix(Self.maximumCheckedPods) {
+      let violations = PodSecurity.violations(
+        metadata: pod["metadata"], spec: pod["spec"], level: level)
+      guard !violations.isEmpty else { continue }
+      names[violations.map(\.reason).joined(separator: ", "), default: []].append(pod.name)
+    }
+    if pods.count > Self.maximumCheckedPods {
+      request.warn(
+        "new PodSecurity enforce level only checked against the first \(Self.maximumCheckedPods) "
+          + "of \(pods.count) existing pods")
+    }
+    guard !names.isEmpty else { return }
+    request.warn(
+      "existing pods in namespace \"\(namespace)\" violate the new PodSecurity enforce level "
+        + "\"\(level)\"")
+    let lines = names.map { reasons, names in
+      let name = names.min() ?? ""
+      return switch names.count {
+      case 1: "\(name): \(reasons)"
+      case 2: "\(name) (and 1 other pod): \(reasons)"
+      default: "\(name) (and \(names.count - 1) other pods): \(reasons)"
+      }
+    }
+    for line in lines.sorted() { request.warn(line) }
+  }
+}
