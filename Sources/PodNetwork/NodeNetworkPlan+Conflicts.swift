@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 extension NodeNetworkPlan {
   /// What on this machine stands in the plan's way: routes of others into its ranges.

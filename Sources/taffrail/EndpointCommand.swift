@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChildProcesses
 import ClusterConfiguration
 import LocalCluster
 
@@ -13,6 +14,7 @@ struct EndpointCommand: AsyncParsableCommand {
 
   func run() async throws {
     logFormat.apply()
+    OOMProtection.protectCurrentProcess()
     let (configuration, _) = try options.load()
     try await EndpointRun.run(
       configuration: configuration, log: logFormat.lines(of: "taffrail.endpoint")

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChildProcesses
 import ClusterConfiguration
 import ControlPlane
 import Foundation
@@ -24,6 +25,7 @@ struct ServerCommand: AsyncParsableCommand {
 
   func run() async throws {
     logFormat.apply()
+    OOMProtection.protectCurrentProcess()
     if standalone.standalone {
       try await standalone.run(settings: try settings.applied(to: ServerSettings()))
       return
