@@ -27,6 +27,15 @@ struct DNSAnswer: Sendable, Hashable {
     [UInt8(id >> 8), UInt8(id & 0xFF)] + bytes.dropFirst(2)
   }
 
+  /// The response without records and with the TC flag, which makes the client retry over TCP.
+  func truncated(to question: DNSQuestion) -> DNSAnswer {
+    var result = self
+    result.bytes = Array(bytes.prefix(4)) + question.query(id: 0, edns: nil).dropFirst(4)
+    result.bytes[2] |= UInt8(DNSQuery.Flag.truncated >> 8)
+    result.isTruncated = true
+    return result
+  }
+
   /// The addresses and aliases that it holds.
   var records: [DNSRecord] {
     var reader = DNSReader(bytes)
@@ -65,7 +74,7 @@ extension DNSQuestion {
     if let edns {
       writer.write(DNSName.root)
       writer.write(DNSRecordType.opt.rawValue)
-      writer.write(max(edns.payloadBytes, 512))
+      writer.write(UInt16(DNSQuery.maximumDatagramBytes(edns)))
       writer.write(UInt32(edns.wantsSignatures ? 0x8000 : 0))
       writer.write(UInt16(0))
     }

@@ -45,7 +45,10 @@ private struct DNSExchange: Sendable {
     let promise = loop.makePromise(of: DNSAnswer.self)
     let query = ByteBuffer(bytes: question.query(id: id, edns: edns))
     let (id, question) = (id, question)
+    let limit = DNSQuery.maximumDatagramBytes(edns)
     let connected = DatagramBootstrap(group: loop)
+      // One spare byte reveals a datagram that exceeds the limit, which the kernel cuts silently.
+      .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: limit + 1))
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.addHandlers(
@@ -53,9 +56,10 @@ private struct DNSExchange: Sendable {
         }
       }
       .connect(to: resolver)
-    return try await finish(promise, connected) { channel in
+    let answer = try await finish(promise, connected) { channel in
       channel.writeAndFlush(AddressedEnvelope(remoteAddress: resolver, data: query))
     }
+    return answer.bytes.count > limit ? answer.truncated(to: question) : answer
   }
 
   func overTCP(to resolver: SocketAddress, on loop: any EventLoop) async throws -> DNSAnswer {

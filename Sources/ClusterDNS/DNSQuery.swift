@@ -105,7 +105,9 @@ public struct DNSQuery: Sendable, Hashable {
   }
 
   /// How long an answer over UDP may be. RFC 6891, section 6.2.3, makes less than 512 mean 512.
-  var maximumDatagramBytes: Int {
+  var maximumDatagramBytes: Int { Self.maximumDatagramBytes(edns) }
+
+  static func maximumDatagramBytes(_ edns: Extension?) -> Int {
     min(max(Int(edns?.payloadBytes ?? 512), 512), Self.largestDatagramBytes)
   }
 

@@ -98,6 +98,7 @@ public final class Kubelet: Sendable {
         await self.hostPorts.adopt(pods.list())
         await manager.run()
       }
+      group.addTask { [hostPorts] in await hostPorts.run() }
       await group.next()
       group.cancelAll()
       runtime.close()

@@ -84,7 +84,7 @@ struct HostPortRules: Sendable, Hashable {
 
         chain postrouting {
           type nat hook postrouting priority srcnat - 1; policy accept;
-          meta mark & \(Ruleset.masqueradeMark) != 0 masquerade
+          \(Ruleset.masqueradeRule)
         }
 
         # The node forwards its own connections to 127.0.0.1, but nobody else's.

@@ -7,6 +7,8 @@ import JSONDocument
 public actor HostPorts {
   private var ports: [String: [HostPort]] = [:]
   private var applied: HostPortRules?
+  private let flushes: FlushDetector = FlushDetector(
+    table: HostPortRules(ports: []).tableName, chain: "prerouting")
   private var isWriting = false
   private var waiters: [CheckedContinuation<Void, Never>] = []
 
@@ -29,6 +31,11 @@ public actor HostPorts {
     try? await write()
   }
 
+  /// Rewrites the rules whenever another program flushes them, until cancelled.
+  public nonisolated func run() async {
+    await flushes.run { try? await self.write() }
+  }
+
   /// Returns when the rules are in force; at once where nothing changes.
   ///
   /// - Throws: what `nft` or the kernel says against them. The next call tries again.
@@ -41,6 +48,7 @@ public actor HostPorts {
     // One at a time, and each writes what all want by then.
     while isWriting { await withCheckedContinuation { waiters.append($0) } }
     let wanted = HostPortRules(ports: ports.values.flatMap { $0 }.sorted())
+    if flushes.takeFlush() { applied = nil }
     if wanted == applied { return }
     isWriting = true
     defer {
@@ -49,6 +57,7 @@ public actor HostPorts {
       waiters = []
     }
     try await NFT.apply(wanted.text)
+    flushes.expectRules(true)
     do {
       // Without it the kernel routes nothing from 127.0.0.1 to a pod, neither by these ports nor by
       // those of services. The rules keep others out.

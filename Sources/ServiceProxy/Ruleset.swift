@@ -6,6 +6,9 @@
 public struct Ruleset: Sendable, Hashable {
   /// Packets with this mark are given the node's own address as source on their way out.
   static let masqueradeMark = "0x4000"
+  /// Clears the mark, or the VXLAN packet around a marked one would be masqueraded as well.
+  static let masqueradeRule: String =
+    "meta mark & \(masqueradeMark) != 0 meta mark set meta mark ^ \(masqueradeMark) masquerade"
 
   public var tableName: String
   /// All pods of the cluster, in CIDR notation: their source addresses are kept.
@@ -87,7 +90,7 @@ public struct Ruleset: Sendable, Hashable {
 
         chain postrouting {
           type nat hook postrouting priority srcnat; policy accept;
-          meta mark & \(Self.masqueradeMark) != 0 masquerade
+          \(Self.masqueradeRule)
         }
 
         chain arriving {

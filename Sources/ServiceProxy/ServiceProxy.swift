@@ -19,6 +19,7 @@ public final class ServiceProxy: Sendable {
   private let logger = Logger(label: "taffrail.service-proxy")
   private let changes = Changes()
   private let health: HealthPorts
+  private let flushes: FlushDetector
 
   /// - Parameters:
   ///   - podRange: of the whole cluster, in CIDR notation.
@@ -33,6 +34,7 @@ public final class ServiceProxy: Sendable {
     self.podRange = podRange
     self.nodePodRange = nodePodRange
     self.tableName = tableName
+    flushes = FlushDetector(table: tableName, chain: "prerouting")
     services = Informer(client: client, resource: .services)
     slices = Informer(client: client, resource: .endpointSlices)
     let changed: Informer.Handler = { [changes, health] _ in
@@ -57,6 +59,7 @@ public final class ServiceProxy: Sendable {
       group.addTask { await self.services.run() }
       group.addTask { await self.slices.run() }
       group.addTask { await self.reconcile() }
+      group.addTask { await self.flushes.run { self.changes.mark() } }
       await group.next()
       group.cancelAll()
     }
@@ -86,6 +89,7 @@ public final class ServiceProxy: Sendable {
         zone: node().flatMap(Self.zone))
       let rules = Ruleset(
         tableName: tableName, podRange: podRange, nodePodRange: nodePodRange, table: table)
+      if flushes.takeFlush() { applied = nil }
       if rules == applied {
         health.updated()
         await health.serve(table.healthChecks)
@@ -93,6 +97,7 @@ public final class ServiceProxy: Sendable {
       }
       do {
         try await NFT.apply(applied.map { rules.text(replacing: $0) } ?? rules.text)
+        flushes.expectRules(true)
         if applied == nil { followConnections() }
         let hasOtherUDP = table.udpPorts != applied?.table.udpPorts ?? []
         applied = rules

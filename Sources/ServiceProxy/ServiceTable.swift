@@ -145,7 +145,7 @@ public struct ServiceTable: Sendable, Hashable {
         clusterIPs: clusterIPs, externalIPs: addresses(spec["externalIPs"]) ?? [],
         // A balancer that is a proxy itself must get what is sent to it (KEP-1860).
         balancerIPs: unique(
-          balancers.filter { $0["ipMode"]?.stringValue != "Proxy" }
+          balancers.filter { $0["ipMode"]?.stringValue != "Proxy" && serves($0, port) }
             .compactMap { $0["ip"]?.stringValue }.filter(isIPv4)),
         balancerClients: ranges(spec["loadBalancerSourceRanges"]),
         choice: EndpointChoice(slices, portName: portName, transport: transport, place),
@@ -153,6 +153,14 @@ public struct ServiceTable: Sendable, Hashable {
         externalTrafficIsLocal: spec["externalTrafficPolicy"]?.stringValue == "Local",
         affinitySeconds: affinity)
     }
+  }
+
+  /// Whether a load balancer address has a Service's port. An address that lists its ports has no
+  /// others, so a new port cannot capture a node's own before it is checked for conflicts.
+  private static func serves(_ ingress: JSONValue, _ port: JSONValue) -> Bool {
+    let listed = ingress["ports"]?.arrayValue ?? []
+    return listed.isEmpty
+      || listed.contains { $0["port"] == port["port"] && $0["protocol"] == port["protocol"] ?? "TCP" }
   }
 
   private static func addresses(_ list: JSONValue?) -> [String]? {

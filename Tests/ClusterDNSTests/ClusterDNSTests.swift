@@ -88,8 +88,26 @@ struct ClusterDNSTests {
       try await serve(try otherZone(), resolvers: [first]) { second in
         let whole = try await ask(name, of: second)
         #expect(whole.records.count == 200)
+        // Over UDP, a response of about 3,300 bytes arrives whole or has the TC flag.
+        let client = DNSForwarder(resolvers: { [second] }, group: Self.group, timeout: Self.patience)
+        for (payload, isWhole) in [(UInt16(4_096), true), (65_535, true), (3_000, false)] {
+          let answer = await client.ask(
+            DNSQuestion(name: try #require(DNSName(name)), type: .a),
+            edns: .init(payloadBytes: payload, version: 0, wantsSignatures: false),
+            takesTruncated: true)
+          #expect(answer?.isTruncated == !isWhole && (answer?.records.count == 200) == isWhole)
+        }
       }
     }
+  }
+
+  @Test func anOversizedResponseBecomesATruncatedOne() throws {
+    let question = DNSQuestion(name: try #require(DNSName("example.com")), type: .a)
+    var bytes = question.query(id: 7, edns: nil) + [UInt8](repeating: 0, count: 600)
+    (bytes[2], bytes[7]) = (0x80, 40)
+    let cut = try #require(DNSAnswer(bytes, id: 7, question: question)).truncated(to: question)
+    #expect(cut.isTruncated && cut.bytes.count == 29 && cut.bytes[7] == 0)
+    #expect(DNSAnswer(cut.bytes, id: 7, question: question) == cut)
   }
 
   @Test func saysThatItDoesNotKnow() async throws {

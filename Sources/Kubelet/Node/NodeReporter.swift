@@ -89,7 +89,9 @@ struct NodeReporter: Sendable {
   private func keepLease() async {
     var renewed = ContinuousClock.now
     while !Task.isCancelled {
-      try? await Task.sleep(for: .seconds(NodeLease.renewSeconds))
+      // After a failure the renewal is overdue, and is retried every second.
+      try? await Task.sleep(
+        until: max(renewed + .seconds(NodeLease.renewSeconds), .now + .seconds(1)))
       if Task.isCancelled { return }
       do {
         let begun = ContinuousClock.now

@@ -49,8 +49,22 @@ final class HTTPConnectionPool: Sendable {
       return result
     } catch {
       connection.close()
+      switch error {
+      case HTTPFailure.silent, HTTPFailure.timedOut: closeIdle()
+      default: break
+      }
       throw error
     }
+  }
+
+  /// Closes the idle connections, which share the path of a silent one. Each would otherwise cost
+  /// another request its timeout.
+  private func closeIdle() {
+    let idle = state.withLockedValue { state in
+      defer { state.idle = [] }
+      return state.idle
+    }
+    for connection in idle { connection.close() }
   }
 
   /// Closes connections that were opened with superseded credentials: the server rejects their

@@ -41,6 +41,10 @@ struct HTTPConnector: Sendable {
     let bootstrap = ClientBootstrap(group: loop)
       .connectTimeout(Self.connectTimeout)
       .channelOption(.socketOption(.so_keepalive), value: 1)
+      // Ends idle connections and quiet streams 13 s after their peer became unreachable.
+      .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 5)
+      .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 2)
+      .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: 13_000)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {

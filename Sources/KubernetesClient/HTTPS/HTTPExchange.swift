@@ -11,6 +11,8 @@ struct HTTPExchange: Sendable {
   var receive: (@Sendable (ByteBuffer?) throws -> Void)?
   /// For the whole exchange.
   var timeout: TimeAmount
+  /// The longest time without a byte from the server; nil for no limit.
+  var silenceTimeout: TimeAmount?
   var promise: EventLoopPromise<HTTPAnswer>
 }
 
@@ -36,6 +38,8 @@ enum HTTPFailure: Error, Sendable, CustomStringConvertible {
   /// The connection went away after the request was sent: whether it took effect is unknown.
   case lost(String)
   case timedOut(seconds: Int64)
+  /// Nothing arrived for this long, so the connection is presumed dead.
+  case silent(seconds: Int64)
   case tooLarge(limitBytes: Int)
 
   var description: String {
@@ -43,6 +47,7 @@ enum HTTPFailure: Error, Sendable, CustomStringConvertible {
     case .neverSent(let why): "cannot reach the server: \(why)"
     case .lost(let why): "the connection was lost before the response: \(why)"
     case .timedOut(let seconds): "no response within \(seconds) s"
+    case .silent(let seconds): "the connection was silent for \(seconds) s"
     case .tooLarge(let limit): "the response exceeds \(limit) bytes"
     }
   }

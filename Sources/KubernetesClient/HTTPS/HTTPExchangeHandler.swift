@@ -24,6 +24,7 @@ final class HTTPExchangeHandler: ChannelInboundHandler {
 
   private var state: State
   private var timeout: Scheduled<Void>?
+  private var lastRead: NIODeadline = .distantPast
   private var context: ChannelHandlerContext?
   private let usesTLS: Bool
 
@@ -58,17 +59,33 @@ final class HTTPExchangeHandler: ChannelInboundHandler {
       return
     }
     state = .awaitingHead(exchange)
-    let seconds = exchange.timeout.nanoseconds / 1_000_000_000
-    let bound = NIOLoopBound(self, eventLoop: context.eventLoop)
-    timeout = context.eventLoop.scheduleTask(in: exchange.timeout) {
-      bound.value.fail(HTTPFailure.timedOut(seconds: seconds))
-    }
+    lastRead = .now()
+    scheduleTimeout(
+      exchange.timeout, start: lastRead, silence: exchange.silenceTimeout, on: context.eventLoop)
     context.write(wrapOutboundOut(.head(exchange.head)), promise: nil)
     if let body = exchange.body {
       let buffer = context.channel.allocator.buffer(bytes: body)
       context.write(wrapOutboundOut(.body(.byteBuffer(buffer))), promise: nil)
     }
     context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
+  }
+
+  /// Schedules one timer for the earlier of both limits. Reads only move `lastRead`.
+  private func scheduleTimeout(
+    _ total: TimeAmount, start: NIODeadline, silence: TimeAmount?, on loop: any EventLoop
+  ) {
+    let bound = NIOLoopBound(self, eventLoop: loop)
+    let deadline = min(start + total, silence.map { lastRead + $0 } ?? .distantFuture)
+    timeout = loop.scheduleTask(deadline: deadline) {
+      let handler = bound.value
+      if deadline >= start + total {
+        handler.fail(HTTPFailure.timedOut(seconds: total.nanoseconds / 1_000_000_000))
+      } else if let silence, deadline >= handler.lastRead + silence {
+        handler.fail(HTTPFailure.silent(seconds: silence.nanoseconds / 1_000_000_000))
+      } else {
+        handler.scheduleTimeout(total, start: start, silence: silence, on: loop)
+      }
+    }
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -115,6 +132,7 @@ final class HTTPExchangeHandler: ChannelInboundHandler {
   }
 
   func channelReadComplete(context: ChannelHandlerContext) {
+    lastRead = .now()
     if case .streaming(let exchange, _) = state {
       do { try exchange.receive?(nil) } catch { fail(error) }
     }
@@ -189,12 +207,13 @@ struct HTTPConnection: Sendable {
 
   /// Runs one exchange; cancelling the task closes the connection.
   func perform(
-    head: HTTPRequestHead, body: [UInt8]?, timeout: TimeAmount,
+    head: HTTPRequestHead, body: [UInt8]?, timeout: TimeAmount, silenceTimeout: TimeAmount?,
     receive: (@Sendable (ByteBuffer?) throws -> Void)? = nil
   ) async throws -> HTTPAnswer {
     let promise = channel.eventLoop.makePromise(of: HTTPAnswer.self)
     let exchange = HTTPExchange(
-      head: head, body: body, receive: receive, timeout: timeout, promise: promise)
+      head: head, body: body, receive: receive, timeout: timeout, silenceTimeout: silenceTimeout,
+      promise: promise)
     return try await withTaskCancellationHandler {
       channel.eventLoop.execute { handler.value.start(exchange) }
       return try await promise.futureResult.get()

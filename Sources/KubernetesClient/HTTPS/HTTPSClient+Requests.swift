@@ -18,17 +18,23 @@ extension HTTPSClient {
     var backoff = Backoff(initialMilliseconds: 20, maximumMilliseconds: 500)
     let budget = Duration.milliseconds(options.retryBudgetMilliseconds)
     let start = ContinuousClock.now
+    var silence: TimeAmount? =
+      options.requestTimeoutSeconds > 30 ? nil : .seconds(options.silenceTimeoutSeconds)
     while true {
       do {
         let answer = try await pool.withConnection { connection in
           let answer = try await connection.perform(
-            head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds))
+            head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds),
+            silenceTimeout: silence)
           return (answer, reusable: answer.keepsAlive)
         }
         guard answer.status == 429, ContinuousClock.now - start < budget else { return answer }
         // The server has turned it away unread, and says when it would take it.
         let seconds = answer.header("Retry-After").flatMap { Int64($0) } ?? 1
         try await Task.sleep(for: .milliseconds(min(max(seconds, 0), 5) * 1000))
+      } catch HTTPFailure.silent where isRead && budget > .zero {
+        // The response may only be slow, so the retry on a new connection gets the full timeout.
+        silence = nil
       } catch let error as HTTPFailure {
         try Task.checkCancellation()
         guard Self.mayRetry(error, isRead: isRead), ContinuousClock.now - start < budget else {
@@ -43,7 +49,7 @@ extension HTTPSClient {
     switch failure {
     case .neverSent: true
     case .lost: isRead
-    case .timedOut, .tooLarge: false
+    case .timedOut, .silent, .tooLarge: false
     }
   }
 

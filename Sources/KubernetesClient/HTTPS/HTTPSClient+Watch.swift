@@ -16,6 +16,10 @@ extension HTTPSClient {
     query.append(("allowWatchBookmarks", "true"))
     query.append(("resourceVersion", resourceVersion))
     query.append(("timeoutSeconds", String(seconds)))
+    // Bookmarks keep a quiet watch from looking silent. With a server that ignores this parameter,
+    // the informer resumes such a watch on a new connection.
+    let silence = self.options.silenceTimeoutSeconds
+    query.append(("bookmarkSeconds", String(max(1, (silence - 2) / 2))))
     let path = ResourcePath.path(of: resource, namespace: namespace, query: query)
     struct Reading {
       var decoder = WatchDecoder()
@@ -23,7 +27,8 @@ extension HTTPSClient {
     }
     let reading = NIOLockedValueBox(Reading())
     // The server ends the watch; the rest is for one that does not.
-    try await streamed(path: path, timeoutSeconds: seconds + 30) { buffer in
+    try await streamed(path: path, timeoutSeconds: seconds + 30, silence: .seconds(silence)) {
+      buffer in
       guard let buffer else {
         let events = reading.withLockedValue { reading in
           defer { reading.events = [] }
@@ -58,7 +63,7 @@ extension HTTPSClient {
   }
 
   private func streamed(
-    path: String, timeoutSeconds: Int64,
+    path: String, timeoutSeconds: Int64, silence: TimeAmount? = nil,
     receive: @escaping @Sendable (ByteBuffer?) throws -> Void
   ) async throws {
     do {
@@ -66,7 +71,7 @@ extension HTTPSClient {
       defer { connection.close() }
       let answer = try await connection.perform(
         head: head(.GET, path, contentType: nil, bodyBytes: nil), body: nil,
-        timeout: .seconds(timeoutSeconds), receive: receive)
+        timeout: .seconds(timeoutSeconds), silenceTimeout: silence, receive: receive)
       guard (200..<300).contains(answer.status) else {
         throw Self.status(of: answer, parsed: try? JSONValue(parsing: answer.body))
       }

@@ -20,6 +20,9 @@ public final class HTTPSClient: Sendable {
     public var retryBudgetMilliseconds: Int64
     /// The server ends a watch after this; the informer resumes.
     public var watchTimeoutSeconds: Int64
+    /// A request or watch that receives no byte for this long gives up its connection. It does not
+    /// apply to requests if `requestTimeoutSeconds` is raised above 30 to allow slow responses.
+    public var silenceTimeoutSeconds: Int64 = 12
 
     public init(
       userAgent: String = "taffrail", maximumConnections: Int = 32,

@@ -29,6 +29,7 @@ public final class NetworkPolicies: Sendable {
   private let node: String
   private let objects: Informer
   private let changes = Changes()
+  private let flushes: FlushDetector = FlushDetector(table: PolicyTable().name, chain: "forward")
   private let state = Mutex(State())
   private let logger = Logger(label: "taffrail.network-policies")
 
@@ -112,6 +113,7 @@ public final class NetworkPolicies: Sendable {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await self.objects.run() }
       group.addTask { await self.reconcile() }
+      group.addTask { await self.flushes.run { self.changes.mark() } }
       await group.next()
       group.cancelAll()
     }
@@ -156,9 +158,12 @@ public final class NetworkPolicies: Sendable {
   }
 
   private func write(_ rules: PolicyRules, to table: inout PolicyTable, knowing count: Int) async {
+    if flushes.takeFlush() { table = PolicyTable() }
     let text = table.change(to: rules)
+    if rules.clauses.isEmpty { flushes.expectRules(false) }
     do {
       if !text.isEmpty { try await NFT.apply(text) }
+      flushes.expectRules(!rules.clauses.isEmpty)
       state.withLock { $0.enforced = count }
     } catch {
       logger.error("cannot apply network policy rules: \(error)")
