@@ -189,6 +189,7 @@ let package = Package(
     .target(
       name: "Kubelet",
       dependencies: [
+        "KubernetesCore",
         "ConnectionLimits",
         "ChildProcesses", "MetricFamilies", "ContainerRuntime", "HTTPRelay", "PodNetwork",
         "ServiceProxy", "ClusterDNS", "KubernetesClient", "KubernetesAPI", "JSONDocument", nio,
@@ -204,6 +205,7 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
+        "KubernetesCore",
         "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies", "EventStore",
         "APIServer", "ControllerManager", "Scheduler", "KubernetesClient", "ClusterConfiguration",
         "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesAPI", "Raft", "TLSCredentials",
@@ -249,6 +251,7 @@ let package = Package(
     .executableTarget(
       name: "taffrail",
       dependencies: [
+        "KubernetesCore",
         "HostAgent", "HostEnrollment",
         "ConnectionLimits",
         "SecretEncryption",

@@ -2,6 +2,7 @@ import APIServer
 import ClusterConfiguration
 import ControllerManager
 import KubernetesClient
+import KubernetesCore
 import KubernetesRules
 import Logging
 import Scheduler
@@ -20,12 +21,15 @@ public struct Reconcilers: Sendable {
   var controllers: Set<String>
   var runsScheduler: Bool
   var nodeGracePeriodSeconds: Int
+  var servesLoadBalancers: Bool
+  /// The range from which nodes get their pod ranges; nil if each node brings its own.
+  var podRange: IPRange?
   var logger: Logger
 
   public init(
     api: APIServer, identity: String, rootCertificate: String,
     clientAuthority: ControllerManager.CertificateAuthority? = nil, settings: ServerSettings,
-    logger: Logger
+    podRange: IPRange? = nil, logger: Logger
   ) {
     self.api = api
     self.identity = identity
@@ -34,6 +38,8 @@ public struct Reconcilers: Sendable {
     controllers = settings.enabledReconcilers.subtracting([ServerSettings.scheduler])
     runsScheduler = settings.enabledReconcilers.contains(ServerSettings.scheduler)
     nodeGracePeriodSeconds = settings.nodeGracePeriodSeconds
+    servesLoadBalancers = settings.loadBalancer
+    self.podRange = podRange
     self.logger = logger
   }
 
@@ -63,7 +69,8 @@ public struct Reconcilers: Sendable {
           rootCertificate: rootCertificate, clientAuthority: clientAuthority,
           secretTokens: { try await api.token(heldBy: $0, for: $1) },
           policyTypeChecker: { PolicyTypeCheck(definitions: $1).result(of: $0) },
-          nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers)
+          nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers,
+          podRange: podRange, servesLoadBalancers: servesLoadBalancers)
       ).run()
     }
   }

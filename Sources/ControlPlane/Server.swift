@@ -68,7 +68,8 @@ public struct Server: Sendable {
         api: api, identity: "server-\(id)", rootCertificate: rootCertificate,
         clientAuthority: authorityKey.map {
           .init(certificatePEM: rootCertificate, keyPEM: $0)
-        }, settings: settings, logger: logger
+        }, settings: settings, podRange: configuration.host == nil ? nil : configuration.podRange,
+        logger: logger
       ).run()
     }
     logger.info(

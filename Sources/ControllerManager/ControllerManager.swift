@@ -22,12 +22,17 @@ public struct ControllerManager: Sendable {
     /// Names out of `ControllerManager.names`; nil: all.
     public var controllers: Set<String>?
     public var workers: Int
+    /// The range from which nodes get `spec.podCIDR`; nil if every node brings its own.
+    public var podRange: IPRange?
+    /// Whether Services of type LoadBalancer get the addresses of nodes.
+    public var servesLoadBalancers: Bool
 
     public init(
       rootCertificate: String = "", clientAuthority: CertificateAuthority? = nil,
       secretTokens: SecretTokenSigner? = nil, policyTypeChecker: PolicyTypeChecker? = nil,
       nodeGracePeriodSeconds: Int64 = 50, nodeMonitorMilliseconds: Int64 = 2_000,
-      controllers: Set<String>? = nil, workers: Int = 5
+      controllers: Set<String>? = nil, workers: Int = 5,
+      podRange: IPRange? = nil, servesLoadBalancers: Bool = true
     ) {
       self.rootCertificate = rootCertificate
       self.clientAuthority = clientAuthority
@@ -37,6 +42,8 @@ public struct ControllerManager: Sendable {
       self.nodeMonitorMilliseconds = nodeMonitorMilliseconds
       self.controllers = controllers
       self.workers = workers
+      self.podRange = podRange
+      self.servesLoadBalancers = servesLoadBalancers
     }
   }
 
@@ -90,6 +97,8 @@ public struct ControllerManager: Sendable {
       // Under the name of who else writes EndpointSlices: its rights are what it takes.
       ("clusterdns", "endpointslice-controller", DNSEndpointsController.make),
       ("servicecidr", "service-cidrs-controller", ServiceCIDRController.make),
+      ("nodeipam", "node-controller", NodeIPAMController.make),
+      ("loadbalancer", "service-controller", LoadBalancerController.make),
       ("namespace", "namespace-controller", NamespaceController.make),
       ("garbagecollector", "generic-garbage-collector", GarbageCollector.make),
       ("nodelifecycle", "node-controller", NodeLifecycleController.make),

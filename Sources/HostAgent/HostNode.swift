@@ -41,6 +41,7 @@ struct HostNode: Sendable {
   func tearDown() async -> [String] {
     var failures: [String] = []
     do { try await runtime.destroy(removingState: true) } catch { failures.append("\(error)") }
+    if host.runsNode { failures += await OverlayHost().remove() }
     return failures
   }
 
@@ -56,6 +57,10 @@ struct HostNode: Sendable {
       ("--serving-key", credentials.serving.key),
       ("--client-ca", home.authorityFile),
       ("--cluster-cidr", "\(configuration.podRange)"),
+      ("--service-cidr", "\(configuration.serviceRange)"),
+      ("--cni-dir", runtime.cniDirectory),
+      ("--cni-network", runtime.networkName),
+      ("--cni-ipam-dir", runtime.ipamDirectory),
       ("--cluster-dns", "\(configuration.dnsServiceAddress)"),
       ("--kube-reserved", host.kubeReserved ?? reserved),
       ("--system-reserved", host.systemReserved),

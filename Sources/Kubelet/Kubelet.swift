@@ -5,6 +5,7 @@ import JSONDocument
 import KubernetesAPI
 import KubernetesClient
 import Logging
+import PodNetwork
 import ServiceProxy
 
 /// The agent of one node: registers it, runs the pods that are bound to it, serves their output,
@@ -47,6 +48,7 @@ public final class Kubelet: Sendable {
     let proxy = ServiceProxy(
       client: client, nodeName: configuration.nodeName, podRange: configuration.clusterPodRange,
       nodePodRange: configuration.podRange,
+      tableName: configuration.network == nil ? "taffrail" : OverlayPlan.serviceTable,
       node: { [configuration] in node.get(name: configuration.nodeName) })
     node.addHandler { delta in proxy.nodeChanged(from: delta.old, to: delta.new) }
     let services = proxy.services
@@ -82,6 +84,9 @@ public final class Kubelet: Sendable {
       group.addTask { await proxy.run() }
       group.addTask { [policies] in await policies.run() }
       group.addTask { await folders.run() }
+      if let agent = NodeNetworkAgent(reported, client: client, slices: proxy.slices) {
+        group.addTask { await agent.run() }
+      }
       group.addTask {
         await reporter.register()
         self.logger.info("registered node \(self.configuration.nodeName)")

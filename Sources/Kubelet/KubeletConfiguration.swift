@@ -16,6 +16,8 @@ public struct KubeletConfiguration: Sendable {
   public var podRange: String
   /// The cluster's pods: the proxy keeps their addresses as they are.
   public var clusterPodRange: String
+  /// Set on a real host, where the API allocates `podRange` and the kubelet writes the routes.
+  var network: NodeNetworkSettings?
   public var servingCertificate: String
   public var servingKey: String
   public var clientAuthority: String

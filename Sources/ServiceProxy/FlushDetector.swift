@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// It polls one chain that always has rules. A netlink query costs microseconds, whereas `nft list`
 /// starts a process and may read the whole ruleset.
-final class FlushDetector: Sendable {
+package final class FlushDetector: Sendable {
   private struct State {
     var expectsRules: Bool = false
     var wasFlushed: Bool = false
@@ -18,13 +18,13 @@ final class FlushDetector: Sendable {
   private let state: Mutex<State> = Mutex(State())
 
   /// Creates a detector for a chain of a table in the `ip` family.
-  init(table: String, chain: String) {
+  package init(table: String, chain: String) {
     self.table = table
     self.chain = chain
   }
 
   /// Records whether the table has been written and should exist.
-  func expectRules(_ isExpected: Bool) { state.withLock { $0.expectsRules = isExpected } }
+  package func expectRules(_ isExpected: Bool) { state.withLock { $0.expectsRules = isExpected } }
 
   /// Returns whether a flush was detected since the last call.
   func takeFlush() -> Bool {
@@ -35,7 +35,7 @@ final class FlushDetector: Sendable {
   }
 
   /// Calls `rewrite` once a second while the expected rules are missing, until cancelled.
-  func run(rewrite: () async -> Void) async {
+  package func run(rewrite: () async -> Void) async {
     while (try? await Task.sleep(for: .seconds(1))) != nil {
       guard state.withLock({ $0.expectsRules }), await OwnThread.value({ self.isEmpty() }) else {
         continue

@@ -58,6 +58,8 @@ struct KubeletCommand: AsyncParsableCommand {
       """, transform: { try EvictionThresholds(parsing: $0) })
   var evictionHard: EvictionThresholds?
 
+  @OptionGroup var network: NodeNetworkOptions
+
   func validate() throws {
     if let hollow {
       guard (1...10_000).contains(hollow) else {
@@ -66,7 +68,8 @@ struct KubeletCommand: AsyncParsableCommand {
       return
     }
     for (option, value) in [
-      ("--name", name), ("--root", root), ("--runtime", runtime), ("--pod-cidr", podRange),
+      ("--name", name), ("--root", root), ("--runtime", runtime),
+      ("--pod-cidr", podRange ?? network.cniDir),
       ("--serving-cert", servingCert), ("--serving-key", servingKey), ("--client-ca", clientCa),
     ] where value == nil {
       throw ValidationError("\(option) is required unless --hollow is set")
@@ -76,6 +79,10 @@ struct KubeletCommand: AsyncParsableCommand {
       throw ValidationError("--resolv-conf: cannot read \(resolvConf); check the path")
     }
     _ = try labels()
+    guard podRange == nil || network.cniDir == nil else {
+      throw ValidationError("--cni-dir takes the pod range from the API; remove --pod-cidr")
+    }
+    _ = try network.settings(address: address, clusterRange: clusterPodRange)
   }
 
   private func labels() throws -> [String: String] {
@@ -100,14 +107,14 @@ struct KubeletCommand: AsyncParsableCommand {
       try await Signals.untilStopped { await nodes.run() }
       return
     }
-    guard let name, let root, let runtime, let podRange, let servingCert, let servingKey,
+    guard let name, let root, let runtime, let servingCert, let servingKey,
       let clientCa
     else { return }
     OOMProtection.protectCurrentProcess()
     var configuration = KubeletConfiguration(
         nodeName: name, address: address, kubeconfig: kubeconfig,
         rootDirectory: URL(fileURLWithPath: root).standardizedFileURL.path,
-        runtimeEndpoint: runtime, podRange: podRange, clusterPodRange: clusterPodRange,
+        runtimeEndpoint: runtime, podRange: podRange ?? "", clusterPodRange: clusterPodRange,
         servingCertificate: servingCert, servingKey: servingKey, clientAuthority: clientCa,
         port: port, labels: try labels(), clusterDNS: clusterDNS, clusterDomain: clusterDomain,
         servesDNS: serveDNS, cgroupRoot: cgroupRoot, maximumPods: maxPods,
@@ -115,7 +122,11 @@ struct KubeletCommand: AsyncParsableCommand {
     configuration.systemReserved = systemReserved ?? configuration.systemReserved
     configuration.kubeReserved = kubeReserved ?? configuration.kubeReserved
     configuration.evictionThresholds = evictionHard ?? configuration.evictionThresholds
-    let kubelet = try Kubelet(configuration: configuration)
-    try await Signals.untilStopped { try await kubelet.run() }
+    let settings = try network.settings(address: address, clusterRange: clusterPodRange)
+    try await Signals.untilStopped { [configuration] in
+      var configuration = configuration
+      if let settings { configuration = try await configuration.requestingPodRange(settings) }
+      try await Kubelet(configuration: configuration).run()
+    }
   }
 }

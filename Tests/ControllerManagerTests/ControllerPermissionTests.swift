@@ -64,6 +64,7 @@ import Testing
     "nodelifecycle": [
       "patch nodes", "update nodes/status", "update,patch pods/status", "delete pods", events,
     ],
+    "nodeipam": ["patch nodes", events], "loadbalancer": ["update services/status", events],
     "ttl": ["patch nodes"],
     "podgc": ["get nodes", "patch pods/status", "delete pods"],
     "serviceaccount": ["create serviceaccounts"],

@@ -17,7 +17,7 @@ struct TestHost {
   static let lan = "192.0.2.2"
   static let other = "198.51.100.2"
 
-  private let launcher: [String]
+  let launcher: [String]
   private let lockPath = NSTemporaryDirectory() + "host-\(UUID().uuidString).lock"
 
   static func with(_ setup: String = "", _ body: (TestHost) async throws -> Void) async throws {

@@ -11,9 +11,14 @@ struct WatchBookmarks {
   /// when it watches anew is then hardly older than the end.
   private static let secondsBeforeEnd: Int64 = 2
 
-  /// - Parameter timeoutSeconds: how long the watch lasts from now on.
-  init(of session: WatchSession, on loop: any EventLoop, timeoutSeconds: Int64) {
-    repeated = loop.scheduleRepeatedTask(initialDelay: Self.delay, delay: Self.delay) { _ in
+  /// - Parameters:
+  ///   - timeoutSeconds: how long the watch lasts from now on.
+  ///   - intervalSeconds: A shorter interval, for a client that detects silent connections.
+  init(
+    of session: WatchSession, on loop: any EventLoop, timeoutSeconds: Int64, intervalSeconds: Int64?
+  ) {
+    let delay = intervalSeconds.map { min(.seconds(min(max($0, 1), 60)), Self.delay) } ?? Self.delay
+    repeated = loop.scheduleRepeatedTask(initialDelay: delay, delay: delay) { _ in
       session.bookmark()
     }
     last =

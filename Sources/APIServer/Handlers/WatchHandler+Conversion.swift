@@ -43,7 +43,9 @@ extension WatchHandler {
       stream.onClose { waiting.finish() }
       let bookmarks =
         request.allowBookmarks
-        ? WatchBookmarks(of: session, on: stream.eventLoop, timeoutSeconds: timeoutSeconds) : nil
+        ? WatchBookmarks(
+          of: session, on: stream.eventLoop, timeoutSeconds: timeoutSeconds,
+          intervalSeconds: call.request.query["bookmarkSeconds"].flatMap(Int64.init)) : nil
       defer {
         forget()
         watch.cancel()

@@ -64,7 +64,9 @@ struct WatchHandler: Sendable {
         receive: { session.receive($0) })
       let bookmarks =
         request.allowBookmarks
-        ? WatchBookmarks(of: session, on: loop, timeoutSeconds: timeoutSeconds) : nil
+        ? WatchBookmarks(
+          of: session, on: loop, timeoutSeconds: timeoutSeconds,
+          intervalSeconds: call.request.query["bookmarkSeconds"].flatMap(Int64.init)) : nil
       var forget: (@Sendable () -> Void)?
       if call.resource.custom != nil {
         // The watch ends when its CRD is no longer served.

@@ -87,7 +87,7 @@ struct NodeObject: Sendable {
   }
 
   var object: JSONValue {
-    [
+    var object: JSONValue = [
       "apiVersion": "v1", "kind": "Node",
       "metadata": [
         "name": .string(configuration.nodeName), "labels": labels,
@@ -98,6 +98,15 @@ struct NodeObject: Sendable {
         "podCIDR": .string(configuration.podRange), "podCIDRs": [.string(configuration.podRange)],
       ],
     ]
+    guard configuration.network != nil else { return object }
+    // The range may have gone to another node since this Node was deleted.
+    object["spec"] = [:]
+    if !configuration.podRange.isEmpty {
+      object.set(
+        .string(configuration.podRange), at: "metadata", "annotations",
+        NodeAnnotation.previousPodRange)
+    }
+    return object
   }
 
   /// The Node as this agent would write it, before the API has it.

@@ -54,13 +54,45 @@ struct HostInspector: Sendable {
     return (chains, warnings)
   }
 
+  /// Adds exceptions to every chain that denies by default.
+  ///
+  /// - Parameters:
+  ///   - exceptions: Returns the exceptions for a hook.
+  ///   - traffic: Names them in the warning about a chain that cannot be changed.
+  ///   - advice: The warning for a host with firewalld.
+  /// - Returns: A warning for each firewall that may still drop the cluster's traffic.
+  func openFirewall(
+    _ ruleset: NFTRuleset, comment: String, exceptions: (String) -> [FirewallException],
+    traffic: String, firewalld advice: String
+  ) async -> [String] {
+    var (chains, warnings) = await firewall(ruleset)
+    // firewalld rejects packets within its zones, and lets no other program change its table.
+    let firewalld = FirewallChain.Tool.nft(family: "inet", table: "firewalld")
+    if chains.contains(where: { $0.tool == firewalld }) {
+      chains.removeAll { $0.tool == firewalld }
+      warnings.append(advice)
+    }
+    for chain in chains {
+      do {
+        try await run(chain.accept(exceptions(chain.hook), comment: comment))
+      } catch {
+        warnings.append(
+          "The firewall chain \(chain.name) drops the cluster's traffic and cannot be changed. "
+            + "Accept traffic from and to \(traffic) there. Cause: \(error)")
+      }
+    }
+    return warnings
+  }
+
   private func list(_ table: String, _ program: String) async -> [FirewallChain]? {
     (try? await run(Command([program, "-w", "10", "-t", table, "-S"]))).map {
       FirewallChain.parse(iptables: $0, program: program, table: table)
     }
   }
 
-  private func json(_ arguments: String...) async throws -> JSONValue {
+  private func json(_ arguments: String...) async throws -> JSONValue { try await json(arguments) }
+
+  func json(_ arguments: [String]) async throws -> JSONValue {
     let text = try await run(Command(arguments))
     // Some versions of `ip` print nothing for an empty list.
     return text.allSatisfy(\.isWhitespace) ? .array([]) : try JSONValue(parsing: text)

@@ -34,31 +34,12 @@ public struct HostNetwork: Sendable {
       try await host.run(ruleset.ensure(table: plan.hostTable, chains: plan.hostChains))
       try await host.run(
         HostForwarding(host: interfaces, bridge: plan.bridge).enable(ruleset: ruleset))
-      return await openFirewall(ruleset)
-    }
-  }
-
-  private func openFirewall(_ ruleset: NFTRuleset) async -> [String] {
-    var (chains, warnings) = await host.firewall(ruleset)
-    // firewalld rejects packets within its zones, and lets no other program change its table.
-    let firewalld = FirewallChain.Tool.nft(family: "inet", table: "firewalld")
-    if chains.contains(where: { $0.tool == firewalld }) {
-      chains.removeAll { $0.tool == firewalld }
-      warnings.append(
-        "firewalld blocks the cluster's traffic unless its bridge is trusted. Run: "
+      return await host.openFirewall(
+        ruleset, comment: plan.hostTable, exceptions: plan.firewallExceptions,
+        traffic: "the interface \(plan.bridge)",
+        firewalld: "firewalld blocks the cluster's traffic unless its bridge is trusted. Run: "
           + "firewall-cmd --zone=trusted --add-interface=\(plan.bridge)")
     }
-    for chain in chains {
-      do {
-        try await host.run(
-          chain.accept(plan.firewallExceptions(hook: chain.hook), comment: plan.hostTable))
-      } catch {
-        warnings.append(
-          "The firewall chain \(chain.name) drops the cluster's traffic and cannot be changed. "
-            + "Accept traffic from and to the interface \(plan.bridge) there. Cause: \(error)")
-      }
-    }
-    return warnings
   }
 
   /// Removes the network and restores the host's settings, also after a partial `up`.

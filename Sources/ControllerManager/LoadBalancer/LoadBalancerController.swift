@@ -1,0 +1,94 @@
+import JSONDocument
+import KubernetesClient
+import KubernetesCore
+
+/// Publishes node addresses in the status of Services of type LoadBalancer.
+///
+/// Services compete for ports, so one pass plans all of them.
+struct LoadBalancerController: Sendable {
+  private static let index: String = "loadbalancer"
+  private static let everything: ObjectKey = ObjectKey(namespace: "", name: "services")
+
+  private let context: ControllerContext
+  private let queue: WorkQueue<ObjectKey> = WorkQueue()
+  private let services: Informer
+  private let slices: Informer
+  private let nodes: Informer
+  private let pods: Informer
+
+  @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
+    let controller = LoadBalancerController(context)
+    return { await context.run(controller.queue, workers: 1, reconcile: controller.reconcile) }
+  }
+
+  private init(_ context: ControllerContext) {
+    self.context = context
+    services = context.informers.informer(.services)
+    slices = context.informers.informer(.endpointSlices)
+    nodes = context.informers.informer(.nodes)
+    pods = context.informers.informer(.pods)
+    services.addIndex(Self.index) { LoadBalancerPlanner.isRelevant(CoreV1.Service($0)) ? [""] : [] }
+    slices.addIndex(Self.index) { ["\(Self.service(of: $0))"] }
+    pods.addIndex(Self.index) { Self.hasHostPorts($0) ? [""] : [] }
+    let replan: Informer.Handler = { [queue] in queue.add(Self.everything, cause: $0.revision) }
+    services.addHandler(replan)
+    slices.addHandler { [services] delta in
+      let service = services[Self.service(of: delta.object)].map { CoreV1.Service($0) }
+      if service?.spec.type == "LoadBalancer" { replan(delta) }
+    }
+    nodes.addHandler { delta in
+      if delta.old.flatMap(LoadBalancerNode.init) != delta.new.flatMap(LoadBalancerNode.init) {
+        replan(delta)
+      }
+    }
+    pods.addHandler { delta in
+      if Self.hasHostPorts(delta.old) != Self.hasHostPorts(delta.new) { replan(delta) }
+    }
+  }
+
+  private static func hasHostPorts(_ pod: JSONValue?) -> Bool {
+    pod.map { !LoadBalancerPlanner.hostPorts(of: CoreV1.Pod($0)).isEmpty } ?? false
+  }
+
+  private static func service(of slice: JSONValue) -> ObjectKey {
+    ObjectKey(
+      namespace: slice.meta.namespace,
+      name: slice.meta.label(EndpointSlicePlanner.serviceName) ?? "")
+  }
+
+  @Sendable private func reconcile(_: ObjectKey) async throws -> Requeue? {
+    let relevant = services.list(index: Self.index, value: "")
+    guard !relevant.isEmpty else { return nil }
+    var planner = LoadBalancerPlanner(
+      isEnabled: context.options.servesLoadBalancers,
+      services: services.list().map { CoreV1.Service($0) },
+      nodes: nodes.list().compactMap(LoadBalancerNode.init),
+      hostPortPods: pods.list(index: Self.index, value: "").map { CoreV1.Pod($0) }, now: .now)
+    for key in relevant.map(\.key) {
+      planner.endpoints[key] = slices.list(index: Self.index, value: "\(key)")
+        .flatMap { DiscoveryV1.EndpointSlice($0).endpoints }
+    }
+    // One rejected write does not hold up the other Services.
+    var failure: (any Error)?
+    for (service, status) in planner.changes() {
+      do {
+        try await context.updateStatusIfPresent(.services, of: service.json, to: status.json)
+        report(status, of: service)
+      } catch {
+        failure = error
+      }
+    }
+    if let failure { throw failure }
+    return nil
+  }
+
+  private func report(_ status: CoreV1.ServiceStatus, of service: CoreV1.Service) {
+    for condition in status.conditions
+    where condition.type == LoadBalancerPlanner.conditionType && condition.reason == "PortConflict"
+    {
+      context.recorder.record(
+        about: ObjectReference(apiVersion: "v1", kind: "Service", object: service.json), .warning,
+        reason: condition.reason, message: condition.message)
+    }
+  }
+}

@@ -1,0 +1,146 @@
+import JSONDocument
+import KubernetesClient
+import KubernetesCore
+import Logging
+import PodNetwork
+import ServiceProxy
+
+/// Keeps the routes, rules and CNI configuration of a real host in line with the Node objects.
+struct NodeNetworkAgent: Sendable {
+  /// Restores what other programs changed, such as the exceptions in a reloaded firewall.
+  private static let resyncInterval: Duration = .seconds(10)
+  private static let maximumReportedPorts: Int = 1_000
+
+  private let settings: NodeNetworkSettings
+  private let nodeName: String
+  private let podRange: IPRange
+  private let servesDNS: Bool
+  private let client: any KubernetesClient
+  private let slices: Informer
+  private let host: OverlayHost = OverlayHost()
+  private let logger: Logger = Logger(label: "taffrail.node-network")
+
+  /// Returns nil for a kubelet whose network is set up by others.
+  ///
+  /// - Parameter slices: All EndpointSlices; the service proxy runs this informer.
+  init?(_ configuration: KubeletConfiguration, client: any KubernetesClient, slices: Informer) {
+    guard let settings = configuration.network, let range = IPRange(ipv4: configuration.podRange)
+    else { return nil }
+    self.settings = settings
+    nodeName = configuration.nodeName
+    podRange = range
+    servesDNS = configuration.servesDNS
+    self.client = client
+    self.slices = slices
+  }
+
+  /// Runs until cancelled, or until the node gets another pod range and the kubelet must restart.
+  ///
+  /// Routes and rules stay in place, so pods remain reachable without the kubelet.
+  func run() async {
+    let (changes, changed) = AsyncStream.makeStream(
+      of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    let nodes = Informer(client: client, resource: .nodes, transform: Self.trimmed)
+    nodes.addHandler { delta in
+      if delta.old.flatMap(Self.overlayNode) != delta.new.flatMap(Self.overlayNode) {
+        changed.yield()
+      }
+    }
+    let flushes = FlushDetector(table: OverlayPlan.table, chain: "postrouting")
+    await withTaskGroup(of: Void.self) { group in
+      group.addTask { await nodes.run() }
+      group.addTask { await flushes.run { changed.yield() } }
+      group.addTask {
+        repeat { changed.yield() } while (try? await Task.sleep(for: Self.resyncInterval)) != nil
+      }
+      defer { group.cancelAll() }
+      // A plan from a partial list would delete working routes.
+      guard (try? await nodes.waitForSync()) != nil, (try? await slices.waitForSync()) != nil
+      else { return }
+      var reported: [String] = []
+      var written: CNIConfiguration?
+      for await _ in changes {
+        let allocated = nodes.get(name: nodeName).map { CoreV1.Node($0).spec.podCIDR } ?? ""
+        guard allocated.isEmpty || allocated == podRange.description else {
+          return logger.error("the node's pod range changed to \(allocated); the kubelet stops")
+        }
+        var warnings: [String]
+        do {
+          warnings = try await reconcile(nodes.list(), written: &written)
+          flushes.expectRules(true)
+        } catch {
+          warnings = ["cannot set up the pod network: \(error)"]
+          try? await Task.sleep(for: .seconds(1))
+          changed.yield()
+        }
+        for warning in warnings where !reported.contains(warning) { logger.warning("\(warning)") }
+        reported = warnings
+      }
+    }
+  }
+
+  private func reconcile(_ nodes: [JSONValue], written: inout CNIConfiguration?) async throws
+    -> [String]
+  {
+    let uplink = try await host.uplink(address: settings.address)
+    let own = nodes.first { $0.meta.name == nodeName }
+    var plan = OverlayPlan(
+      node: .init(
+        network: uplink.network, podRange: podRange,
+        requiresTunnel: own.map(Self.requiresTunnel) ?? false),
+      peers: nodes.filter { $0.meta.name != nodeName }
+        .sorted { ($0.meta.creationText, $0.meta.name) < ($1.meta.creationText, $1.meta.name) }
+        .compactMap(Self.overlayNode),
+      clusterRange: settings.clusterRange, serviceRange: settings.serviceRange,
+      uplinkMTU: uplink.mtu)
+    plan.servesDNS = servesDNS
+    if let json = slices.get(namespace: "default", name: "kubernetes") {
+      let servers = DiscoveryV1.EndpointSlice(json)
+      plan.serverAddresses = servers.endpoints.flatMap(\.addresses).compactMap(
+        IPAddress.init(ipv4:))
+      plan.serverPorts = servers.ports.compactMap { $0.port.map { Int($0) } }
+    }
+    let warnings = try await host.apply(plan)
+    if let own { try await annotate(own, uplink: uplink) }
+    // Last, because the node becomes ready once the runtime finds this file.
+    let cni = CNIConfiguration(
+      name: settings.cniNetwork, ipamDirectory: settings.ipamDirectory, podRange: podRange,
+      mtu: plan.mtu)
+    if cni != written { try cni.write(to: settings.cniDirectory) }
+    written = cni
+    return warnings
+  }
+
+  /// Publishes the node's subnet for its peers, and its ports for the `loadbalancer` controller.
+  private func annotate(_ node: JSONValue, uplink: OverlayHost.Uplink) async throws {
+    let ports = try await host.listeningPorts(address: settings.address)
+    let annotations = [
+      NodeAnnotation.hostNetwork: uplink.network.description,
+      NodeAnnotation.listeningPorts: ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
+    ]
+    guard annotations.contains(where: { node.meta.annotation($0.key) != $0.value }) else { return }
+    _ = try await client.patch(
+      .nodes, namespace: nil, name: nodeName,
+      patch: ["metadata": ["annotations": JSONValue(strings: annotations)]], type: .merge,
+      subresource: nil)
+  }
+
+  /// Returns nil for a node that is not part of the overlay, such as a hollow one.
+  private static func overlayNode(_ node: JSONValue) -> OverlayPlan.Node? {
+    guard let network = node.meta.annotation(NodeAnnotation.hostNetwork).flatMap({ IPRange($0) }),
+      !network.address.isIPv6, let podRange = IPRange(ipv4: CoreV1.Node(node).spec.podCIDR)
+    else { return nil }
+    return .init(network: network, podRange: podRange, requiresTunnel: requiresTunnel(node))
+  }
+
+  private static func requiresTunnel(_ node: JSONValue) -> Bool {
+    node.meta.annotation(NodeAnnotation.forcesVXLAN) == "true"
+  }
+
+  /// Drops the status, which is most of a Node and is cached by every host.
+  @Sendable private static func trimmed(_ node: JSONValue) -> JSONValue {
+    var node = Informer.withoutManagedFields(node)
+    node["status"] = nil
+    return node
+  }
+}

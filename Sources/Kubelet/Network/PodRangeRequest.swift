@@ -1,0 +1,51 @@
+import JSONDocument
+import KubernetesClient
+import KubernetesCore
+import Logging
+import PodNetwork
+
+extension KubeletConfiguration {
+  /// Registers the node and waits until the `nodeipam` controller has allocated its pod range.
+  ///
+  /// - Returns: The configuration with that range, for a kubelet that manages the host's network.
+  /// - Throws: `CancellationError`, or an error for an unusable kubeconfig.
+  public func requestingPodRange(_ settings: NodeNetworkSettings) async throws
+    -> KubeletConfiguration
+  {
+    let client = try HTTPSClient(
+      configuration: try KubeConfiguration.load(path: kubeconfig),
+      options: HTTPSClient.Options(userAgent: "kubelet/\(nodeName)"))
+    defer { client.shutDown() }
+    try await OverlayHost().recordSettings()
+    var result = self
+    result.network = settings
+    var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 1_000)
+    var nextReport = ContinuousClock.now + .seconds(5)
+    while true {
+      var cause = "it has no spec.podCIDR; check `kubectl describe node \(nodeName)`"
+      do {
+        if let range = IPRange(ipv4: try await result.registeredNode(client).spec.podCIDR) {
+          result.podRange = range.description
+          return result
+        }
+      } catch {
+        cause = "\(error)"
+      }
+      if ContinuousClock.now > nextReport {
+        Logger(label: "taffrail.kubelet").warning("waiting for the node's pod range: \(cause)")
+        nextReport = .now + .seconds(30)
+      }
+      try await Task.sleep(for: .milliseconds(backoff.next(jitter: .random(in: 0..<1))))
+    }
+  }
+
+  private func registeredNode(_ client: HTTPSClient) async throws -> CoreV1.Node {
+    do {
+      return CoreV1.Node(try await client.get(.nodes, namespace: nil, name: nodeName))
+    } catch let status as APIStatus where status.code == 404 {
+      let node = NodeObject(
+        configuration: self, facts: .read(storagePath: "/"), runtimeVersion: "", now: .now)
+      return CoreV1.Node(try await client.create(.nodes, namespace: nil, object: node.object))
+    }
+  }
+}

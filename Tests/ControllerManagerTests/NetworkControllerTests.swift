@@ -1,0 +1,128 @@
+import JSONDocument
+import KubernetesCore
+import Testing
+
+@testable import ControllerManager
+
+@Suite struct PodRangeAllocatorTests {
+  private func node(_ name: String, _ range: String = "", previous: String? = nil) -> CoreV1.Node {
+    var node = CoreV1.Node(["metadata": ["name": .string(name), "uid": .string(name)]])
+    node.spec.podCIDR = range
+    node.metadata.annotations[NodeAnnotation.previousPodRange] = previous
+    return node
+  }
+
+  @Test(arguments: [
+    ("10.0.0.0/16", "", "", "10.0.0.0/24"),
+    ("10.0.0.0/16", "10.0.0.0/24 10.0.2.0/24 10.9.0.0/24", "", "10.0.3.0/24"),
+    ("10.0.0.0/16", "10.0.0.0/23 10.0.2.128/25", "", "10.0.3.0/24"),
+    ("10.0.0.0/22", "10.0.0.0/24 10.0.3.0/24", "", "10.0.1.0/24"),
+    ("10.0.0.0/16", "10.0.0.0/24", "10.0.7.0/24", "10.0.7.0/24"),
+    ("10.0.0.0/16", "10.0.0.0/24", "10.0.0.0/24", "10.0.1.0/24"),
+    ("10.0.0.0/16", "", "10.0.0.0/17", "10.0.0.0/24"),
+    ("10.0.0.0/24", "", "", "10.0.0.0/26"), ("10.0.0.0/16", "0.0.0.0/0", "", "none"),
+  ])
+  func allocatesAFreeRange(cluster: String, used: String, previous: String, expected: String) throws
+  {
+    var allocator = PodRangeAllocator(clusterRange: try #require(IPRange(cluster)))
+    let new = node("new", previous: previous)
+    let others = used.split(separator: " ").map { node(String($0), String($0)) }
+    #expect(allocator.allocate(for: new, among: others + [new])?.description ?? "none" == expected)
+  }
+
+  @Test func aRangeStaysReservedUntilItsNodeIsGone() throws {
+    var allocator = PodRangeAllocator(clusterRange: try #require(IPRange("10.0.0.0/22")))
+    let nodes = ["a", "b", "c", "d", "e"].map { node($0) }
+    let ranges = (nodes + nodes).map { allocator.allocate(for: $0, among: nodes) }
+    #expect(ranges.prefix(5) == ranges.suffix(5))
+    #expect(Set(ranges.compactMap { $0 }).count == 4 && ranges[4] == nil)
+    #expect(allocator.allocate(for: nodes[4], among: Array(nodes[1...])) == ranges[0])
+  }
+}
+
+@Suite struct LoadBalancerPlannerTests {
+  private static func service(_ name: String, port: Int64, _ extra: JSONObject = [:])
+    -> CoreV1.Service
+  {
+    var spec: JSONValue = [
+      "type": "LoadBalancer", "ports": [["port": .int(port), "protocol": "TCP"]],
+    ]
+    for (key, value) in extra { spec[key] = value }
+    return CoreV1.Service(["metadata": ["namespace": "n", "name": .string(name)], "spec": spec])
+  }
+
+  /// Nodes 1 and 2 are ready, and node 2 has a process on port 8080 and a pod on port 9090.
+  private func planner(_ services: [CoreV1.Service]) -> LoadBalancerPlanner {
+    let nodes = [(1, "True", ""), (2, "True", "TCP/8080,UDP/80"), (3, "Unknown", "")].map {
+      number, ready, ports -> JSONValue in
+      var node: JSONValue = ["metadata": ["name": .string("\(number)")]]
+      node.meta.annotations[NodeAnnotation.listeningPorts] = ports
+      node["status"] = [
+        "addresses": [["type": "InternalIP", "address": .string("192.0.2.\(number)")]],
+        "conditions": [["type": "Ready", "status": .string(ready)]],
+      ]
+      return node
+    }
+    let endpoint: JSONValue = ["nodeName": "2", "addresses": ["10.0.0.1"]]
+    let pod: JSONValue = [
+      "spec": ["nodeName": "2", "containers": [["ports": [["hostPort": 9090]]]]]
+    ]
+    return LoadBalancerPlanner(
+      services: services, nodes: nodes.compactMap(LoadBalancerNode.init),
+      endpoints: [ObjectKey(namespace: "n", name: "a"): [DiscoveryV1.Endpoint(endpoint)]],
+      hostPortPods: [CoreV1.Pod(pod)], now: .now)
+  }
+
+  /// Applies the changes, and returns the nodes and the condition's reason for each Service.
+  private func settle(_ planner: inout LoadBalancerPlanner) -> [String] {
+    for (service, status) in planner.changes() {
+      for index in planner.services.indices where planner.services[index] == service {
+        planner.services[index].status = status
+      }
+    }
+    #expect(planner.changes().isEmpty)
+    return planner.services.map { service in
+      service.status.loadBalancer.ingress.map { $0.ip.suffix(1) }.joined()
+        + service.status.conditions.map { " \($0.reason)" }.joined()
+    }
+  }
+
+  @Test func publishesTheNodesThatCanServe() {
+    let local: JSONObject = ["externalTrafficPolicy": "Local"]
+    let nodePort: JSONObject = ["type": "NodePort", "ports": [["port": 1, "nodePort": 30_000]]]
+    let cases: [(CoreV1.Service, String)] = [
+      (Self.service("a", port: 81, local), "2 NodesAssigned"),
+      (Self.service("b", port: 81), "1 NodesAssigned"),
+      (Self.service("c", port: 81), " PortConflict"),
+      (Self.service("d", port: 80), "12 NodesAssigned"),
+      (Self.service("e", port: 22), " PortConflict"),
+      (Self.service("f", port: 6_443), " PortConflict"),
+      (Self.service("g", port: 8_080), "1 NodesAssigned"),
+      (Self.service("h", port: 9_090), "1 NodesAssigned"),
+      (Self.service("i", port: 82, local), " NoEligibleNode"),
+      (Self.service("j", port: 83, ["loadBalancerIP": "192.0.2.2"]), "2 NodesAssigned"),
+      (Self.service("k", port: 84, ["loadBalancerClass": "example.com/other"]), ""),
+      (Self.service("l", port: 30_000), " PortConflict"),
+      (Self.service("m", port: 1, nodePort), ""),
+    ]
+    var planner = planner(cases.map(\.0))
+    #expect(settle(&planner) == cases.map(\.1))
+  }
+
+  @Test func aServiceKeepsItsPortUntilItIsTurnedOff() {
+    var planner = planner([Self.service("b", port: 80)])
+    #expect(settle(&planner) == ["12 NodesAssigned"])
+    planner.services.append(Self.service("a", port: 80))
+    planner.nodes[0].listeningPorts = [TransportPort("TCP/80")]
+    #expect(settle(&planner) == ["12 NodesAssigned", " PortConflict"])
+    planner.isEnabled = false
+    #expect(settle(&planner) == ["", ""])
+  }
+
+  @Test func addressesOfAnotherWriterStay() {
+    var planner = planner([Self.service("a", port: 80)])
+    _ = settle(&planner)
+    planner.services[0].status.loadBalancer.ingress = [.init(["ip": "203.0.113.1"])]
+    #expect(planner.changes().isEmpty)
+  }
+}
