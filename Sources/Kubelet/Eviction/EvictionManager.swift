@@ -1,5 +1,6 @@
 import ContainerRuntime
 import KubernetesClient
+import KubernetesCore
 import Logging
 
 /// Frees memory and disk space while an eviction threshold is crossed: first by removing unused
@@ -14,6 +15,8 @@ struct EvictionManager: Sendable {
   private static let interval: Duration = .seconds(2)
   /// The longest wait for an evicted pod to release its resources; upstream's value.
   private static let cleanupTimeout: Duration = .seconds(30)
+  /// The longest wait for the runtime to measure writable layers.
+  private static let measurementTimeout: Duration = .seconds(15)
 
   /// Runs until cancelled.
   func run() async {
@@ -34,7 +37,7 @@ struct EvictionManager: Sendable {
     // Measuring directories can take long enough for the shortage to end.
     guard let victim = EvictionCandidate.first(of: candidates.map(\.usage), for: resource),
       let runner = candidates.first(where: { $0.usage == victim })?.runner,
-      let shortage = monitor.observe().shortages.first(where: { $0.signal.resource == resource })
+      let shortage = monitor.observe().shortages.first, shortage.signal.resource == resource
     else { return }
     node.logger.warning(
       "\(shortage.signal.rawValue) is \(shortage.available), below \(shortage.threshold); evicting pod \(victim.uid)"
@@ -49,13 +52,7 @@ struct EvictionManager: Sendable {
   private func candidates(for resource: EvictionSignal.Resource) async
     -> [(usage: EvictionCandidate, runner: PodRunner)]
   {
-    var layers: [String: FolderUsage] = [:]
-    if resource != .memory {
-      for stats in (try? await node.runtime.listContainerStats()) ?? [] {
-        layers[stats.attributes.id] = FolderUsage(
-          bytes: stats.writableLayer.usedBytes.value, inodes: stats.writableLayer.inodesUsed.value)
-      }
-    }
+    let layers = resource == .memory ? [:] : await writableLayers()
     var candidates: [(usage: EvictionCandidate, runner: PodRunner)] = []
     for runner in await pods.allRunners {
       guard let usage = await runner.evictionCandidate(for: resource, layers: layers) else {
@@ -64,5 +61,27 @@ struct EvictionManager: Sendable {
       candidates.append((usage, runner))
     }
     return candidates
+  }
+
+  /// Returns the size of each container's writable layer, by container ID. containerd measures them
+  /// every 10 s, so this waits for its next pass: an older one would miss the pod that has just
+  /// filled the disk. A memory shortage ends the wait.
+  private func writableLayers() async -> [String: FolderUsage] {
+    let (start, deadline) = (Timestamp.now, ContinuousClock.now + Self.measurementTimeout)
+    var stats: [ContainerStats] = []
+    while !Task.isCancelled {
+      stats = (try? await node.runtime.listContainerStats()) ?? []
+      guard stats.contains(where: { Timestamp(nanoseconds: $0.writableLayer.timestamp) < start }),
+        ContinuousClock.now < deadline, monitor.observe().shortages.first?.signal.condition == .disk
+      else { break }
+      try? await Task.sleep(for: .seconds(1))
+    }
+    var layers: [String: FolderUsage] = [:]
+    for container in stats {
+      layers[container.attributes.id] = FolderUsage(
+        bytes: container.writableLayer.usedBytes.value,
+        inodes: container.writableLayer.inodesUsed.value)
+    }
+    return layers
   }
 }
