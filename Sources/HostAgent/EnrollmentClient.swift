@@ -16,7 +16,7 @@ final class EnrollmentClient {
   private let authority: String
   private let timeoutSeconds: Int64
   private var connection: (server: HostPort, client: HTTPSClient)?
-  /// Whether any server has responded, if only with an error.
+  /// Whether any server has accepted a request, even if it then failed.
   private(set) var hasReachedServer: Bool = false
 
   /// - Parameter authority: The CA certificate that verifies the servers, in PEM.
@@ -110,7 +110,9 @@ final class EnrollmentClient {
     do {
       answer = try await client(for: server).raw(method: "POST", path: path, body: body)
     } catch let status as APIStatus {
-      throw EnrollmentError(503, status.message)
+      // A server without a quorum accepts a request and then lets it time out.
+      if status.code == 504 { hasReachedServer = true }
+      throw EnrollmentError(503, "https://\(server): \(status.message)")
     }
     hasReachedServer = true
     if answer.status == 200 { return try Wire.decode(Response.self, from: answer.body) }

@@ -21,7 +21,9 @@ public struct HostReset: Sendable {
 
   /// Safe to repeat. It also cleans up a host whose cluster is unreachable or whose files are
   /// corrupt, and then prints what remains to be done in the cluster.
-  public func run() async throws {
+  ///
+  /// - Parameter force: Continues even if a running cluster cannot remove the host's server.
+  public func run(force: Bool) async throws {
     guard HostDirectory.isUsed(home) else {
       guard access(home.path, R_OK | X_OK) == 0 || errno == ENOENT else {
         throw HomeError(path: home.path, message: "is not readable; run this command as root")
@@ -30,11 +32,19 @@ public struct HostReset: Sendable {
     }
     let directory = try HostDirectory(locking: home)
     let host = try? HostConfiguration.load(home: home)
+    await refreshView()
     let configured = try? ConfiguredHost(home: home)
     var failure: String?
     if let configured, configured.host.serverID != nil, !configured.isOnlyServer {
+      let client = Self.client(for: configured)
       failure = await attempt("Removing this server from the cluster") {
-        try await leave(configured)
+        try await leave(configured, client)
+      }
+      if let failure, client.hasReachedServer, !force {
+        throw OperationError(
+          "the cluster cannot remove this server: \(failure). Deleting its replica could cost the "
+            + "cluster its quorum, so nothing was deleted. Start or remove the servers that are "
+            + "down and try again, or use --force")
       }
     }
     try await SystemService(home: home).remove()
@@ -46,7 +56,7 @@ public struct HostReset: Sendable {
     if let configured, !configured.isOnlyServer, failure == nil {
       // After the kubelet has stopped, so that it does not register its Node again.
       failure = await attempt("Removing \(configured.host.name) from the cluster") {
-        try await send(.unregister, configured)
+        try await send(.unregister, configured, Self.client(for: configured))
       }
     }
     if host?.runsNode ?? FileManager.default.fileExists(atPath: "\(home.path)/node") {
@@ -69,28 +79,43 @@ public struct HostReset: Sendable {
     }
   }
 
-  /// Removes the host's server from the membership. With two servers the change needs both, so a
-  /// stopped server is started for it.
-  private func leave(_ configured: ConfiguredHost) async throws {
+  /// Updates `cluster.json` on a running server, where it can lag behind a membership change.
+  private func refreshView() async {
+    guard home.supervisor != nil, let configured = try? ConfiguredHost(home: home),
+      configured.host.serverID != nil,
+      let view = try? await configured.client(timeoutSeconds: 3)
+        .send(configured.request(.status), retrySeconds: 0).view, !view.servers.isEmpty
+    else { return }
+    try? JSONFile.write(view, to: home.clusterViewFile)
+  }
+
+  /// Removes the host's server from the membership. The quorum for that change may need this
+  /// server, so a stopped one runs meanwhile.
+  private func leave(_ configured: ConfiguredHost, _ client: EnrollmentClient) async throws {
     var temporary: Supervisor?
-    if home.supervisor == nil, configured.configuration.servers.count == 2,
+    if home.supervisor == nil,
       let server = configured.serverProcess(executable: ClusterPlan.ownExecutable())
     {
       temporary = Supervisor(home: home) { _ in }
       temporary?.add(server)
     }
     var failure: (any Error)?
-    do { try await send(.leave, configured) } catch { failure = error }
+    do { try await send(.leave, configured, client) } catch { failure = error }
     temporary?.stop()
     await temporary?.waitUntilFinished()
     if let failure { throw failure }
   }
 
-  /// Sends `action`, and gives up at once if no other server responds at all.
-  private func send(_ action: HostRequest.Action, _ configured: ConfiguredHost) async throws {
+  /// Returns a client of the servers on other hosts.
+  private static func client(for configured: ConfiguredHost) -> EnrollmentClient {
     let others = configured.view.servers.filter { $0.id != configured.host.serverID }
-    let client = EnrollmentClient(
-      servers: others.map(\.apiAddress), authority: configured.authority)
+    return EnrollmentClient(servers: others.map(\.apiAddress), authority: configured.authority)
+  }
+
+  /// Sends `action`, and gives up at once if no server is reachable.
+  private func send(
+    _ action: HostRequest.Action, _ configured: ConfiguredHost, _ client: EnrollmentClient
+  ) async throws {
     do {
       do {
         _ = try await client.send(configured.request(action), retrySeconds: 0)

@@ -151,6 +151,8 @@ struct ResetCommand: AsyncParsableCommand {
 
   @Flag(name: .shortAndLong, help: "Do not ask on a terminal before resetting the last server.")
   var yes: Bool = false
+  @Flag(help: "Reset a server even if its cluster would lose quorum.")
+  var force: Bool = false
 
   func run() async throws {
     let reset = HostReset(home: .host())
@@ -162,6 +164,6 @@ struct ResetCommand: AsyncParsableCommand {
         throw ExitCode.failure
       }
     }
-    try await reset.run()
+    try await reset.run(force: force)
   }
 }
