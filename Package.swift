@@ -108,9 +108,6 @@ let package = Package(
       name: "KubernetesRules",
       dependencies: ["CEL", "KubernetesSchema", "KubernetesCore", "JSONDocument"]),
     .target(
-      name: "KubernetesAPI",
-      dependencies: ["KubernetesRules", "CEL", "KubernetesSchema", "KubernetesCore"]),
-    .target(
       name: "ClusterConfiguration",
       dependencies: ["ChildProcesses", "KubernetesCore", yams, x509, asn1, crypto, cryptoExtras]),
     .target(
@@ -125,22 +122,22 @@ let package = Package(
     .target(
       name: "APIRegistry",
       dependencies: [
-        "KubernetesCore", "KubernetesAPI", "JSONDocument", "Keyspace", nio, x509, asn1, crypto,
-        logging,
+        "KubernetesCore", "KubernetesRules", "KubernetesSchema", "JSONDocument", "Keyspace", nio,
+        x509, asn1, crypto, logging,
       ]),
     .target(
       name: "Admission",
       dependencies: [
-        "APIRegistry", "JSONDocument", "Keyspace", "KubernetesAPI", x509, asn1, logging,
+        "APIRegistry", "JSONDocument", "Keyspace", "KubernetesRules", "CEL", "KubernetesSchema",
+        "KubernetesCore", x509, asn1, logging,
       ]),
     .target(
       name: "APIServer",
       dependencies: [
-        "Admission",
-        "APIRegistry",
-        "HTTPRelay", "HTTPServing", "KubernetesCore", "KubernetesAPI", "JSONDocument",
-        "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix, nioSSL, nioHTTP1,
-        nioWebSocket, x509, asn1, crypto, cryptoExtras, yams, logging, "TLSCredentials",
+        "Admission", "APIRegistry", "HTTPRelay", "HTTPServing", "KubernetesCore", "KubernetesRules",
+        "KubernetesSchema", "JSONDocument", "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix,
+        nioSSL, nioHTTP1, nioWebSocket, x509, asn1, crypto, cryptoExtras, yams, logging,
+        "TLSCredentials",
       ]),
 
     // Encryption of Secrets at rest, between the API and the store.
@@ -178,22 +175,21 @@ let package = Package(
       name: "ServiceProxy",
       dependencies: [
         "ConnectionLimits", "ChildProcesses", "PodNetwork", "KubernetesClient", "KubernetesCore",
-        "KubernetesAPI", "JSONDocument", nio, nioPosix, nioHTTP1, logging,
+        "JSONDocument", nio, nioPosix, nioHTTP1, logging,
       ]),
     .target(
       name: "ClusterDNS",
       dependencies: [
-        "ConnectionLimits", "KubernetesClient", "KubernetesCore", "KubernetesAPI", "JSONDocument",
-        nio, nioPosix, logging,
+        "ConnectionLimits", "KubernetesClient", "KubernetesCore", "JSONDocument", nio, nioPosix,
+        logging,
       ]),
     .target(
       name: "Kubelet",
       dependencies: [
-        "KubernetesCore",
-        "ConnectionLimits",
-        "ChildProcesses", "MetricFamilies", "ContainerRuntime", "HTTPRelay", "PodNetwork",
-        "ServiceProxy", "ClusterDNS", "KubernetesClient", "KubernetesAPI", "JSONDocument", nio,
-        nioPosix, nioSSL, nioHTTP1, x509, crypto, logging, "TLSCredentials",
+        "KubernetesCore", "ConnectionLimits", "ChildProcesses", "MetricFamilies",
+        "ContainerRuntime", "HTTPRelay", "PodNetwork", "ServiceProxy", "ClusterDNS",
+        "KubernetesClient", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, x509, crypto, logging,
+        "TLSCredentials",
       ]),
 
     // The store on an injected clock, network and disk; what the tests and `tools/simulate` run.
@@ -205,19 +201,17 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
-        "KubernetesCore",
-        "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies", "EventStore",
-        "APIServer", "ControllerManager", "Scheduler", "KubernetesClient", "ClusterConfiguration",
-        "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesAPI", "Raft", "TLSCredentials",
-        logging,
+        "KubernetesCore", "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies",
+        "EventStore", "APIServer", "ControllerManager", "Scheduler", "KubernetesClient",
+        "ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesRules", "Raft",
+        "TLSCredentials", logging,
       ]),
     .target(
       name: "LocalCluster",
       dependencies: [
-        "ClusterDNS", "ConnectionLimits", "CPause", crypto,
-        "ChildProcesses", "ClusterConfiguration", "HTTPRelay", "KubernetesClient", "KubernetesAPI",
-        "JSONDocument", "PodNetwork", nio, nioPosix, nioSSL, nioHTTP1,
-        nioLocks, logging,
+        "ClusterDNS", "ConnectionLimits", "CPause", crypto, "ChildProcesses",
+        "ClusterConfiguration", "HTTPRelay", "KubernetesClient", "KubernetesCore", "JSONDocument",
+        "PodNetwork", nio, nioPosix, nioSSL, nioHTTP1, nioLocks, logging,
       ]),
     .target(
       name: "HostAgent",
@@ -235,30 +229,27 @@ let package = Package(
     .target(
       name: "ClusterTools",
       dependencies: [
-        "SecretEncryption",
-        "ChildProcesses", "ControlPlane", "ClusterConfiguration", "KubernetesClient",
-        "KubernetesAPI", "JSONDocument", "EventStore", "EventLog", "Keyspace", "Raft",
-        logging,
+        "SecretEncryption", "ChildProcesses", "ControlPlane", "ClusterConfiguration",
+        "KubernetesClient", "KubernetesCore", "JSONDocument", "EventStore", "EventLog", "Keyspace",
+        "Raft", logging,
       ]),
     // Benchmarks, fuzzers and the torture test.
     .target(
       name: "DevelopmentTools",
       dependencies: [
         "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EventLog",
-        "EventStore", "JSONDocument", "Keyspace", "KubernetesAPI", "KubernetesClient",
-        "Linearizability", "Raft", "SeededRuns", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
+        "EventStore", "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesSchema",
+        "KubernetesCore", "KubernetesClient", "Linearizability", "Raft", "SeededRuns", nio,
+        nioLocks, nioPosix, nioSSL, logging, protobuf,
       ]),
     .executableTarget(
       name: "taffrail",
       dependencies: [
-        "KubernetesCore",
-        "HostAgent", "HostEnrollment",
-        "ConnectionLimits",
-        "SecretEncryption",
-        "DevelopmentTools",
-        "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane", "LocalCluster", "Kubelet",
-        "EventStore", "EventLog", "StoreSimulation", "ClusterConfiguration", "KubernetesClient",
-        "APIServer", "JSONDocument", "Keyspace", "KubernetesAPI", "Raft", logging,
+        "KubernetesCore", "HostAgent", "HostEnrollment", "ConnectionLimits", "SecretEncryption",
+        "DevelopmentTools", "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane",
+        "LocalCluster", "Kubelet", "EventStore", "EventLog", "StoreSimulation",
+        "ClusterConfiguration", "KubernetesClient", "APIServer", "JSONDocument", "Keyspace", "Raft",
+        logging,
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ],
       linkerSettings: [staticRuntime]),
@@ -300,10 +291,8 @@ let package = Package(
     .testTarget(
       name: "APIServerTests",
       dependencies: [
-        "Admission",
-        "APIRegistry",
-        "HTTPServing",
-        "APIServer", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesAPI",
+        "Admission", "APIRegistry", "HTTPServing", "APIServer", "ClusterConfiguration",
+        "EventStore", "Keyspace", "KubernetesRules", "KubernetesSchema", "KubernetesCore",
         "JSONDocument", "KubernetesClient", "SeededRuns", "CZlib", "HTTPRelay", nio, nioPosix,
         nioEmbedded, nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto,
         cryptoExtras, logging,
@@ -331,21 +320,20 @@ let package = Package(
     .testTarget(
       name: "ServiceProxyTests",
       dependencies: [
-        "ChildProcesses", "PodNetwork", "ServiceProxy", "KubernetesClient", "KubernetesAPI",
+        "ChildProcesses", "PodNetwork", "ServiceProxy", "KubernetesClient", "KubernetesCore",
         "JSONDocument", logging,
       ]),
     .testTarget(
       name: "ClusterDNSTests",
       dependencies: [
-        "ClusterDNS", "KubernetesClient", "KubernetesAPI", "JSONDocument", "SeededRuns", nio,
-        nioPosix,
+        "ClusterDNS", "KubernetesClient", "JSONDocument", "SeededRuns", nio, nioPosix,
       ]),
     .testTarget(
       name: "KubeletTests",
       dependencies: [
         "Kubelet", "ClusterConfiguration", "ContainerRuntime", "PodNetwork", "KubernetesClient",
-        "ChildProcesses",
-        "KubernetesAPI", "JSONDocument", "ClusterDNS", nioHTTP1, x509, asn1, nio, nioPosix, nioSSL,
+        "ChildProcesses", "KubernetesSchema", "KubernetesCore", "JSONDocument", "ClusterDNS",
+        nioHTTP1, x509, asn1, nio, nioPosix, nioSSL,
       ]),
     .testTarget(
       name: "ControlPlaneTests",
@@ -371,9 +359,8 @@ let package = Package(
     .testTarget(
       name: "ServerProcessTests",
       dependencies: [
-        "ConnectionLimits",
-        "ChildProcesses", "JSONDocument", "KubernetesAPI", "KubernetesClient", nio, nioPosix,
-        nioSSL, nioLocks,
+        "ConnectionLimits", "ChildProcesses", "JSONDocument", "KubernetesSchema",
+        "KubernetesClient", nio, nioPosix, nioSSL, nioLocks,
       ], exclude: ["KubectlTour", "Releases"]),
     .testTarget(
       name: "ClusterToolsTests",

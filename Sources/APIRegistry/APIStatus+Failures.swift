@@ -1,5 +1,5 @@
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 extension APIStatus {
   package static let unknownResource = APIStatus(

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 extension APIStatus {
   /// Returns the 422 for an invalid field of `CreateOptions`, `DeleteOptions` and the like.

@@ -1,5 +1,5 @@
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 extension ResourceInfo {
   /// Whether the store decrypts this resource on reads, and so may return an `UnreadableValue`.

@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 import Logging
 import NIOCore
 
@@ -128,7 +129,7 @@ public final class Registry: Sendable {
 /// What the registry needs to know of the cluster.
 public struct RegistryConfiguration: Sendable {
   /// The range of cluster IPs, e.g. 10.96.0.0/16.
-  public var serviceRange: AddressRange
+  public var serviceRange: IPRange
   public var nodePorts: ClosedRange<Int>
   package var admission: AdmissionChain
   public var allowPrivileged: Bool
@@ -136,7 +137,7 @@ public struct RegistryConfiguration: Sendable {
   public var storeTimeoutMilliseconds: Int
 
   package init(
-    serviceRange: AddressRange, nodePorts: ClosedRange<Int> = 30000...32767,
+    serviceRange: IPRange, nodePorts: ClosedRange<Int> = 30000...32767,
     admission: AdmissionChain, allowPrivileged: Bool = true,
     storeTimeoutMilliseconds: Int = 10_000
   ) {

@@ -1,5 +1,4 @@
 import Keyspace
-import KubernetesAPI
 
 /// What a call says about its maker and about how it is to be done.
 public struct RequestContext: Sendable {

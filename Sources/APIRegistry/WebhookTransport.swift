@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesRules
 
 /// The connection to admission and conversion webhooks.
 package protocol WebhookTransport: Sendable {

@@ -2,7 +2,7 @@ import Foundation
 import HTTPServing
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import Logging
 import MetricFamilies
 import NIOCore

@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import Synchronization
 
 /// Objects of one kind compiled, as long as they stay as they are.

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The names of a cluster, as the "Kubernetes DNS-Based Service Discovery" specification, version
 /// 1.1, has them. Pure.
@@ -144,7 +144,7 @@ public struct ClusterZone: Sendable {
     }
     let text = path.reversed().joined(separator: ".")
     var names = directory.services(clusterIP: text).compactMap { service in
-      Self.name([service.metadataName, service.metadataNamespace, "svc"], below: domain)
+      Self.name([service.meta.name, service.meta.namespace, "svc"], below: domain)
     }
     if names.isEmpty { names = endpointNames(address, text) }
     if names.isEmpty { return podRange?.contains(address) ?? false ? .noSuchName : .elsewhere }
@@ -159,7 +159,7 @@ public struct ClusterZone: Sendable {
     for slice in directory.endpointSlices(address: text) {
       guard let service = slice.at("metadata", "labels", "kubernetes.io/service-name")?.stringValue
       else { continue }
-      let namespace = slice.metadataNamespace
+      let namespace = slice.meta.namespace
       for endpoint in NamedEndpoint.ready(in: [slice]) where endpoint.address == address {
         guard let name = Self.name([endpoint.label, service, namespace, "svc"], below: domain)
         else { continue }
@@ -174,11 +174,6 @@ public struct ClusterZone: Sendable {
     }
     return given.isEmpty ? made : given
   }
-}
-
-extension JSONValue {
-  var metadataName: String { at("metadata", "name")?.stringValue ?? "" }
-  var metadataNamespace: String { at("metadata", "namespace")?.stringValue ?? "" }
 }
 
 extension IPRange {

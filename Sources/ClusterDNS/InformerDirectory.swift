@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 
 /// Services and endpoints as two informers know them.
 struct InformerDirectory: ServiceDirectory {
@@ -22,7 +23,7 @@ struct InformerDirectory: ServiceDirectory {
       guard
         let name = slice.at("metadata", "labels", "kubernetes.io/service-name")?.stringValue
       else { return [] }
-      return ["\(slice.metadataNamespace)/\(name)"]
+      return ["\(slice.meta.namespace)/\(name)"]
     }
     slices.addIndex(Self.address) { slice in
       (slice["endpoints"]?.arrayValue ?? []).flatMap {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// An endpoint of a service that names lead to.
 struct NamedEndpoint: Sendable, Hashable, Comparable {

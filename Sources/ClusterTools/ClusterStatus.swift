@@ -2,8 +2,8 @@ import ClusterConfiguration
 import ControlPlane
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What each server of a cluster says of its replica, asked one by one over its own API address.
 public struct ClusterStatus: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Synchronization
 
 /// What writers and the watcher of a drill have seen so far.

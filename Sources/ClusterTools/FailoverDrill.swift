@@ -1,7 +1,6 @@
 import ClusterConfiguration
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
 import Synchronization
 

@@ -1,7 +1,7 @@
 import APIServer
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Logging
 
 /// The `KubernetesClient` of reconcilers in the server's own process, on top of `InProcessAPI`.

@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 import Logging
 
 /// The controllers of a cluster, on one set of shared informers.

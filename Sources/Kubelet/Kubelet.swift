@@ -2,7 +2,6 @@ import ClusterDNS
 import ContainerRuntime
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
 import Logging
 import PodNetwork

@@ -1,4 +1,5 @@
 import Foundation
+import KubernetesCore
 
 /// The CNI plugin chain for the pods of one node.
 ///
@@ -10,12 +11,12 @@ public struct CNIConfiguration: Sendable, Hashable {
   /// The directory in which `host-local` records allocated addresses.
   public var ipamDirectory: String
   /// The node's pod CIDR.
-  public var podRange: IPv4Network
+  public var podRange: IPRange
   /// The MTU of pod interfaces, in bytes.
   public var mtu: Int
 
   /// Creates a configuration.
-  public init(name: String, ipamDirectory: String, podRange: IPv4Network, mtu: Int) {
+  public init(name: String, ipamDirectory: String, podRange: IPRange, mtu: Int) {
     self.name = name
     self.ipamDirectory = ipamDirectory
     self.podRange = podRange

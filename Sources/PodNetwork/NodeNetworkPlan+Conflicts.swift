@@ -7,7 +7,7 @@ extension NodeNetworkPlan {
   /// - Parameter routes: what `ip -json route show` printed.
   /// - Returns: a sentence per conflict; empty when the ranges are free.
   public func conflicts(routes: JSONValue) -> [String] {
-    let own: [(String, IPv4Network)] = [
+    let own: [(String, IPRange)] = [
       ("node network", nodeNetwork), ("pod range", podRange), ("service range", serviceRange),
     ]
     var found: [String] = []

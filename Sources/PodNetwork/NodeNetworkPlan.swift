@@ -1,3 +1,5 @@
+import KubernetesCore
+
 /// The network of a cluster whose nodes are network namespaces of this machine, as commands.
 ///
 /// Each node is joined to one bridge by a veth pair. Every node, and the host, routes each pod range
@@ -13,9 +15,9 @@ public struct NodeNetworkPlan: Sendable, Hashable {
     public var name: String
     /// Its address on the node network.
     public var address: String
-    public var podRange: IPv4Network
+    public var podRange: IPRange
 
-    public init(name: String, address: String, podRange: IPv4Network) {
+    public init(name: String, address: String, podRange: IPRange) {
       self.name = name
       self.address = address
       self.podRange = podRange
@@ -26,10 +28,10 @@ public struct NodeNetworkPlan: Sendable, Hashable {
   public var cluster: String
   /// The host's address on the bridge, where nodes reach the API.
   public var hostAddress: String
-  public var nodeNetwork: IPv4Network
+  public var nodeNetwork: IPRange
   /// Holds the pod ranges of all nodes.
-  public var podRange: IPv4Network
-  public var serviceRange: IPv4Network
+  public var podRange: IPRange
+  public var serviceRange: IPRange
   public var nodes: [Node]
   /// The API endpoint's port on `hostAddress`, which the host's firewall must accept from nodes.
   public var endpointPort: Int?
@@ -38,8 +40,8 @@ public struct NodeNetworkPlan: Sendable, Hashable {
   public var redirectedResolvers: [String] = []
 
   public init(
-    cluster: String, hostAddress: String, nodeNetwork: IPv4Network, podRange: IPv4Network,
-    serviceRange: IPv4Network, nodes: [Node]
+    cluster: String, hostAddress: String, nodeNetwork: IPRange, podRange: IPRange,
+    serviceRange: IPRange, nodes: [Node]
   ) {
     // Interface names have at most 15 bytes.
     precondition(cluster.utf8.count <= 8 && nodes.count <= 999)

@@ -1,5 +1,6 @@
 import ChildProcesses
 import Foundation
+import KubernetesCore
 
 /// The container runtime of one node: a containerd with its own socket, root and state, which
 /// shares nothing with another containerd on the machine.
@@ -10,7 +11,7 @@ public struct NodeRuntime: Sendable, Hashable {
   /// Where the node runs.
   public enum Placement: Sendable, Hashable {
     /// In its own network namespace, as one of several nodes on this machine.
-    case namespace(podRange: IPv4Network, mtu: Int)
+    case namespace(podRange: IPRange, mtu: Int)
     /// The node is the host itself.
     case host
   }
@@ -30,7 +31,7 @@ public struct NodeRuntime: Sendable, Hashable {
   public static let sandboxImage = "docker.io/taffrail/pause:1"
 
   public init(
-    cluster: String, node: String, directory: String, podRange: IPv4Network, mtu: Int = 1500,
+    cluster: String, node: String, directory: String, podRange: IPRange, mtu: Int = 1500,
     registryFolders: [String] = ["/etc/containerd/certs.d"]
   ) {
     self.init(

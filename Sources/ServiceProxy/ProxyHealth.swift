@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Whether the rules in force are those that the cluster's objects ask for, and what whoever watches
 /// over nodes, load balancers above all, is told of it. Pure.

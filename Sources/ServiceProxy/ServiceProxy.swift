@@ -1,7 +1,6 @@
 import ChildProcesses
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
 import Logging
 

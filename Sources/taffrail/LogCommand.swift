@@ -3,7 +3,6 @@ import ClusterConfiguration
 import ClusterTools
 import Foundation
 import Keyspace
-import KubernetesAPI
 import LogTools
 
 struct LogCommand: AsyncParsableCommand {

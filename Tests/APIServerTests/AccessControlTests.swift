@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 import Testing
 

@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 import NIOHTTP1
 import Synchronization
 import Testing

@@ -1,7 +1,8 @@
 import ClusterConfiguration
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 import NIOHTTP1
 import Testing
 

@@ -1,6 +1,5 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import NIOHTTP1
 import Synchronization
 import Testing

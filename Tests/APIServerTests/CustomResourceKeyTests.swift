@@ -1,7 +1,8 @@
 import EventStore
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesRules
+import KubernetesSchema
 import NIOHTTP1
 import Testing
 

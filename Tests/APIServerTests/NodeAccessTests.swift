@@ -1,7 +1,7 @@
 import Crypto
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import SwiftASN1
 import Testing
 import X509

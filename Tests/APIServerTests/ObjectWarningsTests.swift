@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 import Testing
 
 @testable import APIRegistry

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 import NIOHTTP1
 import Testing
 

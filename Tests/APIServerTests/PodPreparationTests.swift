@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesRules
+import KubernetesSchema
 import NIOHTTP1
 import Testing
 

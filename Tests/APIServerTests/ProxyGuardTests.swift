@@ -1,6 +1,5 @@
 import ClusterConfiguration
 import JSONDocument
-import KubernetesAPI
 import Testing
 
 @testable import APIRegistry

@@ -1,6 +1,8 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import Testing
 
 @testable import APIRegistry

@@ -1,6 +1,7 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import NIOHTTP1
 import NIOPosix
 import Testing

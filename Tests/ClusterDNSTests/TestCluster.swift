@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 @testable import ClusterDNS
 

@@ -1,5 +1,4 @@
 import Foundation
-import KubernetesAPI
 import Testing
 
 @testable import Kubelet

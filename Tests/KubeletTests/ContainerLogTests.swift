@@ -1,6 +1,6 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import Testing
 
 @testable import Kubelet

@@ -1,6 +1,5 @@
 import ContainerRuntime
 import JSONDocument
-import KubernetesAPI
 import Testing
 
 @testable import Kubelet

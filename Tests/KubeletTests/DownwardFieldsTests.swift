@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import Testing
 
 @testable import Kubelet
@@ -25,13 +25,13 @@ import Testing
     let whole: JSONValue = ["hugepages-1Gi": "2Gi", "memory": "1Gi"]
     let text = try DownwardFields.resource(
       reference, container: container,
-      pod: PodView(["spec": ["resources": ["limits": whole, "requests": whole]]]),
+      pod: CoreV1.Pod(["spec": ["resources": ["limits": whole, "requests": whole]]]),
       allocatable: ["ephemeral-storage": Quantity(2049), "memory": Quantity(1)])
     #expect(text == expected)
   }
 
   @Test func labelsComeInTheOrderOfTheirNames() throws {
-    let pod = PodView(["metadata": ["labels": ["a-b": "2", "a": "1 \"x\""]]])
+    let pod = CoreV1.Pod(["metadata": ["labels": ["a-b": "2", "a": "1 \"x\""]]])
     let text = try DownwardFields.value(
       "metadata.labels", pod: pod, hostAddress: "", podAddress: "")
     #expect(text == "a=\"1 \\\"x\\\"\"\na-b=\"2\"")
@@ -39,7 +39,7 @@ import Testing
 
   /// The two that upstream's agent adds, and which its documentation shows.
   @Test func annotationsTellWhereThePodIsFrom() throws {
-    let pod = PodView([
+    let pod = CoreV1.Pod([
       "metadata": ["annotations": ["z": "1\n\u{1}"], "creationTimestamp": "2026-01-01T00:00:00Z"]
     ])
     func value(_ path: String) throws -> String {

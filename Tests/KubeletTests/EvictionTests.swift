@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 import Testing
 
 @testable import Kubelet

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import Testing
 
 @testable import Kubelet
@@ -7,7 +7,7 @@ import Testing
 struct HollowPodTests {
   static let now = Timestamp(milliseconds: 1_000_000)
 
-  func pod(_ text: String) throws -> PodView { PodView(try JSONValue(parsing: text)) }
+  func pod(_ text: String) throws -> CoreV1.Pod { CoreV1.Pod(try JSONValue(parsing: text)) }
 
   func step(_ text: String) throws -> HollowPod.Step {
     HollowPod.step(try pod(text), now: Self.now, hostIP: "127.0.0.1") { "100.64.0.1" }

@@ -1,6 +1,6 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 import SwiftASN1
 import Synchronization

@@ -1,6 +1,6 @@
 import ClusterDNS
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import Testing
 
 @testable import Kubelet
@@ -17,8 +17,8 @@ struct PodNamesTests {
   static let host = ResolverConfiguration(
     parsing: "nameserver 127.0.0.1\nnameserver 192.0.2.1\nsearch example.com .\noptions edns0")
 
-  func pod(_ spec: String, name: String = "web-0") throws -> PodView {
-    PodView(
+  func pod(_ spec: String, name: String = "web-0") throws -> CoreV1.Pod {
+    CoreV1.Pod(
       try JSONValue(
         parsing: #"{"metadata":{"name":"\#(name)","namespace":"demo"},"spec":{\#(spec)}}"#))
   }

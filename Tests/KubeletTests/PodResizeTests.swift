@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import Testing
 
 @testable import Kubelet
@@ -182,6 +182,6 @@ import Testing
     #expect(ResizeStatus(pod.view) == builder.resize, "a new run of the agent takes it up")
     builder.pod = pod
     builder.resize = ResizeStatus()
-    #expect(ResizeStatus(PodView(["status": builder.status()])) == ResizeStatus())
+    #expect(ResizeStatus(CoreV1.Pod(["status": builder.status()])) == ResizeStatus())
   }
 }

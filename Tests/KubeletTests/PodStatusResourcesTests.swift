@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesSchema
 import Testing
 
 @testable import Kubelet

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import Testing
 
 @testable import Kubelet
@@ -261,7 +261,7 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
 @Suite struct ContainerEnvironmentTests {
   private func environment(_ services: [JSONValue] = []) -> ContainerEnvironment {
     ContainerEnvironment(
-      pod: PodView([
+      pod: CoreV1.Pod([
         "metadata": [
           "name": "web", "namespace": "default", "uid": "u", "labels": ["app": "x"],
         ], "spec": ["nodeName": "worker-1"],

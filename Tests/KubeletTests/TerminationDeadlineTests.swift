@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import Testing
 
 @testable import Kubelet

@@ -1,8 +1,8 @@
 import Foundation
 import Glibc
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Testing
 
 @testable import Kubelet

@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodNetwork
 
-private func network(_ text: String) throws -> IPv4Network { try #require(IPRange(ipv4: text)) }
+private func network(_ text: String) throws -> IPRange { try #require(IPRange(ipv4: text)) }
 
 private func plan() throws -> NodeNetworkPlan {
   NodeNetworkPlan(

@@ -59,7 +59,7 @@ struct TestHost {
 
   /// A cluster of two nodes, which is not started yet.
   func cluster(_ number: Int, id: String? = nil) throws -> TestClusterNetwork {
-    func range(_ text: String) throws -> IPv4Network { try #require(IPRange(ipv4: text)) }
+    func range(_ text: String) throws -> IPRange { try #require(IPRange(ipv4: text)) }
     var plan = NodeNetworkPlan(
       cluster: id ?? "00000\(number)", hostAddress: "172.29.\(number).1",
       nodeNetwork: try range("172.29.\(number).0/24"), podRange: try range("10.\(number).0.0/16"),

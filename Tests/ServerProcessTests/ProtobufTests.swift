@@ -1,6 +1,6 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesSchema
 import Testing
 
 /// Protobuf over the wire, both ways, as client-go speaks it.

@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 import PodNetwork
 import Testing
 

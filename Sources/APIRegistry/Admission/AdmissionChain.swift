@@ -1,4 +1,6 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import Synchronization
 
 /// An ordered list of admission plugins, resolved to the plugins that handle each target.

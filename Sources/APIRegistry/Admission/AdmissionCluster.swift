@@ -1,6 +1,8 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import Logging
 
 /// The view of the cluster that admission plugins have. It cannot write.

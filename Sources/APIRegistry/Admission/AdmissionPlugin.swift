@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// An entry of the admission chain: a plugin, or a wrapper around several plugins.
 package protocol AdmissionStage: AnyObject, Sendable {}

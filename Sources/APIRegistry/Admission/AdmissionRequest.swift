@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 
 /// The attributes of a request under admission. The object is passed beside them, so that a plugin
 /// edits it in place.

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// A request as admission is told of it, but for the objects that it is about.
 package struct AdmissionSubject: Sendable {

@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// An operation on a resource or subresource, in any version. Plugins select requests by it.
 package struct AdmissionTarget: Sendable, Hashable {

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// The compares and mutations that admission adds to the transaction of one write.
 package struct AdmissionTransaction: Sendable {

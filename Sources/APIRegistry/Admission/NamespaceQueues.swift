@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import Synchronization
 
 /// Serializes the writes of each namespace on one server, so that writes counted by a quota do not

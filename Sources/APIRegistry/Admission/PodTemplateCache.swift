@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The spec that the cached plugins produced for a pod template.
 struct PodOutcome: Sendable {

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// The mutating policies and webhooks in force for one request. Never empty.
 package typealias Mutators = [any DynamicMutator]

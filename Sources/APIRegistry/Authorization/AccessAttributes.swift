@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// One question of authorization.
 package struct AccessAttributes: Sendable, Hashable {

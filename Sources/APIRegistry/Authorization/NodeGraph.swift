@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// What each node needs, by the pods that are bound to it. Pure.
 package struct NodeGraph: Sendable {
@@ -55,7 +56,7 @@ package struct NodeGraph: Sendable {
   /// What a pod refers to.
   package static func references(of pod: JSONValue) -> Set<Target> {
     var targets: Set<Target> = []
-    let namespace = pod.namespace
+    let namespace = pod.meta.namespace
     func add(_ kind: Kind, _ name: JSONValue?) {
       guard let name = name?.stringValue, !name.isEmpty else { return }
       targets.insert(Target(kind: kind, namespace: namespace, name: name))
@@ -80,7 +81,7 @@ package struct NodeGraph: Sendable {
       add(.configMap, volume.at("configMap", "name"))
       add(.claim, volume.at("persistentVolumeClaim", "claimName"))
       if volume["ephemeral"] != nil, let name = volume["name"]?.stringValue {
-        add(.claim, .string("\(pod.name)-\(name)"))
+        add(.claim, .string("\(pod.meta.name)-\(name)"))
       }
       for source in volume.at("projected", "sources")?.arrayValue ?? [] {
         add(.secret, source.at("secret", "name"))

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// A rule of a Role or ClusterRole.
 package struct PolicyRule: Sendable, Hashable {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The authorizer that strategies and admission plugins consult for checks beyond the request's verb.
 package protocol RequestAuthorizer: AnyObject, Sendable {
@@ -33,7 +33,7 @@ package struct RoleReference: Sendable, Hashable {
   package init(binding: JSONValue) {
     let kind = binding.at("roleRef", "kind")?.stringValue ?? ""
     self.init(
-      kind: kind, namespace: kind == "ClusterRole" ? "" : binding.namespace,
+      kind: kind, namespace: kind == "ClusterRole" ? "" : binding.meta.namespace,
       name: binding.at("roleRef", "name")?.stringValue ?? "")
   }
 

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// The user names of service accounts.
 package enum ServiceAccountIdentity {

@@ -1,7 +1,8 @@
 import Crypto
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import Logging
 import Synchronization
 

@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Objects of definitions whose versions a webhook converts. All others never come here: they are
 /// served from their bytes.
@@ -142,7 +143,7 @@ extension Registry {
         case (let before?, nil): (.deleted, before)
         case (nil, nil): nil
         }
-      guard let told, let revision = Revision(told.value.resourceVersion) else { continue }
+      guard let told, let revision = Revision(told.value.meta.resourceVersion) else { continue }
       let key =
         switch change.source {
         case .object(let object): object.key

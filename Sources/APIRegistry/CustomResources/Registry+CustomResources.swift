@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension Registry {
   /// The bytes of a stored object in the version that was asked for.

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// Fields that the catalogue does not know, and members that are there twice.
 package enum FieldChecks {

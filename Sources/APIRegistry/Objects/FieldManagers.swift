@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 
 /// The field managers of all built-in resources, made once.
 final class FieldManagers: Sendable {

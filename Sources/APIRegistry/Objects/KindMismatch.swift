@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 
 /// An object of another kind than its place takes, as upstream speaks of it. Pure.
 package struct KindMismatch {

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 extension APIStatus {
   /// The answer to a patch whose result is not of the object's type.
@@ -47,7 +49,7 @@ public enum ObjectPatch: Sendable {
       case .apply: preconditionFailure("configurations are applied by Registry.apply")
       }
     } catch {
-      throw APIStatus(error, kind: info.kind, group: info.group, name: object.name)
+      throw APIStatus(error, kind: info.kind, group: info.group, name: object.meta.name)
     }
     guard object.objectValue != nil else {
       throw .badRequest("the patch result is not an object")

@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// An object as the store holds it: exactly the JSON that is served.
 public struct StoredObject: Sendable {
@@ -175,31 +176,12 @@ package enum ObjectCodec {
 }
 
 extension JSONValue {
-  package var metadata: JSONValue { self["metadata"] ?? .object([:]) }
-  package var name: String { self["metadata"]?["name"]?.stringValue ?? "" }
   /// What refusals call an object: what its name begins with, as long as that is all that is known of it.
   package var shownName: String {
-    name.isEmpty ? self["metadata"]?["generateName"]?.stringValue ?? "" : name
+    meta.name.isEmpty ? meta.generateName : meta.name
   }
   /// What admission calls an object that it refuses: even one without any name.
   package var refusedName: String { shownName.isEmpty ? "Unknown" : shownName }
-  package var namespace: String { self["metadata"]?["namespace"]?.stringValue ?? "" }
-  package var uid: String { self["metadata"]?["uid"]?.stringValue ?? "" }
-  package var resourceVersion: String { self["metadata"]?["resourceVersion"]?.stringValue ?? "" }
-  package var finalizers: [String] {
-    self["metadata"]?["finalizers"]?.arrayValue?.compactMap(\.stringValue) ?? []
-  }
-  package var isBeingDeleted: Bool { self["metadata"]?["deletionTimestamp"]?.stringValue != nil }
-  package var labels: [String: String] { stringMap("labels") }
-  package var annotations: [String: String] { stringMap("annotations") }
-
-  private func stringMap(_ name: String) -> [String: String] {
-    var result: [String: String] = [:]
-    for (key, value) in self["metadata"]?[name]?.objectValue ?? JSONObject() {
-      if let text = value.stringValue { result[key] = text }
-    }
-    return result
-  }
 
   package func strings(_ name: String) -> [String] {
     self[name]?.arrayValue?.compactMap(\.stringValue) ?? []

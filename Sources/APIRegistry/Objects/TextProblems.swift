@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesSchema
 
 /// What a text says that its value no longer tells: members that are there twice. Warned of, or
 /// refused, as the caller's `fieldValidation` wants it.

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The metadata changes that mark an object as deleted.
 ///
@@ -17,7 +17,7 @@ struct Deletion: Sendable {
 
   /// Returns the grace period of an object that is already being deleted.
   static func gracePeriod(ofTerminating object: JSONValue) -> Int64? {
-    object.isBeingDeleted ? object.at("metadata", "deletionGracePeriodSeconds")?.intValue : nil
+    object.meta.isBeingDeleted ? object.at("metadata", "deletionGracePeriodSeconds")?.intValue : nil
   }
 
   func mark(_ object: JSONValue) -> JSONValue {
@@ -26,7 +26,7 @@ struct Deletion: Sendable {
     if let gracePeriod, let current, gracePeriod >= current { return object }
     var marked = object
     setFinalizers(of: &marked)
-    if !object.isBeingDeleted {
+    if !object.meta.isBeingDeleted {
       setTimestamp(of: &marked)
       marked.set(.int(gracePeriod ?? 0), at: "metadata", "deletionGracePeriodSeconds")
       Self.incrementGeneration(of: &marked)
@@ -47,7 +47,7 @@ struct Deletion: Sendable {
   ///
   /// Without a policy, a finalizer that the object already has takes precedence over the default.
   func setFinalizers(of object: inout JSONValue) {
-    let current = object.finalizers
+    let current = object.meta.finalizers
     var finalizers = current.filter { $0 != Self.orphanFinalizer && $0 != Self.foregroundFinalizer }
     var policy = propagationPolicy
     if policy == nil, traits.contains(.orphansByDefault), finalizers.count == current.count {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// How something is to be deleted, as `DeleteOptions` of meta/v1 says it.
 public struct DeletionOptions: Sendable, Hashable {

@@ -1,6 +1,8 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 extension Registry {
   /// Server-side apply: creates the object, or lays the configuration over it.
@@ -24,7 +26,7 @@ extension Registry {
     let type = "\(info.group)/\(info.version), Kind=\(info.kind)"
     try Self.check(
       sent["metadata"]?.objectValue == nil ? sent : configuration, by: manager,
-      "\(sent.namespace)/\(sent.name); \(type)")
+      "\(sent.meta.namespace)/\(sent.meta.name); \(type)")
     let wanted = configuration
     let write = write(info, subresource: subresource, context)
     for attempt in 0..<5 {
@@ -32,11 +34,11 @@ extension Registry {
       let key = key(info, namespace: namespace, name: name)
       if try await entry(key) == nil {
         guard subresource.isEmpty else { throw .notFound(info.gvr, name: name) }
-        try Self.checkName(configuration.name, is: name)
-        if !configuration.uid.isEmpty {
+        try Self.checkName(configuration.meta.name, is: name)
+        if !configuration.meta.uid.isEmpty {
           throw .conflict(
             info.gvr, name: name,
-            "uid mismatch: the provided object specified uid \(configuration.uid), "
+            "uid mismatch: the provided object specified uid \(configuration.meta.uid), "
               + "and no existing object was found")
         }
         var object = try applied(
@@ -45,7 +47,7 @@ extension Registry {
         try context.judgeRepeatedKeys()
         object.set(.string(name), at: "metadata", "name")
         // Which version somebody saw is of no interest where there is none, but has to be one.
-        let version = object.resourceVersion
+        let version = object.meta.resourceVersion
         guard version.isEmpty || Revision(version) != nil else {
           throw .withoutReason(APIStatus.numberProblem(version))
         }
@@ -70,8 +72,8 @@ extension Registry {
         try context.judgeRepeatedKeys()
         // An object that is there has its name already, unless it is to lose it; conflicts are told of
         // first.
-        if !wanted.name.isEmpty || result.name.isEmpty {
-          try Self.checkName(wanted.name, is: name)
+        if !wanted.meta.name.isEmpty || result.meta.name.isEmpty {
+          try Self.checkName(wanted.meta.name, is: name)
         }
         return result
       }
@@ -115,7 +117,7 @@ extension Registry {
       let type = "\(info.group)/\(info.version), Kind=\(info.kind)"
       throw .withoutReason(
         "failed to create manager for existing fields: failed to convert new object "
-          + "(\(live.namespace)/\(live.name); \(type)) to smd typed: \(problem)")
+          + "(\(live.meta.namespace)/\(live.meta.name); \(type)) to smd typed: \(problem)")
     }
     var result: JSONValue
     do throws(FieldManager.Conflicts) {
@@ -136,7 +138,7 @@ extension Registry {
       }
       let type = "\(info.group)/\(info.version), Kind=\(info.kind)"
       throw .withoutReason(
-        "failed to convert new object (\(sent.namespace)/\(configuration.name); \(type)) to proper "
+        "failed to convert new object (\(sent.meta.namespace)/\(configuration.meta.name); \(type)) to proper "
           + "version: unable to convert unstructured object to \(type): "
           + GoConversion.problem(ofReading: mismatch.message))
     }
@@ -144,7 +146,7 @@ extension Registry {
       info.custom?.problemsOfNulls(in: result, old: isCreation ? nil : live) ?? []
     guard problems.isEmpty else {
       throw .invalid(
-        kind: info.kind, group: info.group, name: isCreation ? configuration.name : live.name,
+        kind: info.kind, group: info.group, name: isCreation ? configuration.meta.name : live.meta.name,
         errors: problems)
     }
     result.set(managedFields, at: "metadata", "managedFields")

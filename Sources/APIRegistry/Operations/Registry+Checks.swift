@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 // Whether an object that is sent is what its path says.
 extension Registry {
@@ -33,7 +34,7 @@ extension Registry {
       }
       guard actualKind == expected else {
         throw APIStatus.invalid(
-          kind: actualKind, group: info.group, name: object.name,
+          kind: actualKind, group: info.group, name: object.meta.name,
           errors: [.invalid("kind", .string(actualKind), "must be \(expected)")])
       }
       return
@@ -65,7 +66,7 @@ extension Registry {
       return
     }
     let requested = requested ?? ""
-    let named = object.namespace
+    let named = object.meta.namespace
     if !named.isEmpty, named != requested {
       throw .badRequest(
         "the namespace of the provided object does not match the namespace sent on the request")

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 // How creations and changes reach the store, with what else is written in the same transaction.
 extension Registry {
@@ -102,7 +102,7 @@ extension Registry {
 
   func conflict(_ info: ResourceInfo, plan: WritePlan, key: Key, actual: Revision) -> APIStatus {
     let resource = info.gvr
-    let name = plan.object.name
+    let name = plan.object.meta.name
     if key == plan.key {
       if plan.compares.first(where: { $0.key == key })?.revision == 0 {
         return .alreadyExists(resource, name: name)

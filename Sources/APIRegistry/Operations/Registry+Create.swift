@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 // The path of a create: defaulting, mutating admission, preparation by the strategy, validation,
 // validating admission, commit.
@@ -25,9 +26,9 @@ extension Registry {
     uniteOwners(of: &object, context)
     let new = try await admitted(object, namespace: namespace, write, isApply: isApply)
     let isCreateOnUpdate = isApply || isUpdate
-    if isCreateOnUpdate { write.requestName = new.object.name }
+    if isCreateOnUpdate { write.requestName = new.object.meta.name }
     try write.strategy.authorize(new.object, write)
-    let prefix = new.object.name.isEmpty ? new.object.shownName : ""
+    let prefix = new.object.meta.name.isEmpty ? new.object.shownName : ""
     for attempt in 0..<8 {
       var candidate = new
       if !prefix.isEmpty {
@@ -38,7 +39,8 @@ extension Registry {
         return try await store(
           candidate, namespace: namespace, write, isCreateOnUpdate: isCreateOnUpdate)
       } catch {
-        let isCollision = error.reason == "AlreadyExists" && error.name == candidate.object.name
+        let isCollision =
+          error.reason == "AlreadyExists" && error.name == candidate.object.meta.name
         // The CRD of a custom resource changed or was removed.
         let isOvertaken = info.custom != nil && error.reason == "Conflict"
         guard attempt < 7, isOvertaken || isCollision && !prefix.isEmpty else { throw error }
@@ -62,7 +64,8 @@ extension Registry {
     _ object: JSONValue, namespace: String?, _ write: WriteRequest, isApply: Bool
   ) async throws(APIStatus) -> AdmittedObject {
     var object = object
-    var subject = AdmissionSubject(.create, write.info, name: object.name, namespace: namespace)
+    var subject = AdmissionSubject(
+      .create, write.info, name: object.meta.name, namespace: namespace)
     let sent = object.at("metadata", "managedFields")
     object.dropSystemMetadata()
     let cachedSpec = write.strategy.cachedSpec(of: object, in: self)
@@ -106,18 +109,18 @@ extension Registry {
     for warning in warnings { write.context.warnings.add(warning) }
 
     var subject = new.subject
-    subject.name = object.name
+    subject.name = object.meta.name
     if isCreateOnUpdate { try authorizeCreateOnUpdate(subject, write.context.user) }
     try await validateAdmission(object, old: nil, subject, write.context)
     write.strategy.prepareForStorage(&object)
     if !isSpecValid, warnings.isEmpty { new.cachedSpec?.noteValid(object) }
 
-    let key = key(write.info, namespace: namespace, name: object.name)
+    let key = key(write.info, namespace: namespace, name: object.meta.name)
     var plan = WritePlan(
       key: key, object: object, compares: [Compare(key: key, revision: 0)], verb: "create",
       admission: admissionCommit(object, old: nil, subject, write.context),
       allocated: allocated ?? [],
-      carriesResourceVersion: Revision(object.resourceVersion) ?? 0 != 0)
+      carriesResourceVersion: Revision(object.meta.resourceVersion) ?? 0 != 0)
     try write.strategy.extend(&plan, write)
     plan.object = try await storedForm(object, write.info)
     let stored = try await commit(
@@ -142,9 +145,9 @@ extension Registry {
       prepareForCreate(&object, defaulted: nil, nil, write)
       object.set(managedFields, at: "metadata", "managedFields")
       try await validate(object, write)
-      let key = key(info, namespace: object.namespace, name: object.name)
+      let key = key(info, namespace: object.meta.namespace, name: object.meta.name)
       let encoded = ObjectCodec.encode(storageForm(object, info))
-      targets[key] = (info.gvr, object.name)
+      targets[key] = (info.gvr, object.meta.name)
       compares.append(Compare(key: key, revision: 0))
       mutations.append(
         .put(key: key, value: encoded.bytes, revisionOffset: encoded.revisionOffset))

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 extension Registry {
   /// Authorizes `create` for a PUT or a server-side apply of an object that does not exist.

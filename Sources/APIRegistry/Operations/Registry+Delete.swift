@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// What a deletion came to.
 public struct DeletionResult: Sendable {
@@ -70,7 +71,7 @@ extension Registry {
       var subject = subject
       if let grace { subject.options?["gracePeriodSeconds"] = .int(grace) }
       if traits.contains(.deletesByUID) {
-        subject.options?.set(.string(old.uid), at: "preconditions", "uid")
+        subject.options?.set(.string(old.meta.uid), at: "preconditions", "uid")
       }
       try await admitDeletion(of: old, subject, context)
     }
@@ -98,7 +99,7 @@ extension Registry {
 
   /// Whether nothing delays the removal of an object that is being deleted.
   static func isRemovable(_ object: JSONValue, _ strategy: any ResourceStrategy) -> Bool {
-    object.finalizers.isEmpty && !strategy.delaysRemoval(of: object)
+    object.meta.finalizers.isEmpty && !strategy.delaysRemoval(of: object)
       && (object.at("metadata", "deletionGracePeriodSeconds")?.intValue ?? 0) <= 0
   }
 
@@ -108,24 +109,25 @@ extension Registry {
     func conflict(_ what: String, asked: String, found: String, _ message: String) -> APIStatus {
       guard !traits.contains(.deletesByUID) else {
         return .conflict(
-          info.gvr, name: old.name,
+          info.gvr, name: old.meta.name,
           "Precondition failed: \(what) in precondition: \(asked), \(what) in object meta: \(found)"
         )
       }
       return .conflict(
-        GroupVersionResource(group: info.errorGroup, resource: info.kind), name: old.name, message)
+        GroupVersionResource(group: info.errorGroup, resource: info.kind), name: old.meta.name,
+        message)
     }
-    if let uid = options.preconditionUID, uid != old.uid {
+    if let uid = options.preconditionUID, uid != old.meta.uid {
       throw conflict(
-        "UID", asked: uid, found: old.uid,
-        "the UID in the precondition (\(uid)) does not match the UID in record (\(old.uid)). "
+        "UID", asked: uid, found: old.meta.uid,
+        "the UID in the precondition (\(uid)) does not match the UID in record (\(old.meta.uid)). "
           + "The object might have been deleted and then recreated")
     }
-    if let version = options.preconditionResourceVersion, version != old.resourceVersion {
+    if let version = options.preconditionResourceVersion, version != old.meta.resourceVersion {
       throw conflict(
-        "ResourceVersion", asked: version, found: old.resourceVersion,
+        "ResourceVersion", asked: version, found: old.meta.resourceVersion,
         "the ResourceVersion in the precondition (\(version)) does not match the "
-          + "ResourceVersion in record (\(old.resourceVersion)). "
+          + "ResourceVersion in record (\(old.meta.resourceVersion)). "
           + "The object might have been modified")
     }
   }
@@ -154,8 +156,8 @@ extension Registry {
       return try await shown(last(at: verb == "delete" ? revision : entry.modRevision), info)
     case .conflict(_, let actual):
       throw actual == 0
-        ? .notFound(info.gvr, name: object.name)
-        : .conflict(info.gvr, name: object.name, APIStatus.modified)
+        ? .notFound(info.gvr, name: object.meta.name)
+        : .conflict(info.gvr, name: object.meta.name, APIStatus.modified)
     }
   }
 
@@ -171,7 +173,7 @@ extension Registry {
       let value = try object.value()
       do throws(APIStatus) {
         _ = try await delete(
-          info, namespace: info.namespaced ? value.namespace : nil, name: value.name,
+          info, namespace: info.namespaced ? value.meta.namespace : nil, name: value.meta.name,
           options: options, context: context, isOfCollection: true)
       } catch {
         // Somebody else was faster.

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 extension Registry {
   /// Leaves owners out that are named twice, and says so.

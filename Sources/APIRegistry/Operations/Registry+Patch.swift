@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension Registry {
   /// Changes an object with a patch; a write that loses a race is done again on the new state.
@@ -31,7 +32,7 @@ extension Registry {
       try self.checkPatchedType(of: patched, from: current, info)
       try self.checkNamespace(of: &patched, info, requested: namespace)
       self.uniteOwners(of: &patched, context, isAfterAdmission: true)
-      try Self.checkName(patched.name, is: name)
+      try Self.checkName(patched.meta.name, is: name)
       return patched
     }
   }
@@ -46,7 +47,7 @@ extension Registry {
     }
     // Without a version upstream does not find out what it has there.
     guard let version = patched["apiVersion"]?.stringValue, !version.isEmpty else {
-      if current["apiVersion"] != nil { try Self.checkName("", is: current.name) }
+      if current["apiVersion"] != nil { try Self.checkName("", is: current.meta.name) }
       return
     }
     guard let kind = patched["kind"]?.stringValue,
@@ -77,6 +78,6 @@ extension Registry {
     guard !errors.isEmpty else { return }
     // The object is named as what it says that it is.
     let group = version.contains("/") ? version.prefix { $0 != "/" } : ""
-    throw .invalid(kind: kind, group: String(group), name: patched.name, errors: errors)
+    throw .invalid(kind: kind, group: String(group), name: patched.meta.name, errors: errors)
   }
 }

@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// What a list or a watch asks for.
 public struct ListSelection: Sendable {

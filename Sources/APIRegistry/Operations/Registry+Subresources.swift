@@ -1,6 +1,8 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// The `Scale` view of whatever has replicas.
 package enum Scale {
@@ -154,11 +156,11 @@ extension Scale {
       throw APIStatus.invalid(
         kind: "Scale", group: "autoscaling", name: name, errors: [error])
     }
-    try Registry.checkName(scale.name, is: name)
-    guard scale.uid.isEmpty || scale.uid == object.uid else {
+    try Registry.checkName(scale.meta.name, is: name)
+    guard scale.meta.uid.isEmpty || scale.meta.uid == object.meta.uid else {
       throw .preconditionFailed(
-        "UID", info.gvr, namespace: object.namespace, name: name, asked: scale.uid,
-        found: object.uid)
+        "UID", info.gvr, namespace: object.meta.namespace, name: name, asked: scale.meta.uid,
+        found: object.meta.uid)
     }
     var updated = object
     if let paths = info.custom?.scale {
@@ -166,8 +168,8 @@ extension Scale {
     } else {
       updated.set(.int(replicas), at: "spec", "replicas")
     }
-    if !scale.resourceVersion.isEmpty {
-      updated.set(.string(scale.resourceVersion), at: "metadata", "resourceVersion")
+    if !scale.meta.resourceVersion.isEmpty {
+      updated.set(.string(scale.meta.resourceVersion), at: "metadata", "resourceVersion")
     }
     return updated
   }

@@ -1,6 +1,8 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 extension Registry {
   /// Replaces an object, or one subresource of it.
@@ -14,13 +16,13 @@ extension Registry {
     var object = object
     try checkType(of: object, info)
     try checkNamespace(of: &object, info, requested: namespace)
-    try Self.checkName(object.name, is: name)
+    try Self.checkName(object.meta.name, is: name)
     uniteOwners(of: &object, context)
-    let isUnconditional = object.resourceVersion.isEmpty
+    let isUnconditional = object.meta.resourceVersion.isEmpty
     let replacement = object
     return try await modify(
       info, namespace: namespace, name: name, verb: "update", subresource: subresource,
-      attempts: isUnconditional ? 5 : 1, expected: Revision(object.resourceVersion),
+      attempts: isUnconditional ? 5 : 1, expected: Revision(object.meta.resourceVersion),
       context: context
     ) { (_: JSONValue) throws(APIStatus) in replacement }
   }
@@ -38,9 +40,9 @@ extension Registry {
       guard error.code == 404, error.reason == "NotFound", error.name == name,
         info.strategy.traits.contains(.createsOnUpdate)
       else { throw error }
-      guard object.uid.isEmpty else {
+      guard object.meta.uid.isEmpty else {
         throw .preconditionFailed(
-          "UID", info.gvr, namespace: namespace ?? "", name: name, asked: object.uid, found: "")
+          "UID", info.gvr, namespace: namespace ?? "", name: name, asked: object.meta.uid, found: "")
       }
       // Which version it had when it was there is of no interest any more.
       var object = object
@@ -104,7 +106,7 @@ extension Registry {
       }
       attempt += 1
       do throws(APIStatus) {
-        if new.isBeingDeleted, Self.isRemovable(new, write.strategy) {
+        if new.meta.isBeingDeleted, Self.isRemovable(new, write.strategy) {
           return try await remove(
             info, entry: entry, object: new, old: stored, verb: verb, subresource: subresource,
             context: context)
@@ -247,11 +249,11 @@ extension Registry {
       shown = try Scale.put(shown, into: sent, info, name: write.requestName)
     } else {
       managedFields = shown.at("metadata", "managedFields")
-      try checkNamespace(of: &shown, info, requested: old.namespace)
-      guard shown.name == write.requestName else {
-        let error = FieldError.invalid("metadata.name", .string(shown.name), "field is immutable")
+      try checkNamespace(of: &shown, info, requested: old.meta.namespace)
+      guard shown.meta.name == write.requestName else {
+        let error = FieldError.invalid("metadata.name", .string(shown.meta.name), "field is immutable")
         throw APIStatus.invalid(
-          kind: info.kind, group: info.errorGroup, name: shown.name, errors: [error, error])
+          kind: info.kind, group: info.errorGroup, name: shown.meta.name, errors: [error, error])
       }
     }
     sent = shown
@@ -263,7 +265,7 @@ extension Registry {
   private func checkVersion(
     of sent: JSONValue, is revision: Revision, _ write: WriteRequest, isApply: Bool
   ) throws(APIStatus) {
-    let text = sent.resourceVersion
+    let text = sent.meta.resourceVersion
     let isRequired = write.strategy.traits.contains(.requiresResourceVersion)
     guard !text.isEmpty, text != "0" || !isRequired else {
       guard isRequired, !isApply else { return }
@@ -296,7 +298,7 @@ extension Registry {
   }
 
   private func encoded(_ object: JSONValue, as info: ResourceInfo) -> [UInt8] {
-    guard let revision = Revision(object.resourceVersion) else { return object.serialized() }
+    guard let revision = Revision(object.meta.resourceVersion) else { return object.serialized() }
     return ObjectCodec.encode(object).bytes(at: revision)
   }
 }

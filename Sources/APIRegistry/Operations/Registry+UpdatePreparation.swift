@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 // What a change may change: which parts of an object come from its sender, and which stay.
 extension Registry {
@@ -19,8 +20,8 @@ extension Registry {
 
   private func checkUID(of new: JSONValue, old: JSONValue, _ write: WriteRequest) throws(APIStatus)
   {
-    let uid = new.uid
-    guard !uid.isEmpty, uid != old.uid else { return }
+    let uid = new.meta.uid
+    guard !uid.isEmpty, uid != old.meta.uid else { return }
     let (info, name) = (write.info, write.requestName)
     if write.isPatch {
       let error = FieldError.invalid("metadata.uid", .string(uid), "field is immutable")
@@ -28,7 +29,7 @@ extension Registry {
         kind: info.kind, group: info.errorGroup, name: name, errors: [error, error])
     }
     throw .preconditionFailed(
-      "UID", info.gvr, namespace: old.namespace, name: name, asked: uid, found: old.uid)
+      "UID", info.gvr, namespace: old.meta.namespace, name: name, asked: uid, found: old.meta.uid)
   }
 
   private func preserveMetadata(of new: inout JSONValue, old: JSONValue, _ rules: Subresource) {

@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension Registry {
   /// Validates a prepared object with the rules of its kind and with its strategy.
@@ -30,6 +31,6 @@ extension Registry {
     guard !errors.isEmpty else { return }
     throw .invalid(
       kind: write.info.kind, group: write.info.errorGroup,
-      name: old == nil ? object.name : write.requestName, errors: errors)
+      name: old == nil ? object.meta.name : write.requestName, errors: errors)
   }
 }

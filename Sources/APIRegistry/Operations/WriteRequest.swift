@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// One attempt to create or update an object, as the generic operations and the strategy see it.
 struct WriteRequest: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// An allocator of exclusive values, each of which is a key that commits with the object.
 ///

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 extension ResourceInfo {
   var strategy: any ResourceStrategy { StrategyTable.strategy(for: self) }

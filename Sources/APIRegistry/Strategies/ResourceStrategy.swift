@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// The kind-specific behaviour that the generic operations of `Registry` delegate.
 ///

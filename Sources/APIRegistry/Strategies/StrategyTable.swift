@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The strategy of each resource.
 enum StrategyTable {

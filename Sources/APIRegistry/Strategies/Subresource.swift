@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The rules for requests to one subresource, or to the main resource.
 ///

@@ -1,5 +1,5 @@
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// The limit on past versions of a sensitive resource for callers outside `system:masters`.
 ///

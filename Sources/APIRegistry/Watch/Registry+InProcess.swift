@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 
 /// A change, for a watcher in the same process.

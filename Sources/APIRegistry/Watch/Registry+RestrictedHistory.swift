@@ -1,5 +1,5 @@
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 extension Registry {
   /// The restriction on a list or watch that begins now; `nil` if it may read all history.

@@ -1,5 +1,4 @@
 import Keyspace
-import KubernetesAPI
 import NIOCore
 import Synchronization
 

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import Synchronization
 
 /// The APIs that other servers answer for, as the APIServices in the store say, and what those
@@ -63,7 +63,7 @@ final class AggregatedAPIs: Sendable {
       .compactMap { try? JSONValue(parsing: $0.value) }
     let services = objects.compactMap { AggregatedService($0) }
       .sorted(by: AggregatedService.isBefore)
-    let ownMetrics = objects.first { $0.name == ResourceMetricsAPI.serviceName }
+    let ownMetrics = objects.first { $0.meta.name == ResourceMetricsAPI.serviceName }
       .flatMap { AggregatedService(ownMetrics: $0) }
     state.withLock { state in
       state.ownMetrics = ownMetrics

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// An APIService that another server answers for: who that is, and what it is trusted by. Pure.
 struct AggregatedService: Sendable, Hashable {
@@ -22,7 +22,7 @@ struct AggregatedService: Sendable, Hashable {
     let spec = object["spec"]
     guard let service = spec?["service"], let group = spec?["group"]?.stringValue, !group.isEmpty
     else { return nil }
-    name = object.name
+    name = object.meta.name
     self.group = group
     version = spec?["version"]?.stringValue ?? ""
     namespace = service["namespace"]?.stringValue ?? ""
@@ -41,7 +41,7 @@ struct AggregatedService: Sendable, Hashable {
   /// The APIService of resource metrics; nil where another server answers for it.
   init?(ownMetrics object: JSONValue) {
     guard object.at("spec", "service") == nil else { return nil }
-    name = object.name
+    name = object.meta.name
     group = ResourceMetricsAPI.group
     version = ResourceMetricsAPI.version
     (namespace, service, port, authorities) = ("", "", 0, [])

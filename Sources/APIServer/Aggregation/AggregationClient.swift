@@ -1,7 +1,7 @@
 import HTTPRelay
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 

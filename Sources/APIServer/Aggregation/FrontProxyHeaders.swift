@@ -1,4 +1,3 @@
-import KubernetesAPI
 import NIOHTTP1
 
 /// How an aggregated API learns who asks: headers that count beside this server's client

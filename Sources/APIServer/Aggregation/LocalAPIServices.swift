@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The APIServices of the groups and versions that every server has itself. They say so to whoever lists
 /// them, and in which order groups and versions are to be preferred. Pure.
@@ -41,7 +42,7 @@ enum LocalAPIServices {
       for version in definition.versions where version.isServed {
         let object = object(
           definition.group, version.name, ofGroup: 1_000, ofVersion: 100, managed: ofDefinition)
-        found[object.name] = object
+        found[object.meta.name] = object
       }
     }
     return found.sorted { $0.key < $1.key }.map(\.value)

@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// What an aggregated API's condition `Available` is to say. Pure.
 struct ServiceAvailability: Sendable, Hashable {

@@ -1,6 +1,6 @@
 import HTTPServing
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import TLSCredentials
 
 /// Finds out who makes a request: by client certificate, service account token or

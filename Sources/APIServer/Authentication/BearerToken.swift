@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// Where requests carry bearer tokens. Pure.

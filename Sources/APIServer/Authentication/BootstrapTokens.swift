@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Tokens with which a node joins before it has a certificate: `id.secret`, each a Secret of
 /// kube-system.
@@ -36,7 +36,7 @@ enum BootstrapTokens {
   static func user(id: String, secret: String, _ object: JSONValue, nowSeconds: Int64)
     -> UserInfo?
   {
-    guard object["type"]?.stringValue == secretType, !object.isBeingDeleted,
+    guard object["type"]?.stringValue == secretType, !object.meta.isBeingDeleted,
       text(object, "token-id") == id, isEqual(text(object, "token-secret") ?? "", secret),
       text(object, "usage-bootstrap-authentication") == "true",
       !isExpired(object, nowSeconds: nowSeconds)

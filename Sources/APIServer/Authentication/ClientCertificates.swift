@@ -1,7 +1,6 @@
 import Crypto
 import Foundation
 import HTTPServing
-import KubernetesAPI
 import NIOCore
 import NIOSSL
 import TLSCredentials

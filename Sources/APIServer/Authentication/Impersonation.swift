@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// Acting as somebody else: whom a request names, and what the caller must be allowed for it.

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import Synchronization
 
 /// Asks whether callers may act as others, and remembers in which way each did it last: that is

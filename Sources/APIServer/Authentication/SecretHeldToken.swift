@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What the token says that the controller manager writes into a Secret of type
 /// `kubernetes.io/service-account-token`, Taffrail's or upstream's. Pure.
@@ -20,10 +20,10 @@ struct SecretHeldToken: Sendable {
 
   /// The token that a Secret is to hold for an account.
   init(secret: JSONValue, account: JSONValue) {
-    namespace = secret.namespace
-    self.account = account.name
-    accountUID = account.uid
-    self.secret = secret.name
+    namespace = secret.meta.namespace
+    self.account = account.meta.name
+    accountUID = account.meta.uid
+    self.secret = secret.meta.name
   }
 
   /// Nil for a token of another kind, and where something is missing or the subject is another one.
@@ -56,16 +56,16 @@ struct SecretHeldToken: Sendable {
   ///   - secret: the Secret that the token names, as it is now; nil where it is gone.
   ///   - found: the account of that name, likewise.
   func reasonToRefuse(_ token: String, secret: JSONValue?, account found: JSONValue?) -> String? {
-    guard let secret, !secret.isBeingDeleted else { return "Token has been invalidated" }
+    guard let secret, !secret.meta.isBeingDeleted else { return "Token has been invalidated" }
     guard secret.at("data", "token")?.stringValue == Base64.encode(token.utf8) else {
       return "Token does not match server's copy"
     }
     guard let found else { return "serviceaccounts \(GoFormat.quoted(account)) not found" }
-    if found.isBeingDeleted {
+    if found.meta.isBeingDeleted {
       return "ServiceAccount \(namespace)/\(account) has been deleted"
     }
-    if found.uid != accountUID {
-      return "ServiceAccount UID (\(found.uid)) does not match claim (\(accountUID))"
+    if found.meta.uid != accountUID {
+      return "ServiceAccount UID (\(found.meta.uid)) does not match claim (\(accountUID))"
     }
     let mark = secret.at("metadata", "labels", Self.invalidSince)?.stringValue ?? ""
     guard !mark.isEmpty else { return nil }

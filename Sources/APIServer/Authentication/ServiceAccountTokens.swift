@@ -1,7 +1,7 @@
 import Foundation
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Signs and verifies the tokens of service accounts: JWTs (RFC 7519).
 struct ServiceAccountTokens: Sendable {
@@ -213,7 +213,7 @@ struct ServiceAccountTokens: Sendable {
     {
       return nil
     }
-    return value.uid
+    return value.meta.uid
   }
 
   private static let deletionLeewaySeconds: Int64 = 60

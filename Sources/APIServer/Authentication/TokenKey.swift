@@ -2,7 +2,7 @@ import Crypto
 import CryptoExtras
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// A key of service account tokens: RSA, which every provider of OpenID Connect has to have, or P-256.
 struct TokenKey: Sendable {

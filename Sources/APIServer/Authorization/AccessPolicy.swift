@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// All roles and bindings of a cluster in the form in which they are asked: by who asks. Pure.
 struct AccessPolicy: Sendable {
@@ -35,20 +36,20 @@ struct AccessPolicy: Sendable {
 
   mutating func add(role value: JSONValue, isCluster: Bool) {
     let role = RoleReference(
-      kind: isCluster ? "ClusterRole" : "Role", namespace: isCluster ? "" : value.namespace,
-      name: value.name)
+      kind: isCluster ? "ClusterRole" : "Role", namespace: isCluster ? "" : value.meta.namespace,
+      name: value.meta.name)
     places[role] = rules.count
     rules.append(PolicyRule.rules(of: value))
   }
 
   /// Bindings are added after the roles.
   mutating func add(binding value: JSONValue) {
-    let namespace = value.namespace
+    let namespace = value.meta.namespace
     let role = RoleReference(binding: value)
     for subject in value["subjects"]?.arrayValue ?? [] {
       guard let (key, text) = Self.subject(subject, bindingNamespace: namespace) else { continue }
       let grant = Grant(
-        bindingNamespace: namespace, bindingName: value.name, role: role, subject: text,
+        bindingNamespace: namespace, bindingName: value.meta.name, role: role, subject: text,
         rules: places[role])
       if namespace.isEmpty {
         clusterGrants[key, default: []].append(grant)

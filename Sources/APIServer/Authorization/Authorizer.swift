@@ -1,6 +1,5 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
 import Logging
 import Synchronization
 

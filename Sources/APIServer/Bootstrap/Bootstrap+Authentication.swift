@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 extension Bootstrap {
   /// Tells aggregated APIs how to know callers: by certificates of the clients' authority, or by

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 // The Service by which pods reach the cluster's DNS, under the name that everybody knows.
 extension Bootstrap {

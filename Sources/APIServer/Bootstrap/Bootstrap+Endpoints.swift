@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 // Where the `kubernetes` Service leads: to all servers that are there.
 extension Bootstrap {
@@ -82,7 +82,7 @@ extension Bootstrap {
     async throws(APIStatus)
   {
     let info = try registry.resource(resource)
-    let key = registry.key(info, namespace: "default", name: desired.name)
+    let key = registry.key(info, namespace: "default", name: desired.meta.name)
     guard let entry = registry.store.current().get(key) else {
       return try await make(resource, namespace: "default", desired)
     }
@@ -91,6 +91,6 @@ extension Bootstrap {
     var updated = current
     for key in keys { updated[key] = desired[key] }
     _ = try await registry.update(
-      info, namespace: "default", name: desired.name, object: updated, context: Self.context)
+      info, namespace: "default", name: desired.meta.name, object: updated, context: Self.context)
   }
 }

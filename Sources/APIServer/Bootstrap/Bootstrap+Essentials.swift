@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 // What no cluster can do without. Whoever deletes it finds it made anew after a while.
 extension Bootstrap {

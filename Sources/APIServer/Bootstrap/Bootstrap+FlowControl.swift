@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 // The priority levels and flow schemas that every cluster has.
 extension Bootstrap {
@@ -21,7 +21,7 @@ extension Bootstrap {
       let info = try registry.resource(
         GroupVersionResource(
           group: FlowControl.group, resource: kind.lowercased() + "s"))
-      let key = registry.key(info, namespace: nil, name: entry.object.name)
+      let key = registry.key(info, namespace: nil, name: entry.object.meta.name)
       guard let stored = registry.store.current().get(key) else {
         missing.append((info, entry.object))
         continue
@@ -29,7 +29,7 @@ extension Bootstrap {
       let present = try ObjectCodec.parse(stored.value, key: key)
       if let mended = FlowControlPolicy.change(of: present, to: entry) {
         _ = try await registry.update(
-          info, namespace: nil, name: entry.object.name, object: mended, context: context)
+          info, namespace: nil, name: entry.object.meta.name, object: mended, context: context)
       }
     }
     if !missing.isEmpty { try await registry.createAll(missing, context: context) }
@@ -56,7 +56,7 @@ extension Bootstrap {
       let reader = registry.store.current()
       var levels: Set<String> = []
       for entry in reader.entries(prefix: FlowControl.prefix("prioritylevelconfigurations")) {
-        levels.insert(try StoredObject(entry).value().name)
+        levels.insert(try StoredObject(entry).value().meta.name)
       }
       let info = try registry.resource(
         GroupVersionResource(group: FlowControl.group, resource: "flowschemas"))
@@ -71,10 +71,10 @@ extension Bootstrap {
             schema, levels: levels, now: WallClock.now())
         else { continue }
         _ = try await registry.apply(
-          info, namespace: nil, name: schema.name,
+          info, namespace: nil, name: schema.meta.name,
           configuration: [
             "apiVersion": .string(info.gvr.apiVersion), "kind": .string(info.kind),
-            "metadata": ["name": .string(schema.name)],
+            "metadata": ["name": .string(schema.meta.name)],
             "status": ["conditions": [condition]],
           ], force: true, subresource: "status",
           context: Self.context(managedBy: Self.flowControl + "-consumer-v1"))

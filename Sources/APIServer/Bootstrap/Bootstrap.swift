@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import Logging
 
 /// Makes what every cluster has: namespaces, roles and bindings, priority classes, the
@@ -120,8 +120,8 @@ struct Bootstrap: Sendable {
       let kind = object["kind"]?.stringValue ?? ""
       let info = try registry.resource(
         GroupVersionResource(group: Authorizer.group, resource: kind.lowercased() + "s"))
-      let namespace = info.namespaced ? object.namespace : nil
-      let key = registry.key(info, namespace: namespace, name: object.name)
+      let namespace = info.namespaced ? object.meta.namespace : nil
+      let key = registry.key(info, namespace: namespace, name: object.meta.name)
       guard let entry = registry.store.current().get(key) else {
         missing.append((info, object))
         continue
@@ -131,11 +131,11 @@ struct Bootstrap: Sendable {
       case .none: continue
       case .update(let mended):
         _ = try await registry.update(
-          info, namespace: namespace, name: object.name, object: mended, context: Self.context)
+          info, namespace: namespace, name: object.meta.name, object: mended, context: Self.context)
       case .replace:
         // What a binding binds can't be changed.
         _ = try await registry.delete(
-          info, namespace: namespace, name: object.name, context: Self.context)
+          info, namespace: namespace, name: object.meta.name, context: Self.context)
         missing.append((info, object))
       }
     }
@@ -147,7 +147,7 @@ struct Bootstrap: Sendable {
     let info = try registry.resource(AggregatedAPIs.resource)
     let present = registry.store.current()
     let missing = LocalAPIServices.objects.filter {
-      present.get(registry.key(info, namespace: nil, name: $0.name)) == nil
+      present.get(registry.key(info, namespace: nil, name: $0.meta.name)) == nil
     }
     guard !missing.isEmpty else { return }
     try await registry.createAll(missing.map { (info, $0) }, context: Self.context)
@@ -157,7 +157,7 @@ struct Bootstrap: Sendable {
     async throws(APIStatus)
   {
     let info = try registry.resource(name)
-    let key = registry.key(info, namespace: namespace, name: object.name)
+    let key = registry.key(info, namespace: namespace, name: object.meta.name)
     if registry.store.current().get(key) != nil { return }
     do throws(APIStatus) {
       _ = try await registry.create(
@@ -165,7 +165,7 @@ struct Bootstrap: Sendable {
     } catch {
       // Another server may have made it meanwhile, and with it taken the address that it asks for.
       guard error.reason == "AlreadyExists" || registry.store.current().get(key) != nil else {
-        if error.code == 422 { logger.error("\(name) \(object.name): \(error)") }
+        if error.code == 422 { logger.error("\(name) \(object.meta.name): \(error)") }
         throw error
       }
     }

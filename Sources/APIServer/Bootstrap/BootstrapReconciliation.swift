@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// What becomes of a bootstrap role or binding that is there already. Pure.
 enum BootstrapReconciliation {
@@ -11,13 +12,13 @@ enum BootstrapReconciliation {
   /// What was added stays, what is missing comes back; objects whose annotation says so are left
   /// alone.
   static func change(of present: JSONValue, to wanted: JSONValue) -> Change {
-    guard present.annotations[BootstrapPolicy.autoupdate] != "false" else { return .none }
+    guard present.meta.annotations[BootstrapPolicy.autoupdate] != "false" else { return .none }
     if wanted["roleRef"] != nil {
       guard present["roleRef"] == wanted["roleRef"] else { return .replace }
     }
     var mended = present
-    for (path, names) in [("labels", wanted.labels), ("annotations", wanted.annotations)] {
-      let own = path == "labels" ? present.labels : present.annotations
+    for (path, names) in [("labels", wanted.meta.labels.dictionary), ("annotations", wanted.meta.annotations.dictionary)] {
+      let own = path == "labels" ? present.meta.labels.dictionary : present.meta.annotations.dictionary
       for (key, value) in names where own[key] == nil {
         mended.set(.string(value), at: "metadata", path, key)
       }

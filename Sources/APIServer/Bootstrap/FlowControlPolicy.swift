@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The priority levels and flow schemas that every cluster begins with (KEP-1040): the mandatory
 /// ones, without which a request might have no place, and those that upstream suggests. Pure.
@@ -191,7 +192,7 @@ enum FlowControlPolicy {
   /// is as long as nobody has changed it; afterwards the annotation says which it was.
   static func change(of present: JSONValue, to entry: Entry) -> JSONValue? {
     let isKept: Bool
-    switch present.annotations[autoupdate] {
+    switch present.meta.annotations[autoupdate] {
     case _ where entry.isMandatory: isKept = true
     case "true"?: isKept = true
     case "false"?: isKept = false
@@ -202,7 +203,7 @@ enum FlowControlPolicy {
     if isKept {
       var spec = entry.object["spec"] ?? [:]
       // How much the exempt level lends is the administrator's choice.
-      if entry.object.name == "exempt", let chosen = present.at("spec", "exempt") {
+      if entry.object.meta.name == "exempt", let chosen = present.at("spec", "exempt") {
         spec["exempt"] = chosen
       }
       if present["spec"] != spec { mended["spec"] = spec }

@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension DefinitionController {
   /// Moves a CRD's objects out of the key range of the built-in resource with the same name.
@@ -11,7 +12,7 @@ extension DefinitionController {
   ///
   /// - Throws: 409 if an object changed meanwhile; the caller retries.
   func relocateObjects(of crd: JSONValue) async throws(APIStatus) {
-    guard let builtIn = CustomResourceDefinition.storedBuiltIn(named: crd.name) else { return }
+    guard let builtIn = CustomResourceDefinition.storedBuiltIn(named: crd.meta.name) else { return }
     let storage = CustomResourceDefinition(crd).storageGVR
     let source = registry.prefix(builtIn, namespace: nil)
     let target = Key(resource: storage.resource, group: storage.group, namespace: nil, name: "")
@@ -30,7 +31,7 @@ extension DefinitionController {
           .put(key: key, value: encoded.bytes, revisionOffset: encoded.revisionOffset),
         ], context: context, verb: "update")
       if case .conflict = try await registry.commit(transaction) {
-        throw .conflict(builtIn.gvr, name: object.name, APIStatus.modified)
+        throw .conflict(builtIn.gvr, name: object.meta.name, APIStatus.modified)
       }
     }
   }

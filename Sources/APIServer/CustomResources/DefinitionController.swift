@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import Logging
 
 /// Accepts the names of definitions, establishes them, tells of them as APIServices, and removes the
@@ -47,15 +48,15 @@ final class DefinitionController: Sendable {
       definitions.append(object)
       do throws(APIStatus) {
         try await relocateObjects(of: object)
-        if object.isBeingDeleted {
-          if object.finalizers.contains(DefinitionPlanner.finalizer) {
+        if object.meta.isBeingDeleted {
+          if object.meta.finalizers.contains(DefinitionPlanner.finalizer) {
             isWaiting = try await !finalize(object, entry) || isWaiting
           }
         } else {
           isWaiting = try await !accept(object, entry) || isWaiting
         }
       } catch {
-        logger.debug("cannot reconcile CRD \(object.name): \(error)")
+        logger.debug("cannot reconcile CRD \(object.meta.name): \(error)")
         isWaiting = true
       }
     }
@@ -129,11 +130,11 @@ final class DefinitionController: Sendable {
     context.isPartOfAdmitted = true
     for instance in instances {
       let value = try ObjectCodec.parse(instance.value, key: instance.key)
-      guard !value.isBeingDeleted else { continue }
+      guard !value.meta.isBeingDeleted else { continue }
       do throws(APIStatus) {
         _ = try await registry.delete(
-          info, namespace: info.namespaced ? value.namespace : nil, name: value.name,
-          options: DeletionOptions(preconditionUID: value.uid), context: context)
+          info, namespace: info.namespaced ? value.meta.namespace : nil, name: value.meta.name,
+          options: DeletionOptions(preconditionUID: value.meta.uid), context: context)
       } catch {
         if error.code != 404, error.code != 409 { throw error }
       }
@@ -141,7 +142,7 @@ final class DefinitionController: Sendable {
     guard registry.store.current().entries(prefix: prefix, limit: 1).isEmpty else { return false }
     var done = object
     DefinitionPlanner.mark(&done, .done, now: WallClock.now())
-    let finalizers = object.finalizers.filter { $0 != DefinitionPlanner.finalizer }
+    let finalizers = object.meta.finalizers.filter { $0 != DefinitionPlanner.finalizer }
     done.set(
       finalizers.isEmpty ? nil : .array(finalizers.map { .string($0) }), at: "metadata",
       "finalizers")

@@ -1,6 +1,6 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// A page on which the server tells people of itself (KEP-4827, KEP-4828): as text, or as an object for who
 /// names its kind and version.

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// What the server has, as clients ask for it: the groups, their versions, the resources.
 struct Discovery: Sendable {

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesRules
 import Synchronization
 
 /// The OpenAPI documents, each serialized once, when first asked for.

@@ -1,5 +1,5 @@
 import HTTPServing
-import KubernetesAPI
+import KubernetesCore
 
 /// A request on its way through the `FilterChain`, which alone can change its identity.
 struct FilteredRequest: Sendable {

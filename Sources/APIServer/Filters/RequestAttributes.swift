@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 extension AccessAttributes {
   /// Creates the attributes by which a request is authorized.

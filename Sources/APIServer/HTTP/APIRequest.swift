@@ -1,6 +1,5 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
 import NIOCore
 import NIOHTTP1
 

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The questions of authorization.k8s.io: what is wrong with one, and what it asks. Pure.
 enum AccessReviews {

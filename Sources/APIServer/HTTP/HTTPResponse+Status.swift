@@ -1,6 +1,6 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 extension HTTPResponse {

@@ -1,5 +1,5 @@
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Which parameters of lists and watches go together. Pure.
 enum ListOptions {

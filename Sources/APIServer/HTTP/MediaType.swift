@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// One entry of an Accept header, or a Content-Type.
 struct MediaType: Sendable, Hashable {

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// What is asked of a container's output, as parameters of a request. Pure.
 enum PodLogOptions {

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// What a path and a method ask for, before anything is looked up.

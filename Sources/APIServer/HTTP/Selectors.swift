@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Selectors as they come in queries.
 enum Selectors {

@@ -1,6 +1,6 @@
 import Crypto
 import HTTPRelay
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// A client's wish to exchange WebSocket messages on its connection (RFC 6455, section 4.2).

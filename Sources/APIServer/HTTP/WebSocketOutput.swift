@@ -1,5 +1,5 @@
 import HTTPServing
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 

@@ -1,6 +1,6 @@
 import CYaml
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 // libyaml, which Yams brings along: Yams itself refuses keys that are there twice.
 

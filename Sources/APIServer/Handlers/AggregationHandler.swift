@@ -1,7 +1,8 @@
 import HTTPRelay
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import NIOHTTP1
 
 /// Forwards requests to the servers of aggregated APIs.

@@ -1,7 +1,7 @@
 import HTTPRelay
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// A request for `exec`, `attach`, `portforward` or `proxy`.

@@ -1,7 +1,7 @@
 import Glibc
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import MetricFamilies
 
 /// Serves `/statusz` and `/flagz`.

@@ -1,6 +1,6 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// Serves the index of paths, the version, and discovery of groups, versions and resources.

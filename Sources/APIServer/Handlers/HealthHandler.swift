@@ -1,6 +1,6 @@
 import HTTPServing
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import Synchronization
 import TLSCredentials
 

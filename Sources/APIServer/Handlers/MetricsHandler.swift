@@ -1,6 +1,5 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
 import MetricFamilies
 
 /// Serves Prometheus metrics.

@@ -1,6 +1,6 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesRules
 import NIOHTTP1
 
 /// Serves the OpenAPI documents of built-in, custom and aggregated resources.

@@ -1,7 +1,7 @@
 import HTTPRelay
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 
@@ -84,7 +84,7 @@ struct PodLogHandler: Sendable {
       case "ImagePullBackOff": "trying and failing to pull image"
       default: reason
       }
-    return "container \"\(container)\" in pod \"\(pod.name)\" is waiting to start: \(why)"
+    return "container \"\(container)\" in pod \"\(pod.meta.name)\" is waiting to start: \(why)"
   }
 
   static func containerName(_ asked: String, _ pod: JSONValue) throws(APIStatus) -> String {
@@ -97,11 +97,11 @@ struct PodLogHandler: Sendable {
       if let only = containers.first, containers.count == 1 { return only }
       let choice = names("initContainers") + containers + names("ephemeralContainers")
       throw .badRequest(
-        "a container name must be specified for pod \(pod.name), choose one of: "
+        "a container name must be specified for pod \(pod.meta.name), choose one of: "
           + "[\(choice.joined(separator: " "))]")
     }
     guard all.contains(asked) else {
-      throw .badRequest("container \(asked) is not valid for pod \(pod.name)")
+      throw .badRequest("container \(asked) is not valid for pod \(pod.meta.name)")
     }
     return asked
   }

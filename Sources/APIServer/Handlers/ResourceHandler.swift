@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Performs decoded operations on resources, for HTTP and the in-process client alike.
 final class ResourceHandler: Sendable {

@@ -1,7 +1,8 @@
 import HTTPRelay
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Serves `metrics.k8s.io` from the kubelets' summaries.
 struct ResourceMetricsHandler: Sendable {
@@ -38,11 +39,11 @@ struct ResourceMetricsHandler: Sendable {
       for object in found.objects { objects.append(try object.value()) }
     }
     let nodes = Set(
-      objects.compactMap { isPods ? $0.at("spec", "nodeName")?.stringValue : $0.name })
+      objects.compactMap { isPods ? $0.at("spec", "nodeName")?.stringValue : $0.meta.name })
     let summaries = await summaries(of: nodes.filter { !$0.isEmpty })
     let now = WallClock.now()
     let items = objects.compactMap { object -> JSONValue? in
-      let node = isPods ? object.at("spec", "nodeName")?.stringValue ?? "" : object.name
+      let node = isPods ? object.at("spec", "nodeName")?.stringValue ?? "" : object.meta.name
       guard let summary = summaries[node] else { return nil }
       return isPods
         ? ResourceMetricsAPI.metrics(ofPod: object, summary, now: now)

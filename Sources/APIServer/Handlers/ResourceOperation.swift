@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The target and the options of an authorized request, from HTTP or from this process.
 struct ResourceRequest: Sendable {

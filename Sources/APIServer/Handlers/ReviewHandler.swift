@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Serves the access, rules, subject and token reviews, none of which is stored.
 struct ReviewHandler: Sendable {
@@ -46,7 +46,7 @@ struct ReviewHandler: Sendable {
     var review = review
     try registry.checkNamespace(of: &review, call.resource, requested: call.namespace ?? "")
     let subject = AdmissionSubject(
-      .create, call.resource, name: review.name, namespace: call.namespace ?? "")
+      .create, call.resource, name: review.meta.name, namespace: call.namespace ?? "")
     try await registry.admit(&review, subject, call.context)
     try await registry.validateAdmission(review, old: nil, subject, call.context)
     return review

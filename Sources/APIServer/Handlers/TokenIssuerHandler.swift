@@ -1,6 +1,6 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// Serves OpenID discovery for the issuer of service account tokens.

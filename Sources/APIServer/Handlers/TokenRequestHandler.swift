@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Issues service account tokens for `serviceaccounts/token`.
 struct TokenRequestHandler: Sendable {
@@ -18,11 +19,11 @@ struct TokenRequestHandler: Sendable {
       .create, info, subresource: "token", name: name, namespace: namespace)
     try await registry.admit(&request, subject, context)
     let account = try await registry.get(info, namespace: namespace, name: name).value()
-    guard request.uid.isEmpty || request.uid == account.uid else {
+    guard request.meta.uid.isEmpty || request.meta.uid == account.meta.uid else {
       throw .conflict(
         GroupVersionResource(group: "authentication.k8s.io", resource: "TokenRequest"), name: name,
-        "the UID in the token request (\(request.uid)) does not match the UID of the service "
-          + "account (\(account.uid))")
+        "the UID in the token request (\(request.meta.uid)) does not match the UID of the service "
+          + "account (\(account.meta.uid))")
     }
     try complete(&request, account)
     try await registry.validateAdmission(request, old: nil, subject, context)
@@ -32,7 +33,7 @@ struct TokenRequestHandler: Sendable {
       (bound, node) = try await boundObject(reference, of: name, namespace: namespace)
     }
     let (token, expires) = try await tokens.sign(
-      namespace: namespace, name: account.name, uid: account.uid,
+      namespace: namespace, name: account.meta.name, uid: account.meta.uid,
       audiences: request["spec"]?.strings("audiences") ?? [],
       expirationSeconds: request.at("spec", "expirationSeconds")?.intValue ?? 3600, bound: bound,
       node: node)
@@ -48,11 +49,12 @@ struct TokenRequestHandler: Sendable {
     func invalid(_ name: String, _ error: FieldError) -> APIStatus {
       .invalid(kind: "TokenRequest", group: "authentication.k8s.io", name: name, errors: [error])
     }
-    guard request.name.isEmpty || request.name == account.name else {
+    guard request.meta.name.isEmpty || request.meta.name == account.meta.name else {
       throw invalid(
-        account.name,
+        account.meta.name,
         .invalid(
-          "metadata.name", .string(request.name), "must match the service account name if specified"
+          "metadata.name", .string(request.meta.name),
+          "must match the service account name if specified"
         ))
     }
     let seconds = request.at("spec", "expirationSeconds")?.intValue ?? 3600
@@ -60,7 +62,8 @@ struct TokenRequestHandler: Sendable {
       throw invalid("", error)
     }
     for (field, value) in [
-      ("name", account.name), ("uid", account.uid), ("creationTimestamp", WallClock.now()),
+      ("name", account.meta.name), ("uid", account.meta.uid),
+      ("creationTimestamp", WallClock.now()),
     ] {
       request.set(.string(value), at: "metadata", field)
     }
@@ -97,7 +100,7 @@ struct TokenRequestHandler: Sendable {
     let object = try await registry.get(
       info, namespace: info.namespaced ? namespace : nil, name: name
     ).value()
-    if let uid = reference["uid"]?.stringValue, !uid.isEmpty, uid != object.uid {
+    if let uid = reference["uid"]?.stringValue, !uid.isEmpty, uid != object.meta.uid {
       throw .conflict(
         GroupVersionResource(resource: kind), name: name,
         "the UID in the bound object reference (\(uid)) does not match the UID in record. The "
@@ -115,11 +118,11 @@ struct TokenRequestHandler: Sendable {
         let key = registry.key(try registry.resource(.nodes), namespace: nil, name: name)
         let entry = registry.store.current().get(key)
         let uid = try entry.map { entry throws(APIStatus) in
-          try ObjectCodec.parse(entry.value, key: key).uid
+          try ObjectCodec.parse(entry.value, key: key).meta.uid
         }
         node = .init(kind: "Node", name: name, uid: uid ?? "")
       }
     }
-    return (.init(kind: kind, name: name, uid: object.uid), node)
+    return (.init(kind: kind, name: name, uid: object.meta.uid), node)
   }
 }

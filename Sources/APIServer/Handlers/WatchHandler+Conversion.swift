@@ -1,6 +1,7 @@
 import HTTPServing
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension WatchHandler {
   /// The limit of batches that wait for the webhook. Beyond it the watch ends.

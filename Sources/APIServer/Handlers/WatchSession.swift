@@ -1,7 +1,9 @@
 import HTTPServing
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import NIOCore
 
 /// Writes one watch to its stream.
@@ -147,7 +149,7 @@ final class WatchSession: Sendable {
     case .partial: value = ResponseEncoder.partial(value, call)
     case .table:
       value = ResponseEncoder.table(
-        [value], call, revision: value.resourceVersion, continueToken: "", remainingCount: nil,
+        [value], call, revision: value.meta.resourceVersion, continueToken: "", remainingCount: nil,
         hasColumns: hasColumns)
     }
     guard let bytes = encoded(value) else {

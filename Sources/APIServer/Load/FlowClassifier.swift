@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Finds the flow schema that a request falls under, and with it its priority level and its flow
 /// (KEP-1040). Pure.
@@ -17,8 +18,8 @@ struct FlowClassifier: Sendable {
 
     init(_ object: JSONValue) {
       let spec = object["spec"] ?? [:]
-      name = object.name
-      uid = object.uid
+      name = object.meta.name
+      uid = object.meta.uid
       level = spec.at("priorityLevelConfiguration", "name")?.stringValue ?? ""
       precedence = spec["matchingPrecedence"]?.intValue ?? 1_000
       distinguisher =

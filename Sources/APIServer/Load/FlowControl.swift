@@ -1,7 +1,8 @@
 import HTTPServing
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import MetricFamilies
 import NIOHTTP1
 import Synchronization
@@ -115,10 +116,10 @@ final class FlowControl: Sendable {
     }
     // Those that every cluster has hold also before they are written.
     func withMandatory(_ objects: [JSONValue], _ kind: String) -> [JSONValue] {
-      let names = Set(objects.map(\.name))
+      let names = Set(objects.map(\.meta.name))
       return objects
         + FlowControlObjects.mandatory.filter {
-          $0["kind"]?.stringValue == kind && !names.contains($0.name)
+          $0["kind"]?.stringValue == kind && !names.contains($0.meta.name)
         }
     }
     let levels = withMandatory(
@@ -127,11 +128,11 @@ final class FlowControl: Sendable {
     var compiled: [String: Level] = [:]
     for level in levels {
       let limits = Self.limits(of: level, shares: shares, places: places)
-      if let known = old[level.name], known.limits == limits, known.uid == level.uid {
-        compiled[level.name] = known
+      if let known = old[level.meta.name], known.limits == limits, known.uid == level.meta.uid {
+        compiled[level.meta.name] = known
       } else {
-        compiled[level.name] = Level(
-          uid: level.uid, limits: limits,
+        compiled[level.meta.name] = Level(
+          uid: level.meta.uid, limits: limits,
           queue: limits.map { RequestQueue(limits: $0, waitMilliseconds: waitMilliseconds) })
       }
     }

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// How long a request may take.
 enum RequestDeadline {

@@ -1,5 +1,5 @@
 import HTTPServing
-import KubernetesAPI
+import KubernetesCore
 import Synchronization
 
 /// Bounds the requests that are worked on at one time, fairly between users: whoever asks for more

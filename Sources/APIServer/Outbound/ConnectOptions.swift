@@ -1,6 +1,6 @@
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What the query of a request for a stream into a pod asks for. Pure.
 struct ConnectOptions: Sendable, Hashable {

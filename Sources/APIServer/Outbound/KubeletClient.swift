@@ -1,6 +1,6 @@
 import HTTPRelay
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOSSL
 
 /// Where kubelets are, and how this server shows them who it is.
@@ -52,7 +52,7 @@ struct KubeletClient: Sendable {
     }
     let port = node.at("status", "daemonEndpoints", "kubeletEndpoint", "Port")?.intValue ?? 10250
     guard port > 0, port < 65536 else {
-      throw .internalError("node \(node.name) has no kubelet port")
+      throw .internalError("node \(node.meta.name) has no kubelet port")
     }
     let peer = Self.makesItsCertificate(node) ? tls.kubelets : tls.ownAgents
     do {

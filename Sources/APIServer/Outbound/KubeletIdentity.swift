@@ -1,6 +1,6 @@
 import HTTPRelay
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import SwiftASN1
 import X509
 
@@ -42,7 +42,7 @@ extension KubeletClient {
   /// Returns a node's kubelet as a backend that gets no request if it belongs to another node.
   func checkedBackend(of node: JSONValue) throws(APIStatus) -> Backend {
     var backend = try backend(of: node)
-    let name = node.name
+    let name = node.meta.name
     backend.tls?.checkCertificate = { try KubeletIdentity.check(certificate: $0, node: name) }
     return backend
   }

@@ -1,6 +1,6 @@
 import HTTPRelay
 import HTTPServing
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 import Synchronization

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Where a Service is reached: the ready endpoints behind one of its ports. Pure.
 struct ServiceEndpoints: Sendable, Hashable {
@@ -61,7 +61,7 @@ extension Registry {
     var slices: [JSONValue] = []
     for entry in store.current().entries(prefix: prefix(info, namespace: namespace)) {
       let slice = try ObjectCodec.parse(entry.value, key: entry.key)
-      if slice.labels["kubernetes.io/service-name"] == service {
+      if slice.meta.labels["kubernetes.io/service-name"] == service {
         slices.append(slice)
       }
     }

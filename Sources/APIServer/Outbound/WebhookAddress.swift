@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Where a webhook is called: what to connect to, and as whom it must show itself. Pure.
 struct WebhookAddress: Sendable, Hashable {
@@ -64,7 +65,7 @@ struct WebhookAddress: Sendable, Hashable {
     guard ServiceFields.ports(service).contains(where: { $0["port"]?.intValue == Int64(port) })
     else {
       throw Problem(
-        message: "no service port \(port) found for service \"\(service.name)\"", url: url)
+        message: "no service port \(port) found for service \"\(service.meta.name)\"", url: url)
     }
     return address
   }

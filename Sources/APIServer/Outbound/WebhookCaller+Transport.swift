@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension WebhookCaller: WebhookTransport {
   func post(
@@ -44,7 +45,7 @@ extension WebhookCaller: WebhookTransport {
       resource: "endpointslices", group: "discovery.k8s.io", namespace: namespace, name: "")
     let slices = state.entries(prefix: prefix)
       .compactMap { try? ObjectCodec.parse($0.value, key: $0.key) }
-      .filter { $0.labels["kubernetes.io/service-name"] == name }
+      .filter { $0.meta.labels["kubernetes.io/service-name"] == name }
     return ServiceEndpoints(slices: slices, port: portName).ready.randomElement()
   }
 }

@@ -1,6 +1,6 @@
 import HTTPRelay
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 
 /// The streams of `exec` and `attach` between a client that speaks `v5.channel.k8s.io` and a node,

@@ -1,7 +1,7 @@
 import HTTPRelay
 import HTTPServing
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 

@@ -1,5 +1,5 @@
 import HTTPServing
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// Serves resources over HTTP: decodes a request, calls its handler and encodes the result.

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 extension RequestDecoder {
   /// Decodes `DeleteOptions` from the body or, if the body is empty, from the query.

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// Decodes the body and the query of an HTTP request into a `ResourceOperation`.
 struct RequestDecoder: Sendable {
@@ -34,7 +36,7 @@ struct RequestDecoder: Sendable {
     case .scale:
       var scale = try sent(call)
       try registry.checkNamespace(of: &scale, call.resource, requested: call.namespace)
-      try Registry.checkName(scale.name, is: call.info.name)
+      try Registry.checkName(scale.meta.name, is: call.info.name)
       return scale
     case .binding, .token: return try sent(call)
     case .eviction: return try sent(call, versions: ["policy/v1beta1"])

@@ -1,5 +1,7 @@
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import NIOHTTP1
 
 /// An HTTP request for a resource, with its negotiated representation and its options.

@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import NIOHTTP1
 
 /// The URLs and methods under which kube-apiserver serves a resource.

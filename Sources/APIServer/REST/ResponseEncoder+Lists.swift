@@ -1,7 +1,8 @@
 import HTTPServing
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import NIOCore
 
 // JSON lists, assembled from stored bytes as the client reads them.

@@ -1,7 +1,9 @@
 import HTTPServing
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import NIOHTTP1
 
 /// Encodes results and errors in the representation that the client asked for.
@@ -111,10 +113,10 @@ struct ResponseEncoder: Sendable {
       return try respond(result.object, call)
     }
     let object = try result.object.value()
-    var details: JSONValue = ["name": .string(object.name)]
+    var details: JSONValue = ["name": .string(object.meta.name)]
     if !call.resource.group.isEmpty { details["group"] = .string(call.resource.group) }
     details["kind"] = .string(call.resource.resource)
-    details["uid"] = .string(object.uid)
+    details["uid"] = .string(object.meta.uid)
     let status: JSONValue = [
       "kind": "Status", "apiVersion": "v1", "metadata": [:], "status": "Success",
       "details": details,

@@ -1,6 +1,6 @@
 import HTTPRelay
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// What nodes' agents say of the resources that are in use, kept for a moment so that many who ask

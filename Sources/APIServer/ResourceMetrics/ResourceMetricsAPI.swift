@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The API `metrics.k8s.io`: what nodes and pods use, as `kubectl top` and autoscalers read it. Pure.
 ///
@@ -35,7 +35,7 @@ enum ResourceMetricsAPI {
 
   /// Nil where the pod does not run there, or was not measured long enough.
   static func metrics(ofPod pod: JSONValue, _ summary: JSONValue, now: String) -> JSONValue? {
-    let uid = pod.uid
+    let uid = pod.meta.uid
     guard
       let stats = summary["pods"]?.arrayValue?.first(where: {
         $0.at("podRef", "uid")?.stringValue == uid
@@ -68,7 +68,7 @@ enum ResourceMetricsAPI {
   private static func object(
     _ kind: String, _ source: JSONValue, _ stats: JSONValue, now: String, _ members: JSONObject
   ) -> JSONValue {
-    var metadata: JSONValue = ["name": .string(source.name), "creationTimestamp": .string(now)]
+    var metadata: JSONValue = ["name": .string(source.meta.name), "creationTimestamp": .string(now)]
     for key in ["namespace", "labels"] { metadata[key] = source.at("metadata", key) }
     let window = stats.at("cpu", "windowSeconds")?.intValue ?? 0
     var object: JSONValue = [

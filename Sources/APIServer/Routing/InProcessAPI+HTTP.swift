@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 // The HTTP form of in-process requests, for the filter chain and for aggregated APIs.

@@ -1,6 +1,8 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 import NIOHTTP1
 
 /// The API for a component in the server's process.
@@ -76,7 +78,7 @@ public struct InProcessAPI: Sendable {
       let query = [("labelSelector", labelSelector), ("fieldSelector", fieldSelector)]
       let list = try await dispatcher.handlers.aggregation.send(
         .GET, target.path(query: query), to: api, as: user)
-      return (list["items"]?.arrayValue ?? [], list.resourceVersion)
+      return (list["items"]?.arrayValue ?? [], list.meta.resourceVersion)
     case .local(let endpoint, let request):
       let selection = try Self.selection(labelSelector, fieldSelector, request.resource)
       let result = try await dispatcher.handlers.resources.perform(

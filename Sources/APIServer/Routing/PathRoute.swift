@@ -1,5 +1,5 @@
 import HTTPServing
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// An authorized request for a non-resource path.

@@ -1,5 +1,5 @@
 import HTTPServing
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// Takes an HTTP request through the filter chain and the route table to its handler.

@@ -1,4 +1,5 @@
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The resource rows of the route table: the handler of a resource or subresource.
 enum ResourceEndpoint: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// The destination of an authorized request.

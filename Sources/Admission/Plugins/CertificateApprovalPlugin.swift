@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Requires the `approve` verb on the signer to approve or deny a CertificateSigningRequest.
 final class CertificateApprovalPlugin: ValidatingAdmission {

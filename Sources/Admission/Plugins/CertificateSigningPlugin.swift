@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Requires the `sign` verb on the signer to change a request's certificate or conditions.
 final class CertificateSigningPlugin: ValidatingAdmission {

@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Rejects a request for a client certificate in the group `system:masters`.
 final class CertificateSubjectRestrictionPlugin: ValidatingAdmission {
@@ -16,7 +16,7 @@ final class CertificateSubjectRestrictionPlugin: ValidatingAdmission {
       CertificateRequests.organizations(of: parsed).contains("system:masters")
     else { return }
     throw request.forbidden(
-      object.name,
+      object.meta.name,
       "use of \(CertificateRequests.client) signer with system:masters group is not allowed")
   }
 }

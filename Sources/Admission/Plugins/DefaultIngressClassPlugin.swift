@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Sets the default IngressClass on an Ingress that names none.
 final class DefaultIngressClassPlugin: MutatingAdmission {
@@ -12,7 +12,7 @@ final class DefaultIngressClassPlugin: MutatingAdmission {
 
   func mutate(_ ingress: inout JSONValue, _ request: AdmissionRequest) {
     guard ingress.at("spec", "ingressClassName")?.isNull ?? true,
-      ingress.annotations["kubernetes.io/ingress.class"] == nil,
+      ingress.meta.annotations["kubernetes.io/ingress.class"] == nil,
       let name = request.cluster.defaultClass(
         "ingressclasses", group: "networking.k8s.io",
         annotations: ["ingressclass.kubernetes.io/is-default-class"])

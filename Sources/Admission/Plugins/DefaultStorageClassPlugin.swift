@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Sets the default StorageClass on a claim that names none.
 final class DefaultStorageClassPlugin: MutatingAdmission {
@@ -12,7 +12,7 @@ final class DefaultStorageClassPlugin: MutatingAdmission {
 
   func mutate(_ claim: inout JSONValue, _ request: AdmissionRequest) {
     guard claim.at("spec", "storageClassName")?.isNull ?? true,
-      claim.annotations["volume.beta.kubernetes.io/storage-class"] == nil,
+      claim.meta.annotations["volume.beta.kubernetes.io/storage-class"] == nil,
       let name = request.cluster.defaultClass(
         "storageclasses", group: "storage.k8s.io",
         annotations: [

@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Applies the container defaults of LimitRanges, and enforces their bounds on pods and claims.
 final class LimitRangerPlugin: MutatingAdmission, ValidatingAdmission {
@@ -32,7 +32,7 @@ final class LimitRangerPlugin: MutatingAdmission, ValidatingAdmission {
       request.resource.resource == "pods"
       ? LimitRanges.refusal(ofPod: object, ranges: ranges)
       : LimitRanges.refusal(ofClaim: object, ranges: ranges)
-    if let violation { throw request.forbidden(object.name, violation) }
+    if let violation { throw request.forbidden(object.meta.name, violation) }
   }
 
   private func ranges(_ request: AdmissionRequest) -> [JSONValue] {

@@ -1,7 +1,9 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// Applies the bound MutatingAdmissionPolicies, ordered by binding name.
 final class MutatingAdmissionPolicyPlugin: DynamicMutatingAdmission {
@@ -34,7 +36,7 @@ private struct PolicyMutator: DynamicMutator {
     /// The version in which the policy sees the object.
     var version: ResourceInfo
 
-    var id: String { "\(policy.head.name) \(binding.name) \(parameters?.uid ?? "")" }
+    var id: String { "\(policy.head.name) \(binding.name) \(parameters?.meta.uid ?? "")" }
   }
 
   let plugin: MutatingAdmissionPolicyPlugin

@@ -1,7 +1,8 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Calls mutating webhooks one after another, ordered by configuration name.
 final class MutatingAdmissionWebhookPlugin: DynamicMutatingAdmission {

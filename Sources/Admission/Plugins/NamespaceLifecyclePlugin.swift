@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Rejects creates in a missing or terminating namespace, and protects the system namespaces.
 final class NamespaceLifecyclePlugin: MutatingAdmission, TransactionalAdmission {
@@ -20,7 +20,7 @@ final class NamespaceLifecyclePlugin: MutatingAdmission, TransactionalAdmission 
 
   func mutate(_ object: inout JSONValue, _ request: AdmissionRequest) async throws(APIStatus) {
     guard request.operation == .delete else { return try await requireActive(object, request) }
-    if let name = request.oldObject?.name, Self.protected.contains(name) {
+    if let name = request.oldObject?.meta.name, Self.protected.contains(name) {
       throw request.forbidden(name, "this namespace may not be deleted")
     }
   }
@@ -53,7 +53,8 @@ final class NamespaceLifecyclePlugin: MutatingAdmission, TransactionalAdmission 
       return
     }
     let value = try ObjectCodec.parse(entry.value, key: key)
-    guard value.isBeingDeleted || value.at("status", "phase")?.stringValue == "Terminating" else {
+    guard value.meta.isBeingDeleted || value.at("status", "phase")?.stringValue == "Terminating"
+    else {
       return
     }
     var failure = request.forbidden(

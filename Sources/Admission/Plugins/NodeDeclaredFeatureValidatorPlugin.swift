@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Rejects a resize that needs a feature which the pod's node does not declare (KEP-5328).
 final class NodeDeclaredFeatureValidatorPlugin: ValidatingAdmission {
@@ -15,8 +15,8 @@ final class NodeDeclaredFeatureValidatorPlugin: ValidatingAdmission {
     let missing = features.filter { !declared.contains(.string($0)) }
     guard !missing.isEmpty else { return }
     throw request.forbidden(
-      pod.name,
+      pod.meta.name,
       "pod update requires features \(missing.joined(separator: ", ")) which are not available "
-        + "on node \(GoFormat.quoted(node.name))")
+        + "on node \(GoFormat.quoted(node.meta.name))")
   }
 }

@@ -1,7 +1,8 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Limits a node to its own objects, its mirror pods and tokens for its pods.
 final class NodeRestrictionPlugin: MutatingAdmission {
@@ -43,13 +44,13 @@ final class NodeRestrictionPlugin: MutatingAdmission {
     _ request: AdmissionRequest
   ) throws(APIStatus) {
     let (info, subresource) = (request.resource, request.subresource)
-    let name = operation == .delete ? old?.name ?? "" : new.shownName
+    let name = operation == .delete ? old?.meta.name ?? "" : new.shownName
     guard !node.isEmpty else {
       throw .forbidden(
         info.gvr, name: name, "could not determine node from user \"\(request.user.name)\"")
     }
     // A `generateName` is no name: the object would get a suffix.
-    let isOwnName = (operation == .delete ? old?.name : new.name) == node
+    let isOwnName = (operation == .delete ? old?.meta.name : new.meta.name) == node
     var violation: String?
     switch info.groupResource {
     case "nodes":
@@ -66,7 +67,7 @@ final class NodeRestrictionPlugin: MutatingAdmission {
     case "certificatesigningrequests.certificates.k8s.io" where operation == .create:
       violation = NodeRestriction.refusal(node: node, certificateRequest: new)
     case "leases.coordination.k8s.io":
-      let namespace = operation == .delete ? old?.namespace ?? "" : new.namespace
+      let namespace = operation == .delete ? old?.meta.namespace ?? "" : new.meta.namespace
       if namespace != "kube-node-lease" {
         violation =
           "can only access leases in the \"kube-node-lease\" system namespace"
@@ -97,7 +98,7 @@ final class NodeRestrictionPlugin: MutatingAdmission {
     guard let owner = pod.at("metadata", "ownerReferences")?[0] else { return nil }
     let key = Key(resource: "nodes", group: "", namespace: "", name: node)
     guard let entry = cluster.entry(key) else { throw .notFound(.nodes, name: node) }
-    let uid = try ObjectCodec.parse(entry.value, key: key).uid
+    let uid = try ObjectCodec.parse(entry.value, key: key).meta.uid
     let named = owner["uid"]?.stringValue ?? ""
     return named == uid ? nil : "node \(node) UID mismatch: expected \(named) got \(uid)"
   }

@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// The part of the NodeRestriction plugin that checks a node's TokenRequest.
 struct NodeTokenRestriction {
@@ -24,7 +24,7 @@ struct NodeTokenRestriction {
     let key = Key(resource: "pods", group: "", namespace: request.namespace, name: pod)
     guard let entry = request.cluster.entry(key) else { throw .notFound(.pods, name: pod) }
     let value = try ObjectCodec.parse(entry.value, key: key)
-    guard value.uid == uid else {
+    guard value.meta.uid == uid else {
       throw deny(
         "the UID in the bound object reference (\(uid)) does not match the UID in record. The "
           + "object might have been deleted and then recreated")
@@ -58,7 +58,7 @@ struct NodeTokenRestriction {
     let question = AccessAttributes(
       user: request.user, verb: "request-serviceaccounts-token-audience", group: "",
       resource: audience,
-      namespace: pod.namespace, name: request.name)
+      namespace: pod.meta.namespace, name: request.name)
     if request.cluster.authorize(question).isAllowed { return nil }
     return "audience \(quoted) not found in pod spec volume, \(request.user.name) is not "
       + "authorized to request tokens for this audience"

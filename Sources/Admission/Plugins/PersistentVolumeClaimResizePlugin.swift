@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Allows a claim to grow only if it is bound and its StorageClass allows expansion.
 final class PersistentVolumeClaimResizePlugin: ValidatingAdmission {
@@ -16,7 +16,8 @@ final class PersistentVolumeClaimResizePlugin: ValidatingAdmission {
       after > before
     else { return }
     guard old.at("status", "phase")?.stringValue == "Bound" else {
-      throw request.forbidden(claim.name, "Only bound persistent volume claims can be expanded")
+      throw request.forbidden(
+        claim.meta.name, "Only bound persistent volume claims can be expanded")
     }
     let name = storageClass(claim)
     let key = Key(resource: "storageclasses", group: "storage.k8s.io", namespace: "", name: name)
@@ -24,7 +25,7 @@ final class PersistentVolumeClaimResizePlugin: ValidatingAdmission {
       try ObjectCodec.parse(entry.value, key: key)["allowVolumeExpansion"]?.boolValue == true
     else {
       throw request.forbidden(
-        claim.name,
+        claim.meta.name,
         "only dynamically provisioned pvc can be resized and the storageclass that provisions the "
           + "pvc must support resize")
     }
@@ -35,7 +36,7 @@ final class PersistentVolumeClaimResizePlugin: ValidatingAdmission {
   }
 
   private func storageClass(_ claim: JSONValue) -> String {
-    claim.annotations["volume.beta.kubernetes.io/storage-class"]
+    claim.meta.annotations["volume.beta.kubernetes.io/storage-class"]
       ?? claim.at("spec", "storageClassName")?.stringValue ?? ""
   }
 }

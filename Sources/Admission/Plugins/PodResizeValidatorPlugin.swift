@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Allows an in-place resize only on Linux and within the node's allocatable resources.
 final class PodResizeValidatorPlugin: ValidatingAdmission {
@@ -13,7 +13,7 @@ final class PodResizeValidatorPlugin: ValidatingAdmission {
     guard let node = try await request.node(ofResizedPod: pod),
       let violation = PodResize.refusal(of: pod, on: node)
     else { return }
-    var status = request.forbidden(pod.name, violation.message)
+    var status = request.forbidden(pod.meta.name, violation.message)
     status.causes = [APIStatus.Cause(reason: violation.reason, message: "", field: "")]
     throw status
   }
@@ -29,7 +29,7 @@ extension AdmissionRequest {
     else { return nil }
     let key = Key(resource: "nodes", group: "", namespace: "", name: name)
     guard let entry = try await cluster.confirmedEntry(key) else {
-      throw forbidden(pod.name, "node \(GoFormat.quoted(name)) not found")
+      throw forbidden(pod.meta.name, "node \(GoFormat.quoted(name)) not found")
     }
     return try ObjectCodec.parse(entry.value, key: key)
   }

@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Enforces a namespace's Pod Security level on pods, and warns about workloads and level changes.
 final class PodSecurityPlugin: ValidatingAdmission {
@@ -15,7 +15,9 @@ final class PodSecurityPlugin: ValidatingAdmission {
 
   func validates(_ target: AdmissionTarget) -> Bool {
     guard target.isCreateOrUpdate else { return false }
-    if target.groupResource == "pods" { return !Self.ignoredSubresources.contains(target.subresource) }
+    if target.groupResource == "pods" {
+      return !Self.ignoredSubresources.contains(target.subresource)
+    }
     return target.subresource.isEmpty
       && (target.groupResource == "namespaces"
         || PodSecurity.templatePath(group: target.group, resource: target.resource) != nil)
@@ -45,7 +47,7 @@ final class PodSecurityPlugin: ValidatingAdmission {
     let violations = PodSecurity.violations(
       metadata: pod["metadata"], spec: pod["spec"], level: enforced)
     if let text = PodSecurity.text(violations, level: enforced) {
-      throw request.forbidden(pod.name, "violates \(text)")
+      throw request.forbidden(pod.meta.name, "violates \(text)")
     }
     if policy.warned != enforced { warn(about: pod, level: policy.warned, request) }
   }
@@ -65,7 +67,7 @@ final class PodSecurityPlugin: ValidatingAdmission {
     guard let entry = request.cluster.entry(key), entry.value.contains(Self.securityPrefix),
       let value = try? JSONValue(parsing: entry.value)
     else { return nil }
-    let labels = value.labels
+    let labels = value.meta.labels.dictionary
     return labels.keys.contains { $0.hasPrefix(SecurityLevel.prefix) } ? labels : nil
   }
 
@@ -74,23 +76,24 @@ final class PodSecurityPlugin: ValidatingAdmission {
   private func checkNamespaceLevels(
     _ namespace: JSONValue, old: JSONValue?, _ request: AdmissionRequest
   ) throws(APIStatus) {
-    let new = SecurityPolicy(labels: namespace.labels)
-    let previous = old.map { SecurityPolicy(labels: $0.labels) }
+    let new = SecurityPolicy(labels: namespace.meta.labels.dictionary)
+    let previous = old.map { SecurityPolicy(labels: $0.meta.labels.dictionary) }
     // An existing namespace may keep its invalid labels.
     guard new.problems.isEmpty || new.problems == previous?.problems else {
       throw APIStatus.invalid(
-        kind: request.resource.kind, group: "", name: namespace.name, errors: new.problems)
+        kind: request.resource.kind, group: "", name: namespace.meta.name, errors: new.problems)
     }
     guard let before = previous?.enforced, new.enforced != before,
       new.enforced.level != .privileged,
       new.enforced.version != before.version || new.enforced.level > before.level
     else { return }
-    warnAboutPods(of: namespace.name, level: new.enforced, request)
+    warnAboutPods(of: namespace.meta.name, level: new.enforced, request)
   }
 
   /// Warns about existing pods that violate the new level.
-  private func warnAboutPods(of namespace: String, level: SecurityLevel, _ request: AdmissionRequest)
-  {
+  private func warnAboutPods(
+    of namespace: String, level: SecurityLevel, _ request: AdmissionRequest
+  ) {
     let prefix = Key(resource: "pods", group: "", namespace: namespace, name: "")
     var first: [JSONValue] = []
     var more: [JSONValue] = []
@@ -110,7 +113,7 @@ final class PodSecurityPlugin: ValidatingAdmission {
       let violations = PodSecurity.violations(
         metadata: pod["metadata"], spec: pod["spec"], level: level)
       guard !violations.isEmpty else { continue }
-      names[violations.map(\.reason).joined(separator: ", "), default: []].append(pod.name)
+      names[violations.map(\.reason).joined(separator: ", "), default: []].append(pod.meta.name)
     }
     if pods.count > Self.maximumCheckedPods {
       request.warn(

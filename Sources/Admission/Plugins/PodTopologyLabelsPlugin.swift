@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Copies a node's zone and region labels to a pod that is bound to it (KEP-4742).
 final class PodTopologyLabelsPlugin: MutatingAdmission {

@@ -1,7 +1,8 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Resolves a pod's PriorityClass, and allows only one class to be the global default.
 final class PriorityPlugin: MutatingAdmission, ValidatingAdmission {
@@ -33,11 +34,11 @@ final class PriorityPlugin: MutatingAdmission, ValidatingAdmission {
 
   func validate(_ object: JSONValue, _ request: AdmissionRequest) throws(APIStatus) {
     guard object["globalDefault"]?.boolValue == true,
-      let present = try globalDefault(request.cluster), present.name != object.name
+      let present = try globalDefault(request.cluster), present.meta.name != object.meta.name
     else { return }
     throw request.forbidden(
-      object.name,
-      "PriorityClass \(present.name) is already marked as default. Only one default can exist")
+      object.meta.name,
+      "PriorityClass \(present.meta.name) is already marked as default. Only one default can exist")
   }
 
   private func resolveClass(of pod: inout JSONValue, _ request: AdmissionRequest) throws(APIStatus)
@@ -61,7 +62,7 @@ final class PriorityPlugin: MutatingAdmission, ValidatingAdmission {
       throw mismatch("string value of PreemptionPolicy", given, policy)
     }
     if name.isEmpty, let priorityClass {
-      pod.set(.string(priorityClass.name), at: "spec", "priorityClassName")
+      pod.set(.string(priorityClass.meta.name), at: "spec", "priorityClassName")
     }
     pod.set(.int(value), at: "spec", "priority")
     pod.set(.string(policy), at: "spec", "preemptionPolicy")

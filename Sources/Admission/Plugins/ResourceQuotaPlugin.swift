@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Enforces quotas and updates their usage in the transaction of the write.
 ///
@@ -62,7 +62,7 @@ final class ResourceQuotaPlugin: TransactionalAdmission {
     var quota = try ObjectCodec.parse(entry.value, key: entry.key)
     switch QuotaCheck.evaluate(quota: quota, demand) {
     case .unconcerned: return
-    case .refused(let message): throw request.forbidden(demand.new.name, message)
+    case .refused(let message): throw request.forbidden(demand.new.meta.name, message)
     // The quota is rewritten unchanged, so that a first count in progress detects this write.
     case .uncounted: break
     case .used(let amounts):
@@ -91,14 +91,14 @@ final class ResourceQuotaPlugin: TransactionalAdmission {
     let classes = read(all(.deviceClasses, namespace: nil))
     guard let owner = DeviceSurroundings.owner(of: claim),
       let pod = reader.get(
-        Key(resource: "pods", group: "", namespace: claim.namespace, name: owner.name))
+        Key(resource: "pods", group: "", namespace: claim.meta.namespace, name: owner.name))
     else { return DeviceSurroundings(classes: classes) }
-    let others = all(.resourceClaims, namespace: claim.namespace)
+    let others = all(.resourceClaims, namespace: claim.meta.namespace)
     // A pod covers one claim. If it has several, or there are too many claims to check, this claim
     // counts in full: names, which the client chooses, would otherwise decide which one is covered.
     guard others.count <= Self.maximumClaimsRead,
       !read(others).contains(where: {
-        $0.name != claim.name && DeviceSurroundings.owner(of: $0)?.uid == owner.uid
+        $0.meta.name != claim.meta.name && DeviceSurroundings.owner(of: $0)?.uid == owner.uid
       })
     else { return DeviceSurroundings(classes: classes) }
     return DeviceSurroundings(classes: classes, claims: [claim], pods: read([pod]))

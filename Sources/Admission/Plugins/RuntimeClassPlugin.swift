@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Applies the overhead, node selector and tolerations of a pod's RuntimeClass.
 final class RuntimeClassPlugin: MutatingAdmission, ValidatingAdmission {

@@ -1,7 +1,8 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Sets a pod's service account, pull secrets and token volume, and enforces mountable secrets.
 final class ServiceAccountPlugin: MutatingAdmission, ValidatingAdmission {
@@ -55,7 +56,7 @@ final class ServiceAccountPlugin: MutatingAdmission, ValidatingAdmission {
     guard MountableSecrets.isEnforced(account) else { return }
     if request.operation == .create {
       guard let violation = MountableSecrets.refusal(of: pod, account: account) else { return }
-      throw request.forbidden(pod.name, violation)
+      throw request.forbidden(pod.meta.name, violation)
     }
     if let violation = MountableSecrets.refusal(
       of: "ephemeralContainers", "ephemeral container", in: pod, account: account)

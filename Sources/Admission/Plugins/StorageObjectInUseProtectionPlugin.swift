@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Adds the finalizers that keep claims, volumes and VolumeAttributesClasses while they are in use.
 final class StorageObjectInUseProtectionPlugin: MutatingAdmission {
@@ -17,7 +17,7 @@ final class StorageObjectInUseProtectionPlugin: MutatingAdmission {
   }
 
   func mutate(_ object: inout JSONValue, _ request: AdmissionRequest) {
-    let present = object.finalizers
+    let present = object.meta.finalizers
     guard let finalizer = Self.finalizers[request.resource.groupResource],
       !present.contains(finalizer)
     else { return }

@@ -1,7 +1,8 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// Evaluates the bound ValidatingAdmissionPolicies. The first denial decides the response.
 final class ValidatingAdmissionPolicyPlugin: ValidatingAdmission {

@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Calls validating webhooks in parallel. The first denial in configuration order decides the response.
 final class ValidatingAdmissionWebhookPlugin: ValidatingAdmission {

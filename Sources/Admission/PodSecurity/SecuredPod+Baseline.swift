@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesRules
 
 // What the baseline forbids.
 extension SecuredPod {

@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What the labels of a namespace ask for.
 struct SecurityPolicy: Sendable, Hashable {

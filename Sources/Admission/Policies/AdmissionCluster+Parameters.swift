@@ -1,7 +1,7 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesRules
 
 /// A failure to find the parameters of a policy.
 struct ParameterError: Error {

@@ -1,7 +1,9 @@
 import APIRegistry
+import CEL
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension AdmissionRequest {
   /// Returns the request as policies and webhooks see it.

@@ -1,6 +1,8 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 // Rules with `matchPolicy: Equivalent` may name another version than the request does.
 extension AdmissionRequest {

@@ -1,5 +1,5 @@
 import APIRegistry
-import KubernetesAPI
+import KubernetesCore
 
 /// The requests that webhooks and admission policies never see.
 ///

@@ -1,6 +1,8 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// Checks on the object that a mutating policy or webhook returns.
 enum MutationResult {

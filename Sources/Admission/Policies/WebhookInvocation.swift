@@ -1,7 +1,8 @@
 import APIRegistry
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 import Logging
 
 /// The webhook configurations of one kind, compiled and cached.

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What the limit ranges of a namespace add to objects and demand of them. Pure.
 enum LimitRanges {

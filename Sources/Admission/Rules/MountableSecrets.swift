@@ -1,5 +1,6 @@
 import APIRegistry
 import JSONDocument
+import KubernetesCore
 
 /// Which secrets a pod may have by its service account, and which the mirrors of a node's own pods. Pure.
 enum MountableSecrets {
@@ -7,7 +8,7 @@ enum MountableSecrets {
 
   /// Whether an account lets its pods have no other secrets than those it names.
   static func isEnforced(_ account: JSONValue) -> Bool {
-    account.annotations[annotation]?.isTrueToGo ?? false
+    account.meta.annotations[annotation]?.isTrueToGo ?? false
   }
 
   /// Why a pod may not have the secrets that it asks for; nil if it may.
@@ -25,7 +26,7 @@ enum MountableSecrets {
     for (index, secret) in (pod.at("spec", "imagePullSecrets")?.arrayValue ?? []).enumerated() {
       guard let name = secret["name"]?.stringValue, !pullable.contains(name) else { continue }
       return "imagePullSecrets[\(index)].name=\"\(name)\" is not allowed because service account "
-        + "\(account.name) does not reference that imagePullSecret"
+        + "\(account.meta.name) does not reference that imagePullSecret"
     }
     return nil
   }
@@ -60,7 +61,7 @@ enum MountableSecrets {
   }
 
   private static func refusal(_ secret: String, _ account: JSONValue) -> String {
-    "secret.secretName=\"\(secret)\" is not allowed because service account \(account.name) does not "
+    "secret.secretName=\"\(secret)\" is not allowed because service account \(account.meta.name) does not "
       + "reference that secret"
   }
 

@@ -1,5 +1,6 @@
 import APIRegistry
 import JSONDocument
+import KubernetesCore
 import SwiftASN1
 import X509
 
@@ -30,7 +31,7 @@ enum NodeRestriction {
   static func refusal(
     node: String, _ operation: Operation, nodeObject new: JSONValue, old: JSONValue?
   ) -> String? {
-    let name = operation == .delete ? old?.name ?? "" : new.name
+    let name = operation == .delete ? old?.meta.name ?? "" : new.meta.name
     guard name == node else {
       return "node \"\(node)\" is not allowed to modify node \"\(name)\""
     }
@@ -50,8 +51,8 @@ enum NodeRestriction {
     {
       return "node \"\(node)\" is not allowed to modify ownerReferences"
     }
-    let before = old?.labels ?? [:]
-    let after = new.labels
+    let before = old?.meta.labels.dictionary ?? [:]
+    let after = new.meta.labels.dictionary
     let changed = Set(before.keys).union(after.keys).filter { before[$0] != after[$0] }
     let forbidden = changed.filter { !isOwn(label: $0) }.sorted()
     guard forbidden.isEmpty else {
@@ -93,7 +94,7 @@ enum NodeRestriction {
 
   /// Denies status updates that would steer traffic to a pod or widen what its node may read.
   private static func refusal(node: String, status new: JSONValue, old: JSONValue) -> String? {
-    guard new.labels == old.labels else {
+    guard new.meta.labels.dictionary == old.meta.labels.dictionary else {
       return "node \"\(node)\" cannot update labels through pod status"
     }
     // "statues" is upstream's spelling.

@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The audiences of the service account tokens that a pod's volumes use: those of its projected
 /// tokens and those that its CSI drivers request. The empty audience is the API server's own.
@@ -44,12 +44,12 @@ struct PodAudiences: Sendable {
   {
     var claimName = volume.at("persistentVolumeClaim", "claimName")?.stringValue
     if volume.at("ephemeral", "volumeClaimTemplate") != nil {
-      claimName = "\(pod.name)-\(volume["name"]?.stringValue ?? "")"
+      claimName = "\(pod.meta.name)-\(volume["name"]?.stringValue ?? "")"
     }
     guard let claimName else { return volume }
     guard
       let claim = find(
-        .persistentVolumeClaims, "persistentvolumeclaim", claimName, in: pod.namespace, lookup)
+        .persistentVolumeClaims, "persistentvolumeclaim", claimName, in: pod.meta.namespace, lookup)
     else { return nil }
     let name = claim.at("spec", "volumeName")?.stringValue ?? ""
     return find(.persistentVolumes, "persistentvolume", name, lookup)?["spec"]

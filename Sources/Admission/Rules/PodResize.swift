@@ -1,6 +1,6 @@
 import APIRegistry
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Whether a node can give a pod other resources while it runs (KEP-1287).
 enum PodResize {
@@ -28,7 +28,7 @@ enum PodResize {
     {
       return (
         "UnsupportedPlatform",
-        "pod resize is only supported on linux nodes, node \(GoFormat.quoted(node.name)) is "
+        "pod resize is only supported on linux nodes, node \(GoFormat.quoted(node.meta.name)) is "
           + GoFormat.quoted(system)
       )
     }

@@ -1,8 +1,8 @@
 import ClusterConfiguration
 import HostEnrollment
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Reads and writes the API objects that describe a cluster's hosts.
 struct HostObjects: Sendable {

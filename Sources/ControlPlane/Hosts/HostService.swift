@@ -5,7 +5,7 @@ import Foundation
 import HostEnrollment
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import Logging
 import Raft
 import Synchronization

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// Changed bodies and parameters of requests: JSON, protobuf, patches, selectors, values.
 struct BodyFuzz: FuzzTarget {

@@ -1,8 +1,8 @@
 import ClusterTools
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Linearizability
 import SeededRuns
 

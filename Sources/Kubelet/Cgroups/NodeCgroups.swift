@@ -1,6 +1,5 @@
 import ContainerRuntime
 import JSONDocument
-import KubernetesAPI
 import Logging
 import PodNetwork
 import Synchronization

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Processor time and memory as the kernel counts them, of a container or of a whole pod.
 ///

@@ -1,10 +1,10 @@
 import ContainerRuntime
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What of a container's security context depends on its image and on this node. Pure.
 struct ContainerSecurity {
-  var pod: PodView
+  var pod: CoreV1.Pod
   /// With its `name` and `securityContext`.
   var container: JSONValue
   var image: Image
@@ -51,7 +51,7 @@ struct ContainerSecurity {
     }
   }
 
-  static func appArmorProfile(pod: PodView, container: JSONValue) -> JSONValue? {
+  static func appArmorProfile(pod: CoreV1.Pod, container: JSONValue) -> JSONValue? {
     container.at("securityContext", "appArmorProfile")
       ?? pod.json.at("spec", "securityContext", "appArmorProfile")
   }
@@ -59,7 +59,7 @@ struct ContainerSecurity {
   private func checkUser() throws(PodError) {
     guard setting("runAsNonRoot")?.boolValue == true else { return }
     let place =
-      "(pod: \"\(pod.name)_\(pod.namespace)(\(pod.uid))\", "
+      "(pod: \"\(pod.metadata.name)_\(pod.metadata.namespace)(\(pod.metadata.uid))\", "
       + "container: \(container["name"]?.stringValue ?? ""))"
     func refusal(_ text: String) -> PodError {
       PodError("CreateContainerConfigError", "\(text) \(place)")

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// A pod's /etc/hosts. Pure.
 enum HostsFile {
@@ -7,13 +7,13 @@ enum HostsFile {
   static let header = "# Kubernetes-managed hosts file."
 
   /// - Parameter machine: the node's file, which a pod in the node's network has, too.
-  static func text(_ pod: PodView, names: PodHostname, address: String, machine: String) -> String {
+  static func text(_ pod: CoreV1.Pod, names: PodHostname, address: String, machine: String) -> String {
     let aliases = (pod.json.at("spec", "hostAliases")?.arrayValue ?? []).map { alias in
       let names = alias.texts("hostnames").joined(separator: "\t")
       return "\(alias["ip"]?.stringValue ?? "")\t\(names)\n"
     }
     var text: String
-    if pod.hostNetwork {
+    if pod.usesHostNetwork {
       text = "# Kubernetes-managed hosts file (host network).\n" + machine
     } else {
       let own = names.domain.isEmpty ? names.host : "\(names.full)\t\(names.host)"

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Whether a node takes a pod that is bound to it: the scheduler may have been passed over, or
 /// have judged by an older state. Reasons and messages are upstream's. Pure.
@@ -15,7 +15,7 @@ struct NodeFit: Sendable {
   /// Nil: it fits.
   func refusal(of pod: PodSpecification) -> PodFailure? {
     let spec = pod.view.json["spec"]
-    if let system = pod.view.labels["kubernetes.io/os"]?.stringValue, system != "linux" {
+    if let system = pod.view.metadata.labels.object["kubernetes.io/os"]?.stringValue, system != "linux" {
       return PodFailure(
         reason: "PodOSSelectorNodeLabelDoesNotMatch",
         message: "Failed to admit pod as the `kubernetes.io/os` label doesn't match node label")
@@ -36,7 +36,7 @@ struct NodeFit: Sendable {
     }
     let taints = node.at("spec", "taints")?.arrayValue ?? []
     let isTolerated = taints.filter { $0["effect"] == "NoExecute" }.allSatisfy { taint in
-      pod.view.tolerations.contains { Toleration.tolerates($0, taint: taint) }
+      pod.view.spec.tolerations.map(\.json).contains { Toleration.tolerates($0, taint: taint) }
     }
     return isTolerated
       ? nil : unmet("TaintToleration", "node(s) had taints that the pod didn't tolerate")
@@ -106,9 +106,9 @@ struct NodeFit: Sendable {
 
   // MARK: Place
 
-  private func matchesAffinity(_ pod: PodView) -> Bool {
+  private func matchesAffinity(_ pod: CoreV1.Pod) -> Bool {
     let labels = node.at("metadata", "labels")?.objectValue ?? [:]
-    for (key, value) in pod.nodeSelector where labels[key] != value { return false }
+    for (key, value) in pod.spec.nodeSelector.object where labels[key] != value { return false }
     guard
       let terms = pod.json.at(
         "spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution",

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Whom the kernel ends first when memory runs out, by the pod's class of service: upstream's
 /// figures, from -997 (last) to 1000 (first).
@@ -10,7 +10,7 @@ enum OOMScore {
   private static let nodeCriticalPriority: Int64 = 2_000_001_000
 
   static func adjustment(
-    _ container: PodSpecification.Container, _ pod: PodView, capacityBytes: Int64
+    _ container: PodSpecification.Container, _ pod: CoreV1.Pod, capacityBytes: Int64
   ) -> Int64 {
     let priority = pod.json.at("spec", "priority")?.intValue ?? 0
     if priority >= nodeCriticalPriority { return guaranteed }

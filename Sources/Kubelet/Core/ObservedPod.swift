@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// What the runtime holds of one pod.
 struct ObservedPod: Sendable, Hashable {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Why a pod is ended, or not begun, by its node: what `status.reason` and `status.message` say.
 struct PodFailure: Sendable, Hashable {

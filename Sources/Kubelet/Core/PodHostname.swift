@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// The names that a pod has for itself. Pure.
 struct PodHostname: Sendable, Hashable {
@@ -11,10 +11,10 @@ struct PodHostname: Sendable, Hashable {
   var domain = ""
   private var isFullNameShown: Bool
 
-  init(_ pod: PodView, configuration: KubeletConfiguration) {
-    let spec = pod.object.spec
+  init(_ pod: CoreV1.Pod, configuration: KubeletConfiguration) {
+    let spec = pod.spec.json
     isFullNameShown = spec["setHostnameAsFQDN"]?.boolValue ?? false
-    if pod.hostNetwork {
+    if pod.usesHostNetwork {
       host = configuration.nodeName
       return
     }
@@ -23,12 +23,12 @@ struct PodHostname: Sendable, Hashable {
       return
     }
     var name = spec["hostname"]?.stringValue ?? ""
-    if name.isEmpty { name = pod.name }
+    if name.isEmpty { name = pod.metadata.name }
     // A label of a domain name has 63 bytes, and does not end so.
     host = String(name.prefix(63))
     while let last = host.last, last == "-" || last == "." { host.removeLast() }
     if let subdomain = spec["subdomain"]?.stringValue, !subdomain.isEmpty {
-      domain = "\(subdomain).\(pod.namespace).svc.\(configuration.clusterDomain)"
+      domain = "\(subdomain).\(pod.metadata.namespace).svc.\(configuration.clusterDomain)"
     }
   }
 

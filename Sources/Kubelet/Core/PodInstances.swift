@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// A pod's containers in its present sandbox, and those before them.
 struct PodInstances: Sendable {

@@ -21,7 +21,7 @@ enum PodPhase: String, Sendable {
   {
     // An end is final, also when the runtime has forgotten the pod.
     if let reported = reported(pod), reported.isFinal { return reported }
-    if pod.view.isBeingDeleted, observed.runningContainers.isEmpty {
+    if pod.view.metadata.isBeingDeleted, observed.runningContainers.isEmpty {
       return isWellEnded(pod, observed) ? .succeeded : .failed
     }
     let phase = failure == nil ? judged(pod, observed) : .failed
@@ -31,7 +31,7 @@ enum PodPhase: String, Sendable {
   }
 
   private static func reported(_ pod: PodSpecification) -> PodPhase? {
-    PodPhase(rawValue: pod.view.phase)
+    PodPhase(rawValue: pod.view.status.phase)
   }
 
   /// Whether each container has done its work, of a pod of which none runs again.

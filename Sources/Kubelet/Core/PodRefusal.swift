@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// What a pod asks for that this node can't or won't give. Such a pod fails before anything of it
 /// runs. Pure.
@@ -16,7 +15,7 @@ enum PodRefusal {
   /// - Parameter hasAppArmor: whether the node's kernel enforces AppArmor profiles.
   /// - Returns: nil for a pod that may run.
   static func reason(_ pod: PodSpecification, hasAppArmor: Bool) -> PodFailure? {
-    let spec = pod.view.object.spec
+    let spec = pod.view.spec.json
     for setting in spec.at("securityContext", "sysctls")?.arrayValue ?? [] {
       if let problem = sysctl(dotted(setting["name"]?.stringValue ?? ""), spec) {
         return PodFailure(reason: "SysctlForbidden", message: "forbidden sysctl: \(problem)")

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// How a running pod gets the resources that it was given anew (KEP-1287). Pure.
 enum PodResize {

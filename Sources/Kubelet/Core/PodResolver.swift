@@ -1,16 +1,16 @@
 import ClusterDNS
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// A pod's /etc/resolv.conf. Pure.
 enum PodResolver {
   /// - Parameter host: The contents of the node's resolv.conf.
   static func configuration(
-    _ pod: PodView, _ node: KubeletConfiguration, host: ResolverConfiguration
+    _ pod: CoreV1.Pod, _ node: KubeletConfiguration, host: ResolverConfiguration
   ) -> ResolverConfiguration {
-    let spec = pod.object.spec
+    let spec = pod.spec.json
     var policy = spec["dnsPolicy"]?.stringValue ?? "ClusterFirst"
-    if policy == "ClusterFirst", pod.hostNetwork { policy = "Default" }
+    if policy == "ClusterFirst", pod.usesHostNetwork { policy = "Default" }
     if policy.hasPrefix("ClusterFirst"), node.clusterDNS.isEmpty { policy = "Default" }
     var result = ResolverConfiguration()
     switch policy {
@@ -21,7 +21,7 @@ enum PodResolver {
     default:
       let domain = node.clusterDomain
       result.nameServers = [node.clusterDNS]
-      result.searchDomains = ["\(pod.namespace).svc.\(domain)", "svc.\(domain)", domain]
+      result.searchDomains = ["\(pod.metadata.namespace).svc.\(domain)", "svc.\(domain)", domain]
       add(host.searchDomains, to: &result.searchDomains)
       // Names of services are tried with the search domains first, such as `web.demo.svc`.
       result.options = ["ndots:5"]

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 extension PodSpecification {
   private static let lists = ["initContainers", "containers"]

@@ -1,8 +1,8 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What a pod's worker reads of a Pod object.
-struct PodSpecification: Sendable, Hashable {
+struct PodSpecification: Sendable, Equatable {
   struct Container: Sendable, Hashable {
     enum Role: Sendable, Hashable {
       case main
@@ -30,23 +30,23 @@ struct PodSpecification: Sendable, Hashable {
     case never = "Never"
   }
 
-  var view: PodView
+  var view: CoreV1.Pod
   var containers: [Container]
   var initContainers: [Container]
   var ephemeralContainers: [Container]
   var restartPolicy: RestartPolicy
 
   init(_ json: JSONValue) {
-    view = PodView(json)
+    view = CoreV1.Pod(json)
     let limits = json.at("spec", "resources", "limits")
-    containers = view.containers.map { Self.container($0, .main, limits) }
-    initContainers = view.initContainers.map {
+    containers = view.spec.containers.map(\.json).map { Self.container($0, .main, limits) }
+    initContainers = view.spec.initContainers.map(\.json).map {
       Self.container($0, $0["restartPolicy"]?.stringValue == "Always" ? .sidecar : .initial, limits)
     }
     ephemeralContainers = (json.at("spec", "ephemeralContainers")?.arrayValue ?? []).map {
       Self.container($0, .ephemeral, limits)
     }
-    restartPolicy = RestartPolicy(rawValue: view.restartPolicy) ?? .always
+    restartPolicy = RestartPolicy(rawValue: view.spec.restartPolicy) ?? .always
   }
 
   private static func container(
@@ -59,7 +59,7 @@ struct PodSpecification: Sendable, Hashable {
   }
 
   /// As messages name a pod: `web_default(UID)`.
-  var title: String { "\(view.name)_\(view.namespace)(\(view.uid))" }
+  var title: String { "\(view.metadata.name)_\(view.metadata.namespace)(\(view.metadata.uid))" }
 
   var allContainers: [Container] { initContainers + containers + ephemeralContainers }
 

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 extension PodStatusBuilder {
   private struct Condition {
@@ -21,7 +20,7 @@ extension PodStatusBuilder {
           message: failure.message))
       others.removeAll { $0["type"] == "DisruptionTarget" }
     }
-    let existing = pod.view.conditions
+    let existing = pod.view.status.conditions.map(\.json)
     return wanted.map { written($0, existing) } + others
   }
 
@@ -31,7 +30,7 @@ extension PodStatusBuilder {
       "PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled",
       ResizeStatus.pendingType, ResizeStatus.inProgressType,
     ]
-    return pod.view.conditions.filter { !own.contains($0["type"]?.stringValue ?? "") }
+    return pod.view.status.conditions.map(\.json).filter { !own.contains($0["type"]?.stringValue ?? "") }
   }
 
   private func written(_ wanted: Condition, _ existing: [JSONValue]) -> JSONValue {
@@ -92,7 +91,7 @@ extension PodStatusBuilder {
   private var closedGates: [String] {
     (pod.view.json.at("spec", "readinessGates")?.arrayValue ?? []).compactMap { gate in
       let type = gate["conditionType"]?.stringValue ?? ""
-      guard let condition = pod.view.conditions.first(where: { $0["type"]?.stringValue == type })
+      guard let condition = pod.view.status.conditions.map(\.json).first(where: { $0["type"]?.stringValue == type })
       else { return "corresponding condition of pod readiness gate \"\(type)\" does not exist." }
       let status = condition["status"]?.stringValue ?? ""
       return status == "True"

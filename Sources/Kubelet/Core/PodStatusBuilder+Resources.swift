@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 extension PodStatusBuilder {
   /// Says what the pod was given, and what it is held to, as a whole (KEP-5419).

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Writes a pod's status from what the runtime holds. Pure.
 struct PodStatusBuilder: Sendable {
@@ -31,7 +31,7 @@ struct PodStatusBuilder: Sendable {
   /// a moment. The pod would be unready in between, as far as its status says, and those who take it
   /// out of a Service or wait for it would act on what is over already.
   var settlesAt: Timestamp? {
-    guard failure == nil, !pod.view.isBeingDeleted else { return nil }
+    guard failure == nil, !pod.view.metadata.isBeingDeleted else { return nil }
     return pod.allContainers.compactMap { container in
       guard waiting[container.name] == nil,
         let last = observed.instances(of: container.name).first(where: { $0.state != .created }),
@@ -62,7 +62,7 @@ struct PodStatusBuilder: Sendable {
     }
     status["hostIP"] = .string(hostAddress)
     status["hostIPs"] = [["ip": .string(hostAddress)]]
-    let address = pod.view.hostNetwork ? hostAddress : observed.sandboxes.first?.address ?? ""
+    let address = pod.view.usesHostNetwork ? hostAddress : observed.sandboxes.first?.address ?? ""
     if !address.isEmpty {
       status["podIP"] = .string(address)
       status["podIPs"] = [["ip": .string(address)]]

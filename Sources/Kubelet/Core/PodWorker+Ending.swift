@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 extension PodWorker {
   static func stopMessage(_ container: String) -> String { "Stopping container \(container)" }

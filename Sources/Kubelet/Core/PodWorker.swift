@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// Decides what happens next to one pod: desired pod, what the runtime holds and the time in,
 /// steps out. Pure; a shell carries the steps out, observes, and asks again.

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// A probe's schedule and memory: results in, a verdict out. Pure.
 struct ProbeState: Sendable, Hashable {

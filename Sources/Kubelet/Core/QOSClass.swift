@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// A pod's quality of service class. The API server assigns it, and it never changes.
 enum QOSClass: String, Sendable, CaseIterable {

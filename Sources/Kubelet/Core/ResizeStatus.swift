@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// How far a change of a pod's resources has come: what its conditions `PodResizePending` and
 /// `PodResizeInProgress` say (KEP-1287).
@@ -26,8 +26,8 @@ struct ResizeStatus: Sendable, Hashable {
   init() {}
 
   /// Takes up what an earlier run of the agent has written.
-  init(_ pod: PodView) {
-    for condition in pod.conditions {
+  init(_ pod: CoreV1.Pod) {
+    for condition in pod.status.conditions.map(\.json) {
       let generation = condition["observedGeneration"]?.intValue ?? 0
       let message = condition["message"]?.stringValue ?? ""
       switch condition["type"]?.stringValue {

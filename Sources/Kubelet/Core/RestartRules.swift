@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What follows when a container has ended.
 enum ExitConsequence: Sendable, Hashable {

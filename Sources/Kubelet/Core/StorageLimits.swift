@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// How much a pod may keep on the node's disk. Pure.
 struct StorageLimits: Sendable {
@@ -18,7 +18,7 @@ struct StorageLimits: Sendable {
 
   /// Nil: as much as there is room for.
   init?(_ pod: PodSpecification) {
-    for volume in pod.view.volumes where volume.at("emptyDir", "medium") != "Memory" {
+    for volume in pod.view.spec.volumes.map(\.json) where volume.at("emptyDir", "medium") != "Memory" {
       volumes += Self.limit(volume["name"], volume.at("emptyDir", "sizeLimit"))
     }
     for container in pod.containers + pod.initContainers.filter(\.isSidecar) {

@@ -1,5 +1,5 @@
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A running pod with its use of the resource that the node is short of.
 struct EvictionCandidate: Sendable, Hashable {
@@ -42,7 +42,7 @@ extension EvictionCandidate {
   init(_ pod: PodSpecification, resource: EvictionSignal.Resource, usage: Int64) {
     let request = PodResources.total(of: pod.view.json, .requests)[resource.rawValue]
     self.init(
-      uid: pod.view.uid, priority: pod.priority, usage: max(usage, 0),
+      uid: pod.view.metadata.uid, priority: pod.priority, usage: max(usage, 0),
       request: max(request?.value ?? 0, 0))
   }
 }

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// A measure of a node's free resources, with upstream's name. Memory is first: it is reclaimed
 /// before disk space.

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// An invalid kubelet setting.
 public struct KubeletSettingError: Error, Sendable, CustomStringConvertible {

@@ -1,10 +1,9 @@
 import JSONDocument
-import KubernetesAPI
 
 extension PodRunner {
   /// Whether the pod is meant to keep running.
   var isActive: Bool {
-    failure == nil && !isOrphan && !pod.view.isBeingDeleted
+    failure == nil && !isOrphan && !pod.view.metadata.isBeingDeleted
       && !PodPhase.isFinished(pod: pod, observed: observed)
   }
 
@@ -26,7 +25,7 @@ extension PodRunner {
     }
     var usage = observed.containers.compactMap { layers[$0.id] }.reduce(FolderUsage(), +)
     let logs = node.configuration.logDirectory(
-      namespace: pod.view.namespace, name: pod.view.name, uid: uid)
+      namespace: pod.view.metadata.namespace, name: pod.view.metadata.name, uid: uid)
     // The walk stays on one file system, which leaves out memory-backed volumes.
     for directory in [node.configuration.podDirectory(uid), logs] {
       usage = await usage + DiskSurvey.measure(directory)
@@ -47,7 +46,7 @@ extension PodRunner {
   /// Deletes the containers and logs of an evicted pod, once the API has its final status. Other
   /// finished pods keep both until they are deleted.
   func removeEvictedContainers() async {
-    guard pod.view.isFinished, pod.view.json.at("status", "reason") == "Evicted",
+    guard pod.view.isTerminal, pod.view.json.at("status", "reason") == "Evicted",
       observed.runningContainers.isEmpty, !observed.sandboxes.isEmpty
     else { return }
     for sandbox in observed.sandboxes {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// A node condition that reports a crossed eviction threshold.
 enum PressureCondition: String, Sendable, CaseIterable {
@@ -28,7 +28,9 @@ enum PressureCondition: String, Sendable, CaseIterable {
     guard !active.isEmpty, !pod.isCritical else { return nil }
     if active == [.memory] {
       let taint: JSONValue = ["key": "node.kubernetes.io/memory-pressure", "effect": "NoSchedule"]
-      let isTolerated = pod.view.tolerations.contains { Toleration.tolerates($0, taint: taint) }
+      let isTolerated = pod.view.spec.tolerations.map(\.json).contains {
+        Toleration.tolerates($0, taint: taint)
+      }
       if QOSClass(pod) != .bestEffort || isTolerated { return nil }
     }
     return .evicted("The node had condition: [\(active.map(\.rawValue).joined(separator: " "))]. ")

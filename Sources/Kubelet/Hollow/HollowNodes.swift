@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Logging
 import Synchronization
 
@@ -50,7 +50,7 @@ public final class HollowNodes: Sendable {
     nodes = Set((1...configuration.count).map { "\(configuration.namePrefix)\($0)" })
     pods = Informer(client: client, resource: .pods)
     pods.addHandler { [queue, nodes] delta in
-      guard let new = delta.new, nodes.contains(PodView(new).nodeName) else { return }
+      guard let new = delta.new, nodes.contains(CoreV1.Pod(new).spec.nodeName) else { return }
       queue.add(delta.key, cause: delta.revision)
     }
   }
@@ -73,7 +73,7 @@ public final class HollowNodes: Sendable {
 
   private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
     guard let object = pods[key] else { return nil }
-    let pod = PodView(object)
+    let pod = CoreV1.Pod(object)
     let step = HollowPod.step(pod, now: .now, hostIP: configuration.address) { addresses.take() }
     switch step {
     case .nothing: return nil
@@ -82,7 +82,7 @@ public final class HollowNodes: Sendable {
       do {
         _ = try await client.patch(
           .pods, namespace: key.namespace, name: key.name,
-          patch: ["metadata": ["uid": .string(pod.uid)], "status": status], type: .merge,
+          patch: ["metadata": ["uid": .string(pod.metadata.uid)], "status": status], type: .merge,
           subresource: "status")
       } catch let failure as APIStatus where failure.code == 404 || failure.code == 409 {
         return nil
@@ -93,7 +93,7 @@ public final class HollowNodes: Sendable {
       do {
         try await client.delete(
           .pods, namespace: key.namespace, name: key.name,
-          options: DeleteOptions(gracePeriodSeconds: 0, preconditionUID: pod.uid))
+          options: DeleteOptions(gracePeriodSeconds: 0, preconditionUID: pod.metadata.uid))
       } catch let failure as APIStatus where failure.code == 404 || failure.code == 409 {
         return nil
       }
@@ -152,7 +152,7 @@ public final class HollowNodes: Sendable {
           .nodes, namespace: nil, name: name,
           patch: ["status": HollowNode.status(name, address: configuration.address, now: .now)],
           type: .merge, subresource: "status")
-        await renew(name, nodeUID: ObjectView(node).uid)
+        await renew(name, nodeUID: node.meta.uid)
         return
       } catch {
         logger.debug("\(name): \(error)")

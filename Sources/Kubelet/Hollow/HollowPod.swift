@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What a hollow node does next with one of its pods: the phases of a real one, without
 /// containers.
@@ -18,10 +18,10 @@ enum HollowPod {
   static let workMilliseconds: Int64 = 1_000
 
   /// - Parameter address: the IP of the pod, should it need one.
-  static func step(_ pod: PodView, now: Timestamp, hostIP: String, address: () -> String) -> Step {
-    if pod.isBeingDeleted { return .remove }
-    if pod.isFinished { return .nothing }
-    guard pod.phase == "Running" else {
+  static func step(_ pod: CoreV1.Pod, now: Timestamp, hostIP: String, address: () -> String) -> Step {
+    if pod.metadata.isBeingDeleted { return .remove }
+    if pod.isTerminal { return .nothing }
+    guard pod.status.phase == "Running" else {
       return .report(running(pod, now: now, hostIP: hostIP, podIP: address()))
     }
     if let generation = pod.json.at("metadata", "generation"),
@@ -29,7 +29,7 @@ enum HollowPod {
     {
       return .report(["observedGeneration": generation])
     }
-    guard pod.restartPolicy != "Always" else { return .nothing }
+    guard ["Never", "OnFailure"].contains(pod.spec.restartPolicy) else { return .nothing }
     let started =
       pod.json.at("status", "startTime")?.stringValue.flatMap(Timestamp.init(parsing:)) ?? now
     let remaining = workMilliseconds - now.milliseconds(since: started)
@@ -54,18 +54,18 @@ enum HollowPod {
     ]
   }
 
-  static func running(_ pod: PodView, now: Timestamp, hostIP: String, podIP: String) -> JSONValue {
+  static func running(_ pod: CoreV1.Pod, now: Timestamp, hostIP: String, podIP: String) -> JSONValue {
     let time = JSONValue.string(now.rfc3339())
     func status(_ container: JSONValue, state: JSONValue, ready: Bool) -> JSONValue {
       let name = container["name"]?.stringValue ?? ""
       return [
         "name": .string(name), "image": container["image"] ?? "",
         "imageID": .string("hollow://\(container["image"]?.stringValue ?? "")"),
-        "containerID": .string("hollow://\(pod.uid)/\(name)"), "ready": .bool(ready),
+        "containerID": .string("hollow://\(pod.metadata.uid)/\(name)"), "ready": .bool(ready),
         "started": .bool(ready), "restartCount": 0, "state": state, "lastState": [:],
       ]
     }
-    let initial = pod.initContainers.map { container in
+    let initial = pod.spec.initContainers.map(\.json).map { container in
       status(
         container,
         state: [
@@ -79,7 +79,7 @@ enum HollowPod {
       "podIP": .string(podIP), "podIPs": [["ip": .string(podIP)]], "startTime": time,
       "conditions": conditions(ready: true, reason: nil, now: now),
       "containerStatuses": .array(
-        pod.containers.map {
+        pod.spec.containers.map(\.json).map {
           status($0, state: ["running": ["startedAt": time]], ready: true)
         }),
     ]
@@ -88,9 +88,9 @@ enum HollowPod {
     return result
   }
 
-  static func succeeded(_ pod: PodView, now: Timestamp) -> JSONValue {
+  static func succeeded(_ pod: CoreV1.Pod, now: Timestamp) -> JSONValue {
     let time = JSONValue.string(now.rfc3339())
-    let statuses = pod.containerStatuses.map { status -> JSONValue in
+    let statuses = pod.status.containerStatuses.map(\.json).map { status -> JSONValue in
       var status = status
       status["ready"] = false
       status["started"] = false

@@ -1,6 +1,6 @@
 import ContainerRuntime
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Logins for registries, from Secrets of the types `kubernetes.io/dockerconfigjson` and
 /// `kubernetes.io/dockercfg`, and which of them an image may need. Pure.

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// An image that a container needs: its own, or one that is a volume (KEP-4639). Pure.
 struct WantedImage: Sendable, Hashable {
@@ -16,7 +15,7 @@ struct WantedImage: Sendable, Hashable {
   {
     let mounted = Set(
       (container.json["volumeMounts"]?.arrayValue ?? []).compactMap { $0["name"]?.stringValue })
-    let volumes = pod.view.volumes.compactMap { volume -> WantedImage? in
+    let volumes = pod.view.spec.volumes.map(\.json).compactMap { volume -> WantedImage? in
       guard let name = volume["name"]?.stringValue, mounted.contains(name),
         let source = volume["image"]
       else { return nil }

@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import KubernetesAPI
+import KubernetesCore
 
 /// What one instance of a container has put out: the file that the runtime writes to, and those that
 /// were split off it, named after it with the time: `0.log`, `0.log.20260131-180405`.

@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// Turns the bytes of a container's log file into what `kubectl logs` prints.
 ///

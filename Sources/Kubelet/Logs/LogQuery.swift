@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// What a reader of a container's log asks for.
 struct LogQuery: Sendable, Hashable {

@@ -1,5 +1,4 @@
 import Foundation
-import KubernetesAPI
 
 /// Sends a container's log to a reader, and goes on with what is added to it.
 struct LogStreamer {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Says which storage drivers a node has: none. Provisioners and people look for the object all the same.
 struct NodeDrivers: Sendable {

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// By the renewal of its Lease others hear that a node lives.
 struct NodeLease: Sendable {
@@ -23,7 +23,7 @@ struct NodeLease: Sendable {
       var uid = nodeUID
       if uid == nil {
         // Without a Node there is no lease: it has gone with it.
-        uid = ObjectView(try await client.get(.nodes, namespace: nil, name: nodeName)).uid
+        uid = try await client.get(.nodes, namespace: nil, name: nodeName).meta.uid
       }
       var lease = Self.patch(nodeName, nodeUID: uid, now: now)
       lease["apiVersion"] = "coordination.k8s.io/v1"

@@ -2,8 +2,8 @@ import ChildProcesses
 import Foundation
 import Glibc
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// What this machine offers, read once.
 struct MachineFacts: Sendable, Hashable {

@@ -1,7 +1,7 @@
 import ContainerRuntime
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Logging
 
 /// Registers the node and keeps its Lease and its status fresh.
@@ -66,7 +66,7 @@ struct NodeReporter: Sendable {
         subresource: nil)
     }
     try await writeStatus(node)
-    let uid = ObjectView(registered).uid
+    let uid = registered.meta.uid
     try await lease.renew(nodeUID: uid)
     try await NodeDrivers(nodeName: configuration.nodeName, client: client).register(nodeUID: uid)
   }

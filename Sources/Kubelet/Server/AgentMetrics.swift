@@ -1,4 +1,3 @@
-import KubernetesAPI
 import MetricFamilies
 
 /// `/metrics`: the agent itself. Names and labels are upstream's. Pure.

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import X509
 
 /// Who asks a node agent. Pure.

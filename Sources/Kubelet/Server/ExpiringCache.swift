@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// Answers that hold for a while. Pure.
 struct ExpiringCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {

@@ -1,6 +1,6 @@
 import Foundation
 import HTTPRelay
-import KubernetesAPI
+import KubernetesCore
 import NIOHTTP1
 
 /// Which path is answered how.

@@ -1,7 +1,7 @@
 import Crypto
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import NIOHTTP1
 
 /// Who may ask this node's agent what. The API knows: the agent asks it, and remembers the answer for

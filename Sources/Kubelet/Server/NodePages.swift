@@ -1,6 +1,5 @@
 import ClusterDNS
 import JSONDocument
-import KubernetesAPI
 import MetricFamilies
 import PodNetwork
 
@@ -21,7 +20,7 @@ struct NodePages: Sendable {
     case .resourceMetrics: return try await sampler.report(withRates: false).resourceMetrics
     case .containerMetrics:
       let classes = Dictionary(
-        pods().map(PodSpecification.init).map { ($0.view.uid, QOSClass($0)) },
+        pods().map(PodSpecification.init).map { ($0.view.metadata.uid, QOSClass($0)) },
         uniquingKeysWith: { first, _ in first })
       return try await sampler.report(withRates: false)
         .containerMetrics(facts, driver: cgroups.driver) {

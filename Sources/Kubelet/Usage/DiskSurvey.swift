@@ -1,6 +1,6 @@
 import ChildProcesses
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What pods keep on disk.
 ///
@@ -55,16 +55,16 @@ actor DiskSurvey {
 
   private func run() async {
     var found: [String: Pod] = [:]
-    for pod in pods().map(PodView.init) where !pod.isFinished && !pod.uid.isEmpty {
-      found[pod.uid] = await survey(pod)
+    for pod in pods().map(CoreV1.Pod.init(_:)) where !pod.isTerminal && !pod.metadata.uid.isEmpty {
+      found[pod.metadata.uid] = await survey(pod)
     }
     known = found
     isRunning = false
   }
 
-  private func survey(_ pod: PodView) async -> Pod {
+  private func survey(_ pod: CoreV1.Pod) async -> Pod {
     var result = Pod()
-    for volume in pod.volumes {
+    for volume in pod.spec.volumes.map(\.json) {
       let name = volume["name"]?.stringValue ?? ""
       guard !name.isEmpty, !name.contains("/") else { continue }
       if ClaimedVolumes.isClaim(volume) {
@@ -74,16 +74,16 @@ actor DiskSurvey {
         else { continue }
         let claim = volume.at("persistentVolumeClaim", "claimName")?.stringValue
         result.volumes.append(
-          Volume(name: name, claim: claim ?? "\(pod.name)-\(name)", usage: usage))
+          Volume(name: name, claim: claim ?? "\(pod.metadata.name)-\(name)", usage: usage))
       } else if Self.ownKinds.contains(where: { volume[$0] != nil }) {
-        let path = configuration.volumeDirectory(pod: pod.uid, name)
+        let path = configuration.volumeDirectory(pod: pod.metadata.uid, name)
         guard let usage = FilesystemUsage.read(path) else { continue }
         let own = await Self.measure(path)
         result.volumes.append(Volume(name: name, usage: usage.taken(by: own)))
       }
     }
-    let logs = configuration.logDirectory(namespace: pod.namespace, name: pod.name, uid: pod.uid)
-    for container in pod.containers + pod.initContainers {
+    let logs = configuration.logDirectory(namespace: pod.metadata.namespace, name: pod.metadata.name, uid: pod.metadata.uid)
+    for container in pod.spec.containers.map(\.json) + pod.spec.initContainers.map(\.json) {
       let name = container["name"]?.stringValue ?? ""
       result.logs[name] = await Self.measure("\(logs)/\(name)")
     }

@@ -1,6 +1,6 @@
 import Glibc
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// How full a filesystem is, and what of it something takes.
 struct FilesystemUsage: Sendable, Hashable {

@@ -1,6 +1,6 @@
 import ChildProcesses
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What went through a network interface since it was made.
 struct NetworkUsage: Sendable, Hashable {

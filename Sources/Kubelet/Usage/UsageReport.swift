@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// What the node agent tells of the resources in use, as upstream's kubelet does. Pure.
 struct UsageReport {

@@ -2,8 +2,8 @@ import ChildProcesses
 import ContainerRuntime
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Measures what the node and its containers use, when somebody asks.
 actor UsageSampler {
@@ -83,13 +83,13 @@ actor UsageSampler {
   {
     let routes = NetworkUsage.hostRoutes(KernelFile.text("/proc/net/route"))
     var result: [String: UsageSnapshot.Pod] = [:]
-    for pod in pods().map(PodView.init) {
-      let device = pod.hostNetwork ? nil : routes[pod.podIP]
+    for pod in pods().map(CoreV1.Pod.init(_:)) {
+      let device = pod.usesHostNetwork ? nil : routes[pod.status.podIP]
       let nodeEnd = interfaces.first { $0.name == device }
-      result[pod.uid] = UsageSnapshot.Pod(
+      result[pod.metadata.uid] = UsageSnapshot.Pod(
         startTime: pod.json.at("status", "startTime")?.stringValue
           .flatMap { Timestamp(parsing: $0) },
-        network: nodeEnd.map { [$0.otherEnd(name: "eth0")] } ?? [], disk: disk[pod.uid] ?? .init())
+        network: nodeEnd.map { [$0.otherEnd(name: "eth0")] } ?? [], disk: disk[pod.metadata.uid] ?? .init())
     }
     return result
   }

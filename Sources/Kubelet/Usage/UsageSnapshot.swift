@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 
 /// What a node and its containers have used up to a moment. Pure.
 struct UsageSnapshot: Sendable, Equatable {

@@ -2,8 +2,8 @@ import ContainerRuntime
 import Foundation
 import Glibc
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// Where the volumes of a pod's claims are on this node.
 struct ClaimedVolumes: Sendable {
@@ -32,7 +32,7 @@ struct ClaimedVolumes: Sendable {
   func places(_ pod: PodSpecification) async throws -> [String: Place] {
     let used = PodVolumes.used(pod)
     var places: [String: Place] = [:]
-    for volume in pod.view.volumes where Self.isClaim(volume) {
+    for volume in pod.view.spec.volumes.map(\.json) where Self.isClaim(volume) {
       let name = volume["name"]?.stringValue ?? ""
       if used.contains(name) { places[name] = try await place(of: volume, pod: pod.view) }
     }
@@ -40,12 +40,12 @@ struct ClaimedVolumes: Sendable {
   }
 
   /// The place of a pod's volume that is a claim.
-  func place(of volume: JSONValue, pod: PodView) async throws -> Place {
+  func place(of volume: JSONValue, pod: CoreV1.Pod) async throws -> Place {
     let source = volume["persistentVolumeClaim"]
     let claimName =
-      source?["claimName"]?.stringValue ?? "\(pod.name)-\(volume["name"]?.stringValue ?? "")"
+      source?["claimName"]?.stringValue ?? "\(pod.metadata.name)-\(volume["name"]?.stringValue ?? "")"
     let isReadOnly = source?["readOnly"]?.boolValue ?? false
-    let claim = try await get(.persistentVolumeClaims, claimName, namespace: pod.namespace)
+    let claim = try await get(.persistentVolumeClaims, claimName, namespace: pod.metadata.namespace)
     let facts = ClaimFacts(claim)
     if volume["ephemeral"] != nil, !facts.isOwned(by: pod.json) {
       throw PodError(

@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Volumes that live as long as their pod.
 enum EmptyDirectory {
@@ -12,7 +12,7 @@ enum EmptyDirectory {
   }
 
   /// - Parameter memory: what the node can give, for one that is in memory and says no size.
-  static func make(_ path: String, _ source: JSONValue, pod: PodView, memory: Int64?) throws {
+  static func make(_ path: String, _ source: JSONValue, pod: CoreV1.Pod, memory: Int64?) throws {
     try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     let medium = source["medium"]?.stringValue ?? ""
     do {
@@ -31,11 +31,11 @@ enum EmptyDirectory {
   }
 
   /// The volume's own limit, or what the pod's containers may use together, if that is less. Pure.
-  static func memoryBytes(_ source: JSONValue, pod: PodView) -> Int64? {
+  static func memoryBytes(_ source: JSONValue, pod: CoreV1.Pod) -> Int64? {
     func bytes(_ value: JSONValue?) -> Int64? {
       value?.stringValue.flatMap { Quantity(parsing: $0)?.value }.flatMap { $0 > 0 ? $0 : nil }
     }
-    let limits = (pod.containers + pod.initContainers).map {
+    let limits = (pod.spec.containers.map(\.json) + pod.spec.initContainers.map(\.json)).map {
       bytes($0.at("resources", "limits", "memory"))
     }
     let known = limits.compactMap { $0 }

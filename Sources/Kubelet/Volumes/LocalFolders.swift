@@ -2,8 +2,8 @@ import ChildProcesses
 import Foundation
 import Glibc
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Logging
 
 /// The folders on this node that are volumes of the class `local-path`: made when a pod first has

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The service account tokens in volumes of this node's pods, each renewed before it expires.
 actor PodTokens {

@@ -3,8 +3,8 @@ import ContainerRuntime
 import Foundation
 import Glibc
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import PodNetwork
 
 /// Makes a pod's volumes on disk and the mounts of its containers.
@@ -41,12 +41,12 @@ struct PodVolumes: Sendable {
   func prepare(_ pod: PodSpecification, podAddress: String) async throws {
     var failure: PodError?
     let used = Self.used(pod)
-    for volume in pod.view.volumes {
+    for volume in pod.view.spec.volumes.map(\.json) {
       let name = volume["name"]?.stringValue ?? ""
       guard used.contains(name), !name.contains("/") else { continue }
       do {
         try await prepare(
-          volume, pod, path: configuration.volumeDirectory(pod: pod.view.uid, name),
+          volume, pod, path: configuration.volumeDirectory(pod: pod.view.metadata.uid, name),
           podAddress: podAddress)
       } catch {
         let text = (error as? PodError)?.message ?? (error as? APIStatus)?.message ?? "\(error)"
@@ -123,19 +123,19 @@ struct PodVolumes: Sendable {
     var mounts: [Mount] = []
     for (index, item) in (container.json["volumeMounts"]?.arrayValue ?? []).enumerated() {
       let name = item["name"]?.stringValue ?? ""
-      guard let volume = pod.view.volumes.first(where: { $0["name"]?.stringValue == name }) else {
+      guard let volume = pod.view.spec.volumes.map(\.json).first(where: { $0["name"]?.stringValue == name }) else {
         throw PodError("CreateContainerConfigError", "volume \"\(name)\" not found")
       }
       let place = places[name]
       var mount = Mount()
       mount.hostPath =
         place?.path ?? volume.at("hostPath", "path")?.stringValue
-        ?? configuration.volumeDirectory(pod: pod.view.uid, name)
+        ?? configuration.volumeDirectory(pod: pod.view.metadata.uid, name)
       if let image = images[name] {
-        mount.hostPath = try await self.images.folder(of: image, pod: pod.view.uid)
+        mount.hostPath = try await self.images.folder(of: image, pod: pod.view.metadata.uid)
       }
       if let part = try SubPath.path(of: item, variables: variables) {
-        let folder = "\(configuration.podDirectory(pod.view.uid))/subpaths/\(container.name)"
+        let folder = "\(configuration.podDirectory(pod.view.metadata.uid))/subpaths/\(container.name)"
         try FileManager.default.createDirectory(
           atPath: folder, withIntermediateDirectories: true)
         try SubPath.bind(part, in: mount.hostPath, to: "\(folder)/\(index)")
@@ -169,16 +169,16 @@ struct PodVolumes: Sendable {
   }
 
   /// The files that a container takes variables from, as far as they are there.
-  func environmentFiles(of container: PodSpecification.Container, pod: PodView)
+  func environmentFiles(of container: PodSpecification.Container, pod: CoreV1.Pod)
     -> [EnvironmentFile.Reference: String]
   {
     var files: [EnvironmentFile.Reference: String] = [:]
     for variable in container.json["env"]?.arrayValue ?? [] {
       guard let place = variable.at("valueFrom", "fileKeyRef").map(EnvironmentFile.Reference.init),
-        pod.volumes.contains(where: { $0["name"] == .string(place.volume) })
+        pod.spec.volumes.map(\.json).contains(where: { $0["name"] == .string(place.volume) })
       else { continue }
       files[place] = try? SubPath.text(
-        place.path, in: configuration.volumeDirectory(pod: pod.uid, place.volume),
+        place.path, in: configuration.volumeDirectory(pod: pod.metadata.uid, place.volume),
         atMost: VariableExpansion.maximumBytes)
     }
     return files

@@ -1,6 +1,6 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The ConfigMaps and Secrets that are in volumes of this node's pods.
 ///

@@ -1,7 +1,7 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 
 /// The files of volumes whose contents come from the API.
 struct VolumeContents: Sendable {
@@ -55,13 +55,13 @@ struct VolumeContents: Sendable {
   }
 
   private func objectFiles(
-    _ source: JSONValue, name: JSONValue?, _ resource: GroupVersionResource, _ pod: PodView
+    _ source: JSONValue, name: JSONValue?, _ resource: GroupVersionResource, _ pod: CoreV1.Pod
   ) async throws -> [VolumeFile] {
     let name = name?.stringValue ?? ""
     let isOptional = source["optional"]?.boolValue == true
-    let key = ObjectKey(namespace: pod.namespace, name: name)
+    let key = ObjectKey(namespace: pod.metadata.namespace, name: name)
     guard
-      let object = try await objects.object(.init(resource: resource, key: key), for: pod.uid)
+      let object = try await objects.object(.init(resource: resource, key: key), for: pod.metadata.uid)
     else {
       if isOptional { return [] }
       let kind = resource == .secrets ? "secret" : "configmap"
@@ -103,7 +103,7 @@ struct VolumeContents: Sendable {
     return files
   }
 
-  private func downwardFiles(_ source: JSONValue, _ pod: PodView, _ podAddress: String) throws
+  private func downwardFiles(_ source: JSONValue, _ pod: CoreV1.Pod, _ podAddress: String) throws
     -> [VolumeFile]
   {
     let mode = source["defaultMode"]?.intValue ?? 0o644
@@ -115,7 +115,7 @@ struct VolumeContents: Sendable {
       } else if let reference = item["resourceFieldRef"] {
         let name = reference["containerName"]?.stringValue
         let container =
-          (pod.containers + pod.initContainers).first { $0["name"]?.stringValue == name } ?? .null
+          (pod.spec.containers.map(\.json) + pod.spec.initContainers.map(\.json)).first { $0["name"]?.stringValue == name } ?? .null
         text = try DownwardFields.resource(
           reference, container: container, pod: pod, allocatable: allocatable)
       }
@@ -130,9 +130,9 @@ struct VolumeContents: Sendable {
     let view = pod.view
     let text = try await tokens.token(
       PodTokens.Request(
-        namespace: view.namespace,
+        namespace: view.metadata.namespace,
         account: view.json.at("spec", "serviceAccountName")?.stringValue ?? "default",
-        pod: view.name, uid: view.uid, audience: source["audience"]?.stringValue ?? "",
+        pod: view.metadata.name, uid: view.metadata.uid, audience: source["audience"]?.stringValue ?? "",
         expirationSeconds: source["expirationSeconds"]?.intValue ?? 3600))
     let owner = Self.commonUser(pod)
     let isGuarded = owner != nil || VolumeOwnership(view) != nil

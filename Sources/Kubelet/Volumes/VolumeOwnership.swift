@@ -1,6 +1,6 @@
 import Glibc
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Gives a volume's files to the group of the pod's `fsGroup`, as upstream does.
 struct VolumeOwnership: Sendable {
@@ -9,7 +9,7 @@ struct VolumeOwnership: Sendable {
   var onlyOnMismatch = false
 
   /// Nil: the pod asks for no group.
-  init?(_ pod: PodView) {
+  init?(_ pod: CoreV1.Pod) {
     let context = pod.json.at("spec", "securityContext")
     guard let group = context?["fsGroup"]?.intValue else { return nil }
     self.group = gid_t(truncatingIfNeeded: group)

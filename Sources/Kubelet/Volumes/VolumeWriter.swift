@@ -1,6 +1,6 @@
 import Foundation
 import Glibc
-import KubernetesAPI
+import KubernetesCore
 
 /// A file of a volume whose contents come from the API.
 struct VolumeFile: Sendable, Hashable {

@@ -2,7 +2,6 @@ import ClusterConfiguration
 import ClusterDNS
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
 import PodNetwork
 

@@ -1,6 +1,6 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// Whether a node's kubelet has reported that it can run pods.
 enum NodeReadiness: Equatable {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import PodNetwork
 
 /// What a NetworkPolicy object says about packets. Pure.

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
 
 /// The pods and namespaces of the whole cluster. Only those pay for it who have policies.

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import PodNetwork
 
 /// What network policies ask about a pod. Pure.

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// What a node lets through to and from its pods, by the policies of the cluster. Pure.
 ///

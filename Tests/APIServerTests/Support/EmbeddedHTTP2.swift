@@ -1,4 +1,4 @@
-import KubernetesAPI
+import KubernetesCore
 import NIOCore
 import NIOEmbedded
 import NIOHPACK

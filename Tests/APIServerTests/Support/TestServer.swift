@@ -4,7 +4,6 @@ import EventStore
 import Foundation
 import JSONDocument
 import Keyspace
-import KubernetesAPI
 import Logging
 import NIOSSL
 

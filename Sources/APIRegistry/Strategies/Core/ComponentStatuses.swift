@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// The health of the cluster's own parts, as the old kind ComponentStatus tells it. It is stored
 /// nowhere, but found out when somebody asks.

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 import Synchronization
 
 /// Deletes the cluster's events some time after they were last written, as upstream does.

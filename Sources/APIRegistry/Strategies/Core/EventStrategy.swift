@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The strategy of Events, which the core group and `events.k8s.io` serve from the same storage.
 final class EventStrategy: ResourceStrategy {

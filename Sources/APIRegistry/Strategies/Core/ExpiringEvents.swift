@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// When the events of the cluster were last written, oldest first. Pure.
 struct ExpiringEvents: Sendable {

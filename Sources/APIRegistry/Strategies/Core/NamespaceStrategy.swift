@@ -1,13 +1,14 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 final class NamespaceStrategy: ResourceStrategy {
   let traits: ResourceTraits = .deletesByUID
   let subresources: [String: Subresource] = ["finalize": Subresource(scope: .allExceptStatus)]
 
   func prepareForCreate(_ namespace: inout JSONValue, _ context: RequestContext) {
-    namespace.set(.string(namespace.name), at: "metadata", "labels", "kubernetes.io/metadata.name")
+    namespace.set(
+      .string(namespace.meta.name), at: "metadata", "labels", "kubernetes.io/metadata.name")
     var finalizers = namespace.at("spec", "finalizers")?.arrayValue ?? []
     if !finalizers.contains("kubernetes") { finalizers.append("kubernetes") }
     namespace.set(.array(finalizers), at: "spec", "finalizers")
@@ -29,10 +30,10 @@ final class NamespaceStrategy: ResourceStrategy {
 
   func markDeleted(_ namespace: JSONValue, _ deletion: Deletion) -> JSONValue {
     // The first propagation policy holds until the namespace is empty.
-    if namespace.isBeingDeleted, delaysRemoval(of: namespace) { return namespace }
+    if namespace.meta.isBeingDeleted, delaysRemoval(of: namespace) { return namespace }
     var marked = namespace
     deletion.setFinalizers(of: &marked)
-    guard !namespace.isBeingDeleted else { return marked }
+    guard !namespace.meta.isBeingDeleted else { return marked }
     deletion.setTimestamp(of: &marked)
     Deletion.incrementGeneration(of: &marked)
     marked.set("Terminating", at: "status", "phase")
@@ -44,10 +45,10 @@ final class NamespaceStrategy: ResourceStrategy {
   }
 
   func mutations(onMarking namespace: JSONValue) -> [Mutation] {
-    [NamespaceGuard.touch(namespace.name)]
+    [NamespaceGuard.touch(namespace.meta.name)]
   }
 
   func keysRemoved(with namespace: JSONValue, in registry: Registry) -> [Key] {
-    [NamespaceGuard.key(namespace.name)]
+    [NamespaceGuard.key(namespace.meta.name)]
   }
 }

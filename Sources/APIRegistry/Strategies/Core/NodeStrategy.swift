@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class NodeStrategy: ResourceStrategy {
   // A kubelet registers its node with a status.

@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 final class LimitRangeStrategy: ResourceStrategy {
   let traits: ResourceTraits = .createsOnUpdate
@@ -15,7 +16,7 @@ final class ResourceQuotaStrategy: ResourceStrategy {
   /// Fences in-flight creates, which were admitted without this quota or with its previous spec.
   func extend(_ plan: inout WritePlan, _ write: WriteRequest) {
     if let old = write.old, plan.object["spec"] == old["spec"] { return }
-    plan.mutations.append(NamespaceGuard.touch(plan.object.namespace))
+    plan.mutations.append(NamespaceGuard.touch(plan.object.meta.namespace))
   }
 }
 

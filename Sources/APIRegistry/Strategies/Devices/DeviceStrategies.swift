@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class ResourceClaimStrategy: ResourceStrategy {
   let subresources: [String: Subresource] = [
@@ -15,7 +15,7 @@ final class ResourceClaimStrategy: ResourceStrategy {
 
   func validate(_ claim: JSONValue, _ write: WriteRequest, errors: inout [FieldError]) {
     guard let old = write.old else {
-      errors += write.registry.adminAccessErrors(in: claim["spec"], namespace: claim.namespace)
+      errors += write.registry.adminAccessErrors(in: claim["spec"], namespace: claim.meta.namespace)
       return
     }
     guard write.subresource == "status" else { return }
@@ -31,7 +31,7 @@ final class ResourceClaimTemplateStrategy: ResourceStrategy {
   func validate(_ template: JSONValue, _ write: WriteRequest, errors: inout [FieldError]) {
     guard write.old == nil else { return }
     errors += write.registry.adminAccessErrors(
-      in: template.at("spec", "spec"), namespace: template.namespace)
+      in: template.at("spec", "spec"), namespace: template.meta.namespace)
   }
 }
 

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 extension Registry {
   /// Checks the permissions that a write to `resourceclaims/status` needs beyond that subresource.
@@ -19,7 +19,8 @@ extension Registry {
     var errors: [FieldError] = []
     if let index = change.newAdminAccessIndex {
       errors += adminAccessErrors(
-        namespace: old.namespace, field: "status.allocation.devices.results[\(index)].adminAccess")
+        namespace: old.meta.namespace,
+        field: "status.allocation.devices.results[\(index)].adminAccess")
     }
     if change.changesBinding,
       let denial = claimDenial(user, verb: verb, subresource: "binding", namespace: "", name: "")
@@ -36,7 +37,8 @@ extension Registry {
     }
     for driver in change.changedDrivers {
       let denials = verbs.compactMap {
-        claimDenial(user, verb: $0, subresource: "driver", namespace: old.namespace, name: driver)
+        claimDenial(
+          user, verb: $0, subresource: "driver", namespace: old.meta.namespace, name: driver)
       }
       guard denials.count == verbs.count, let denial = denials.first else { continue }
       errors.append(

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 extension Registry {
   private static let adminLabel = "resource.kubernetes.io/admin-access"

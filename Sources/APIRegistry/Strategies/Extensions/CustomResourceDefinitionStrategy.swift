@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 final class CustomResourceDefinitionStrategy: ResourceStrategy {
   let traits: ResourceTraits = [.tracksGeneration, .requiresResourceVersion, .deletesByUID]
@@ -31,12 +32,12 @@ final class CustomResourceDefinitionStrategy: ResourceStrategy {
   /// Starts the cleanup of the custom resources, whatever the propagation policy.
   func markDeleted(_ crd: JSONValue, _ deletion: Deletion) -> JSONValue {
     var marked = crd
-    guard !crd.isBeingDeleted else {
+    guard !crd.meta.isBeingDeleted else {
       deletion.setFinalizers(of: &marked)
       marked.set(.int(0), at: "metadata", "deletionGracePeriodSeconds")
       return marked
     }
-    var finalizers = crd.finalizers
+    var finalizers = crd.meta.finalizers
     if !finalizers.contains(DefinitionPlanner.finalizer) {
       finalizers.append(DefinitionPlanner.finalizer)
     }

@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The strategy of all custom resources. Their schemas come with `ResourceInfo.custom`.
 final class CustomResourceStrategy: ResourceStrategy {
@@ -37,7 +38,7 @@ final class CustomResourceStrategy: ResourceStrategy {
 
   /// Warns of new unqualified finalizers, which built-in kinds reject.
   func warnings(for object: JSONValue, old: JSONValue?) -> [String] {
-    Set(object.finalizers).subtracting(old?.finalizers ?? [])
+    Set(object.meta.finalizers).subtracting(old?.meta.finalizers ?? [])
       .subtracting(NameRules.standardFinalizers).sorted().filter { !$0.contains("/") }
       .map { name in
         "metadata.finalizers: \(GoFormat.quoted(name)): prefer a domain-qualified finalizer name "
@@ -53,7 +54,7 @@ final class CustomResourceStrategy: ResourceStrategy {
     guard let entry = write.registry.store.current().get(key) else { throw .unknownResource }
     if JSONScan.range(of: Self.deletionPath, in: entry.value) != nil {
       throw .forbidden(
-        write.info.gvr, name: plan.object.name,
+        write.info.gvr, name: plan.object.meta.name,
         "create not allowed while custom resource definition is terminating")
     }
     plan.compares.append(Compare(key: key, revision: entry.modRevision))

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class EndpointSliceStrategy: ResourceStrategy {
   let traits: ResourceTraits = .tracksGeneration
@@ -9,7 +9,7 @@ final class EndpointSliceStrategy: ResourceStrategy {
 
   /// Counts labels, because they assign the slice to a Service.
   func changesDesiredState(_ new: JSONValue, old: JSONValue, _ info: ResourceInfo) -> Bool {
-    new.labels != old.labels
+    new.meta.labels.dictionary != old.meta.labels.dictionary
   }
 
   func warnings(for slice: JSONValue, old: JSONValue?) -> [String] {
@@ -22,7 +22,7 @@ final class IngressStrategy: ResourceStrategy {
   let traits: ResourceTraits = .tracksGeneration
 
   func warnings(for ingress: JSONValue, old: JSONValue?) -> [String] {
-    guard old == nil, ingress.annotations["kubernetes.io/ingress.class"] != nil,
+    guard old == nil, ingress.meta.annotations["kubernetes.io/ingress.class"] != nil,
       ingress.at("spec", "ingressClassName") == nil
     else { return [] }
     return [

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The strategy of validating and mutating admission policies and their bindings.
 final class AdmissionPolicyStrategy: ResourceStrategy {

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class CertificateSigningRequestStrategy: ResourceStrategy {
   let subresources: [String: Subresource] = [

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class SecretStrategy: ResourceStrategy {
   let traits: ResourceTraits = .restrictsHistory
@@ -36,7 +36,7 @@ final class ServiceAccountStrategy: ResourceStrategy {
 
   func warnings(for account: JSONValue, old: JSONValue?) -> [String] {
     let key = "kubernetes.io/enforce-mountable-secrets"
-    guard account.annotations[key] != nil, old?.annotations[key] == nil else { return [] }
+    guard account.meta.annotations[key] != nil, old?.meta.annotations[key] == nil else { return [] }
     return [
       "metadata.annotations[\(key)]: deprecated in v1.32+; prefer separate namespaces to isolate "
         + "access to mounted secrets"

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// The strategy of Roles and ClusterRoles.
 final class RoleStrategy: ResourceStrategy {
@@ -19,7 +19,7 @@ final class RoleStrategy: ResourceStrategy {
     }
     guard isAggregated, !check.missing(PolicyRule.everything).isEmpty else { return }
     throw .forbidden(
-      write.info.gvr, name: role.name,
+      write.info.gvr, name: role.meta.name,
       "must have cluster-admin privileges to use the aggregationRule")
   }
 }
@@ -60,8 +60,8 @@ private struct EscalationCheck {
     self.authorizer = authorizer
     user = write.context.user
     resource = write.info.gvr
-    namespace = write.info.namespaced ? object.namespace : ""
-    name = object.name
+    namespace = write.info.namespaced ? object.meta.namespace : ""
+    name = object.meta.name
   }
 
   func allows(_ verb: String, _ target: String, name: String) -> Bool {

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// An admission policy's `spec.paramKind`.
 struct ParameterKind: Sendable, Equatable {

@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Addresses and ports that Services are given. Each one in use is a key of the store, written in
 /// the transaction that writes the Service, so that no two servers give out the same.
@@ -85,7 +85,7 @@ extension Registry {
     let after = Allocations.keys(of: plan.object)
     for key in after where !before.contains(key) {
       plan.compares.append(Compare(key: key, revision: 0))
-      let owner = "\(plan.object.namespace)/\(plan.object.name)"
+      let owner = "\(plan.object.meta.namespace)/\(plan.object.meta.name)"
       plan.mutations.append(.put(key: key, value: Array(owner.utf8), revisionOffset: nil))
       if let address = Allocations.address(in: key) { try addAddressObject(address, to: &plan) }
     }

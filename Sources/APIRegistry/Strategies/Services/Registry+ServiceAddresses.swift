@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Services' addresses: from which ranges they come, and the IPAddress objects that stand for them.
 extension Registry {
@@ -35,8 +35,8 @@ extension Registry {
       ],
       "spec": [
         "parentRef": [
-          "resource": "services", "namespace": .string(plan.object.namespace),
-          "name": .string(plan.object.name),
+          "resource": "services", "namespace": .string(plan.object.meta.namespace),
+          "name": .string(plan.object.meta.name),
         ]
       ],
     ]
@@ -49,10 +49,10 @@ extension Registry {
 
   /// Where addresses may come from: the ranges of the ServiceCIDRs that may be used (KEP-1880), the
   /// cluster's own first.
-  func serviceRanges(_ reader: any KeyspaceReader) -> [AddressRange] {
+  func serviceRanges(_ reader: any KeyspaceReader) -> [IPRange] {
     let prefix = Key(
       resource: "servicecidrs", group: "networking.k8s.io", namespace: "", name: "")
-    var ranges: [AddressRange] = []
+    var ranges: [IPRange] = []
     for entry in reader.entries(prefix: prefix) {
       guard let object = try? ObjectCodec.parse(entry.value, key: entry.key),
         Self.givesOutAddresses(object)

@@ -1,12 +1,12 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 /// Gives a Service an address and node ports, or checks those that it asks for. Pure: it is told what is
 /// in use, and only the transaction that writes the Service takes anything.
 struct ServiceAllocator {
   /// Where addresses come from, the cluster's own range first.
-  var ranges: [AddressRange]
+  var ranges: [IPRange]
   var nodePorts: ClosedRange<Int>
   /// Given to nobody who doesn't ask for it.
   var reservedAddress: String?
@@ -20,7 +20,7 @@ struct ServiceAllocator {
   private var claimed: Set<Int64> = []
 
   init(
-    ranges: [AddressRange], nodePorts: ClosedRange<Int>, reservedAddress: String? = nil,
+    ranges: [IPRange], nodePorts: ClosedRange<Int>, reservedAddress: String? = nil,
     isDryRun: Bool = false, isTaken: @escaping (Key) -> Bool
   ) {
     self.ranges = ranges
@@ -74,7 +74,7 @@ struct ServiceAllocator {
   }
 
   private func refusal(of service: JSONValue, _ errors: [FieldError]) -> APIStatus {
-    .invalid(kind: "Service", group: "", name: service.name, errors: errors)
+    .invalid(kind: "Service", group: "", name: service.meta.name, errors: errors)
   }
 
   // MARK: Addresses
@@ -111,7 +111,7 @@ struct ServiceAllocator {
       ? "provided IP is already allocated" : nil
   }
 
-  private func freeAddress(in range: AddressRange) -> String? {
+  private func freeAddress(in range: IPRange) -> String? {
     let start = Int.random(in: 1...range.usableCount)
     for step in 0..<range.usableCount {
       let candidate = range.clusterIP(at: (start + step - 1) % range.usableCount + 1)

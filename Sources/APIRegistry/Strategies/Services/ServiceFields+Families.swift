@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The families of a Service's addresses, on a cluster that has IPv4 only.
 extension ServiceFields {

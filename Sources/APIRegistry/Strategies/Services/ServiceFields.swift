@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// What becomes of a Service's fields when it changes: what was given out is kept where a caller leaves
 /// it out, and dropped where the Service has no use for it any more.

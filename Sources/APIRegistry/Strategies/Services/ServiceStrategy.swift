@@ -1,6 +1,6 @@
 import JSONDocument
 import Keyspace
-import KubernetesAPI
+import KubernetesCore
 
 final class ServiceStrategy: ResourceStrategy {
   let traits: ResourceTraits = .createsOnUpdate
@@ -19,7 +19,11 @@ final class ServiceStrategy: ResourceStrategy {
   func keysRemoved(with service: JSONValue, in registry: Registry) -> [Key] {
     Allocations.keys(of: service)
       + (Allocations.clusterAddress(of: service).map { [registry.addressObjectKey($0)] } ?? [])
-      + [Key(resource: "endpoints", group: "", namespace: service.namespace, name: service.name)]
+      + [
+        Key(
+          resource: "endpoints", group: "", namespace: service.meta.namespace,
+          name: service.meta.name)
+      ]
   }
 }
 

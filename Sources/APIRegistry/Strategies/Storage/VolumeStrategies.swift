@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class PersistentVolumeStrategy: ResourceStrategy {
   private static let timeField: String = "lastPhaseTransitionTime"

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// Labels of nodes that have other names by now.
 enum NodeLabels {

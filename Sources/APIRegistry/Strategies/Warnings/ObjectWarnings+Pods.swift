@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 extension ObjectWarnings {
   static func template(_ template: JSONValue?, _ field: String) -> [String] {
@@ -25,7 +26,7 @@ extension ObjectWarnings {
 
   /// Names of pods become names of hosts, and those are single labels.
   static func podName(_ object: JSONValue) -> [String] {
-    labelProblems(object.name).map {
+    labelProblems(object.meta.name).map {
       [
         "metadata.name: this is used in the Pod's hostname, which can result in surprising "
           + "behavior; a DNS label is recommended: [\($0)]"
@@ -34,7 +35,7 @@ extension ObjectWarnings {
   }
 
   static func workloadName(_ object: JSONValue) -> [String] {
-    labelProblems(object.name).map {
+    labelProblems(object.meta.name).map {
       [
         "metadata.name: this is used in Pod names and hostnames, which can result in surprising "
           + "behavior; a DNS label is recommended: [\($0)]"

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 extension ObjectWarnings {
   static func podStatus(_ status: JSONValue?) -> [String] {
@@ -24,7 +24,7 @@ extension ObjectWarnings {
     let externalIPs = spec?["externalIPs"]?.arrayValue ?? []
     let balancer = spec?["loadBalancerIP"]?.stringValue ?? ""
     let hints = "service.kubernetes.io/topology-aware-hints"
-    if object.annotations[hints] != nil {
+    if object.meta.annotations[hints] != nil {
       warnings.append(
         "annotation \(hints) is deprecated, please use service.kubernetes.io/topology-mode instead")
     }

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 extension ObjectWarnings {
   /// Kinds of volumes that upstream is giving up, and what it says of each.
@@ -35,7 +35,7 @@ extension ObjectWarnings {
   private static func annotation(_ object: JSONValue, _ known: (key: String, message: String))
     -> String?
   {
-    object.annotations[known.key].map { _ in "metadata.annotations[\(known.key)]: \(known.message)"
+    object.meta.annotations[known.key].map { _ in "metadata.annotations[\(known.key)]: \(known.message)"
     }
   }
 

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 /// What upstream warns of in the volumes of pods.
 extension ObjectWarnings {

@@ -1,5 +1,4 @@
 import JSONDocument
-import KubernetesAPI
 
 /// What upstream warns of in those who make pods.
 extension ObjectWarnings {

@@ -1,5 +1,7 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
+import KubernetesSchema
 
 /// The strategy of DaemonSets, which count their template changes in an annotation.
 final class DaemonSetStrategy: ResourceStrategy {

@@ -1,5 +1,6 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
+import KubernetesRules
 
 /// The strategy of HorizontalPodAutoscalers. Version v1 carries the fields of v2 in annotations,
 /// which belong to the spec or the status like the fields that they stand for.

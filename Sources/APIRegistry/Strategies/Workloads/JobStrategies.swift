@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class JobStrategy: ResourceStrategy {
   let traits: ResourceTraits = [.tracksGeneration, .orphansByDefault]
@@ -9,14 +9,15 @@ final class JobStrategy: ResourceStrategy {
   func completeCreate(_ job: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext) {
     guard job.at("spec", "manualSelector") != true else { return }
     let labels: [(key: String, value: String)] = [
-      ("batch.kubernetes.io/controller-uid", job.uid), ("batch.kubernetes.io/job-name", job.name),
-      ("controller-uid", job.uid), ("job-name", job.name),
+      ("batch.kubernetes.io/controller-uid", job.meta.uid),
+      ("batch.kubernetes.io/job-name", job.meta.name),
+      ("controller-uid", job.meta.uid), ("job-name", job.meta.name),
     ]
     func fill(_ path: [String], _ value: String) {
       if job.at(path: path) == nil { job.set(.string(value), path: path[...]) }
     }
     for (key, value) in labels { fill(["spec", "template", "metadata", "labels", key], value) }
-    fill(["spec", "selector", "matchLabels", "batch.kubernetes.io/controller-uid"], job.uid)
+    fill(["spec", "selector", "matchLabels", "batch.kubernetes.io/controller-uid"], job.meta.uid)
   }
 
   func prepareForStorage(_ job: inout JSONValue) { Self.defaultLabels(of: &job) }

@@ -1,5 +1,5 @@
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 
 final class PodTemplateStrategy: ResourceStrategy {
   let traits: ResourceTraits = .tracksGeneration
@@ -37,7 +37,7 @@ final class DeploymentStrategy: ResourceStrategy {
 
   /// Counts annotations, because the controller copies them to its ReplicaSets.
   func changesDesiredState(_ new: JSONValue, old: JSONValue, _ info: ResourceInfo) -> Bool {
-    new.annotations != old.annotations
+    new.meta.annotations.dictionary != old.meta.annotations.dictionary
   }
 
   func warnings(for object: JSONValue, old: JSONValue?) -> [String] {

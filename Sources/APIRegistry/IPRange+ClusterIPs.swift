@@ -1,7 +1,5 @@
 import KubernetesCore
 
-public typealias AddressRange = IPRange
-
 /// The use of an IPv4 range as a pool of cluster IPs.
 extension IPRange {
   /// Parses an IPv4 CIDR with a prefix length from 8 to 30 and clears its host bits.

@@ -1,4 +1,0 @@
-import KubernetesCore
-
-public typealias IPv4Address = IPAddress
-public typealias IPv4Range = IPRange

@@ -1,3 +1,0 @@
-import KubernetesCore
-
-public typealias IPv4Network = IPRange
