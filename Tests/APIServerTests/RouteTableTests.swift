@@ -174,7 +174,11 @@ import Testing
   ) async throws -> JSONValue {
     let metadata: JSONValue = ["name": .string(name)]
     switch endpoint {
-    case .scale: return ["metadata": metadata, "spec": ["replicas": 2]]
+    case .scale:
+      return [
+        "kind": "Scale", "apiVersion": "autoscaling/v1", "metadata": metadata,
+        "spec": ["replicas": 2],
+      ]
     case .binding: return ["metadata": metadata, "target": ["name": "node"]]
     case .object where route.verb == "patch": return ["metadata": ["labels": ["new": "label"]]]
     case .object:
