@@ -61,14 +61,15 @@ import Testing
     }
     let adjust: (inout APIServerConfiguration) -> Void = {
       $0.limits.maximumPendingStreamBytes = 1 << 20
-      $0.limits.stallSeconds = 2
+      $0.limits.stallSeconds = 5
     }
     try await TestServer.run(routes: [route], adjust: adjust) { server in
       var ends = ends.makeAsyncIterator()
       let response = try await server.admin.get("/test/stream?chunks=3&timeout=1ms")
-      #expect(response.body.count == 6 << 20)
+      try #require(response.body.count == 6 << 20)
       #expect(await ends.next() == true)
       let stalled = try await server.admin.open(.GET, "/test/stream")
+      try #require(try await stalled.head().status == .ok)
       stalled.pauseReading()
       #expect(await ends.next() == false)
       stalled.close()
