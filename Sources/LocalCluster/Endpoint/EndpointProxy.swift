@@ -20,7 +20,8 @@ public final class EndpointProxy: Sendable {
   static let patienceMilliseconds: Int64 = 1_000
   static let retryMilliseconds: Int64 = 25
   static let connectTimeoutMilliseconds: Int64 = 500
-  /// The wait for one server before the next is tried in parallel, as in RFC 8305.
+  /// The wait for one server before the next is tried in parallel, as in RFC 8305. Only a server
+  /// on another host can leave a connection attempt unanswered.
   static let fallbackMilliseconds: Int64 = 150
 
   private let group: any EventLoopGroup
@@ -204,7 +205,7 @@ public final class EndpointProxy: Sendable {
       connect(client, candidates: candidates.dropFirst(), deadline: deadline, isPaired: isPaired)
     }
     let fallback = client.eventLoop.scheduleTask(in: .milliseconds(Self.fallbackMilliseconds)) {
-      if candidates.count > 1 { advance() }
+      if candidates.count > 1, !address.host.hasPrefix("127.") { advance() }
     }
     ClientBootstrap(group: client.eventLoop)
       .connectTimeout(.milliseconds(Self.connectTimeoutMilliseconds))
