@@ -1,4 +1,4 @@
-import JSONDocument
+import KubernetesCore
 
 /// A pod's quality of service class. The API server assigns it, and it never changes.
 enum QOSClass: String, Sendable, CaseIterable {
@@ -7,14 +7,13 @@ enum QOSClass: String, Sendable, CaseIterable {
   case bestEffort = "BestEffort"
 
   init(_ pod: PodSpecification) {
-    self =
-      QOSClass(rawValue: pod.view.json.at("status", "qosClass")?.stringValue ?? "") ?? .burstable
+    self = QOSClass(rawValue: pod.view.status.qosClass) ?? .burstable
   }
 }
 
 extension PodSpecification {
   /// The pod's `spec.priority`.
-  var priority: Int64 { view.json.at("spec", "priority")?.intValue ?? 0 }
+  var priority: Int64 { view.spec.priority ?? 0 }
 
   /// Whether the pod has the priority `system-cluster-critical` or higher. Node pressure neither
   /// evicts nor rejects such a pod.

@@ -1,5 +1,3 @@
-import JSONDocument
-
 extension PodRunner {
   /// Whether the pod is meant to keep running.
   var isActive: Bool {
@@ -46,7 +44,7 @@ extension PodRunner {
   /// Deletes the containers and logs of an evicted pod, once the API has its final status. Other
   /// finished pods keep both until they are deleted.
   func removeEvictedContainers() async {
-    guard pod.view.isTerminal, pod.view.json.at("status", "reason") == "Evicted",
+    guard pod.view.isTerminal, pod.view.status.reason == "Evicted",
       observed.runningContainers.isEmpty, !observed.sandboxes.isEmpty
     else { return }
     for sandbox in observed.sandboxes {

@@ -21,9 +21,9 @@ enum PressureCondition: String, Sendable, CaseIterable {
   /// Returns why a Node under pressure rejects a new pod, or nil if it admits it. Memory pressure
   /// alone rejects only BestEffort pods that do not tolerate its taint.
   static func rejection(of pod: PodSpecification, by node: JSONValue) -> PodFailure? {
-    let conditions = node.at("status", "conditions")?.arrayValue ?? []
+    let conditions = CoreV1.Node(node).status.conditions
     let active = allCases.filter { pressure in
-      conditions.contains { $0["type"]?.stringValue == pressure.rawValue && $0["status"] == "True" }
+      conditions.contains { $0.type == pressure.rawValue && $0.status == "True" }
     }
     guard !active.isEmpty, !pod.isCritical else { return nil }
     if active == [.memory] {
