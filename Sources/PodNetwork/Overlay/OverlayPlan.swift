@@ -86,7 +86,7 @@ public struct OverlayPlan: Sendable, Hashable {
 
   /// Commands that create the VXLAN device or correct it.
   ///
-  /// - Parameter link: The device's entry in `ip -json -details address`; nil if it is absent.
+  /// - Parameter link: The device's entry in `ip -json -details link`; nil if it is absent.
   func deviceCommands(link: JSONValue?) -> [Command] {
     let isCurrent =
       link?["address"]?.stringValue == node.tunnelEthernetAddress
