@@ -231,7 +231,7 @@ let package = Package(
       dependencies: [
         "SecretEncryption", "ChildProcesses", "ControlPlane", "ClusterConfiguration",
         "KubernetesClient", "KubernetesCore", "JSONDocument", "EventStore", "EventLog", "Keyspace",
-        "Raft", logging,
+        "Raft", "HostEnrollment", logging,
       ]),
     // Benchmarks, fuzzers and the torture test.
     .target(

@@ -1,3 +1,4 @@
+import ControlPlane
 import JSONDocument
 import KubernetesClient
 
@@ -45,13 +46,12 @@ extension ClusterClients {
     for _ in 0..<16 {
       let status = await status()
       guard let leader = status.leader,
-        let client = servers.first(where: { $0.id == leader.id })?.client
+        let server = servers.first(where: { $0.id == leader.id })
       else {
         try await Task.sleep(for: .milliseconds(500))
         continue
       }
-      let answer = try await client.raw(
-        method: "POST", path: "/taffrail/members", body: request.serialized())
+      let answer = try await server.post(.members, request)
       let body = try? JSONValue(parsing: answer.body)
       if answer.status == 200, let body { return body }
       reason = body?["message"]?.stringValue ?? "server \(leader.id) returned \(answer.status)"

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ControlPlane
 import EventStore
 import Foundation
 import SecretEncryption

@@ -1,5 +1,3 @@
-import ClusterConfiguration
-import ControlPlane
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -24,7 +22,15 @@ public struct ClusterStatus: Sendable {
     public func number(_ key: String) -> Int64? { answer?[key]?.intValue }
   }
 
+  /// How the command found the cluster, which determines the advice in `notes`.
+  enum Source: Sendable {
+    case file
+    case host
+    case kubeconfig
+  }
+
   public var replicas: [Replica]
+  var source: Source = .file
   /// The certificates in the local PKI directory; read only if no server reports any.
   var localCertificates: [JSONValue] = []
 
@@ -88,9 +94,12 @@ public struct ClusterStatus: Sendable {
         notes.append("replica \(replica.id): corruption: \(damage.stringValue ?? damage.text)")
       }
     }
-    notes += certificateNotes(now: .now)
+    notes += backupNotes + certificateNotes(now: .now)
     if replicas.allSatisfy({ $0.answer == nil }) {
-      notes.append("no server responds; start the cluster with `taffrail up`")
+      let advice =
+        source == .file
+        ? "start the cluster with `taffrail up`" : "check `systemctl status taffrail` on their hosts"
+      notes.append("no server responds; \(advice)")
     } else if leader == nil {
       notes.append(
         "no leader: writes need a quorum of voters. If quorum is permanently lost, run "
@@ -162,83 +171,5 @@ public struct ClusterStatus: Sendable {
       value /= 1024
     }
     return "\((value * 10).rounded() / 10) GiB"
-  }
-}
-
-/// Clients of a cluster: one through the endpoint, and one to each server alone.
-public struct ClusterClients: Sendable {
-  public let endpoint: HTTPSClient
-  public let servers: [(id: Int, address: String, client: HTTPSClient)]
-  let home: TaffrailHome
-  private let certificates: CertificateSet
-  private let peerAddresses: [Int: String]
-
-  /// - Throws: `KubeConfigurationError` where the kubeconfig can't be used.
-  public init(configuration: ClusterConfiguration, home: TaffrailHome, userAgent: String) throws {
-    self.home = home
-    certificates = ClusterPKI.layout(configuration: configuration, home: home).certificates
-    peerAddresses = Dictionary(
-      configuration.servers.map { ($0.id, $0.peerAddress.description) },
-      uniquingKeysWith: { first, _ in first })
-    guard home.exists else {
-      throw HomeError(path: home.path, message: "contains no cluster; start one with `taffrail up`")
-    }
-    let kubeconfig = try KubeConfiguration.load(path: home.kubeconfig)
-    endpoint = try HTTPSClient(
-      configuration: kubeconfig,
-      options: .init(userAgent: userAgent, requestTimeoutSeconds: 5, retryBudgetMilliseconds: 0))
-    servers = try configuration.servers.map { server in
-      var direct = kubeconfig
-      direct.server = "https://\(server.apiAddress)"
-      direct.host = server.apiAddress.host
-      direct.port = server.apiAddress.port
-      let client = try HTTPSClient(
-        configuration: direct,
-        options: .init(userAgent: userAgent, requestTimeoutSeconds: 3, retryBudgetMilliseconds: 0))
-      return (server.id, server.apiAddress.description, client)
-    }
-  }
-
-  public func status() async -> ClusterStatus {
-    let replicas = await withTaskGroup(of: ClusterStatus.Replica.self) { group in
-      for (id, address, client) in servers {
-        let log = home.logFile("server-\(id)")
-        group.addTask { await Self.replica(id: id, address: address, client: client, log: log) }
-      }
-      var replicas: [ClusterStatus.Replica] = []
-      for await replica in group { replicas.append(replica) }
-      return replicas
-    }
-    var status = ClusterStatus(replicas: replicas.sorted { $0.id < $1.id })
-    for position in status.replicas.indices {
-      status.replicas[position].peerAddress = peerAddresses[status.replicas[position].id]
-    }
-    status.addUnnamedMembers()
-    if status.certificates.isEmpty { status.localCertificates = certificates.expiries().map(\.json) }
-    return status
-  }
-
-  /// - Parameter log: where to look when it does not answer.
-  package static func replica(
-    id: Int, address: String, client: HTTPSClient, log: String = ""
-  ) async -> ClusterStatus.Replica {
-    do {
-      let answer = try await client.raw(method: "GET", path: "/taffrail/status")
-      guard answer.status == 200 else {
-        return .init(
-          id: id, address: address, answer: nil, failure: "the server returned \(answer.status)")
-      }
-      return .init(
-        id: id, address: address, answer: try JSONValue(parsing: answer.body), failure: nil)
-    } catch {
-      let reason = (error as? APIStatus)?.message ?? "\(error)"
-      let hint = FileManager.default.fileExists(atPath: log) ? "; its log is \(log)" : ""
-      return .init(id: id, address: address, answer: nil, failure: reason + hint)
-    }
-  }
-
-  public func shutDown() {
-    endpoint.shutDown()
-    for server in servers { server.client.shutDown() }
   }
 }

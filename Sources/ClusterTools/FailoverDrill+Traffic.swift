@@ -114,13 +114,13 @@ extension FailoverDrill {
 
   /// Asks the survivors every other millisecond, until one of them leads.
   func observe(
-    _ survivors: [(id: Int, address: String, client: HTTPSClient)], oldLeader: Int64
+    _ survivors: [ServerConnection], oldLeader: Int64
   ) async -> Observation {
     var observation = Observation()
     let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
     while observation.elected == nil, ContinuousClock.now < deadline, !Task.isCancelled {
-      for (id, address, client) in survivors {
-        let replica = await ClusterClients.replica(id: id, address: address, client: client)
+      for server in survivors {
+        let (id, replica) = (server.id, await server.status())
         let now = ContinuousClock.now
         guard let leader = replica.number("leader") else { continue }
         if leader != oldLeader, observation.noticed == nil { observation.noticed = (id, now) }

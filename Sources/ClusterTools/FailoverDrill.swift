@@ -1,4 +1,3 @@
-import ClusterConfiguration
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -60,19 +59,14 @@ public struct FailoverDrill: Sendable {
         description: "no leader found; check `taffrail cluster status`, or run"
           + " `taffrail up` to start the cluster")
     }
-    guard let process = leader.localProcess(home: clients.home) else {
-      throw Failure(
-        description: "the leader, replica \(leader.id) at \(leader.address), is not a process of "
-          + "this host, so no signal was sent; run this command on the leader's host, in its "
-          + "container if it has one")
-    }
+    let target = try LeaderFault(leader: leader, clients: clients)
     let namespace = "failover-\(String(UInt32.random(in: 0 ... .max), radix: 36))"
     _ = try await clients.endpoint.create(
       .namespaces, namespace: nil,
       object: ["apiVersion": "v1", "kind": "Namespace", "metadata": ["name": .string(namespace)]])
     do {
       let report = try await drill(
-        leader: leader, process: process, namespace: namespace, progress: progress)
+        leader: leader, target: target, namespace: namespace, progress: progress)
       try? await clients.endpoint.delete(
         .namespaces, namespace: nil, name: namespace, options: DeleteOptions())
       return report
@@ -84,10 +78,10 @@ public struct FailoverDrill: Sendable {
   }
 
   private func drill(
-    leader: ClusterStatus.Replica, process: ProcessIdentity, namespace: String,
+    leader: ClusterStatus.Replica, target: LeaderFault, namespace: String,
     progress: @escaping @Sendable (String) -> Void
   ) async throws -> Report {
-    let pid = process.pid
+    let pid = leader.pid ?? 0
     let record = DrillRecord()
     let start = try await clients.endpoint.list(
       .configMaps, namespace: namespace, options: ListOptions())
@@ -106,23 +100,25 @@ public struct FailoverDrill: Sendable {
     }
     progress("replica \(leader.id) is the leader (pid \(pid)); writing and watching")
 
-    let killed = ContinuousClock.now
-    record.state.withLock { $0.killed = killed }
-    guard process.signal(fault.signal) else {
-      let reason = process.isRunning ? "run this command as its owner or as root" : "it has exited"
-      throw Failure(
-        description: "process \(pid) cannot be \(fault.done): \(reason)")
+    let survivors = clients.servers.filter { $0.id != leader.id }
+    var probed = survivors.compactMap { server in server.reachableClient.map { (server.id, $0) } }
+    if probed.isEmpty, clients.source == .kubeconfig {
+      progress(
+        "note: no other server is directly reachable, so the times include the outage of "
+          + clients.endpoint.configuration.server)
+      probed = [(0, clients.endpoint)]
     }
-    defer { if fault == .silence { process.signal(SIGCONT) } }
+    let killed = try await target.inject(fault)
+    record.state.withLock { $0.killed = killed }
+    defer { if fault == .silence { target.resume() } }
     func since(_ moment: ContinuousClock.Instant) -> Double {
       Double((moment - killed).components.attoseconds) / 1e15
         + Double((moment - killed).components.seconds) * 1e3
     }
     var report = Report()
     report.timeline.append(("\(fault.done) replica \(leader.id), pid \(pid)", 0))
-    let survivors = clients.servers.filter { $0.id != leader.id }
-    let probes = survivors.map { server in
-      Task { await probe(server.client, id: server.id, namespace: namespace, into: record) }
+    let probes = probed.map { id, client in
+      Task { await probe(client, id: id, namespace: namespace, into: record) }
     }
     defer { for probe in probes { probe.cancel() } }
     let observation = Task { await observe(survivors, oldLeader: Int64(leader.id)) }
@@ -141,9 +137,9 @@ public struct FailoverDrill: Sendable {
       report.failoverMilliseconds = since(first)
       report.timeline.append(("first write", since(first)))
     }
-    if fault == .silence { process.signal(SIGCONT) }
+    if fault == .silence { target.resume() }
     if awaitsReturn {
-      let back = try await waitForReturn(of: leader, oldPid: Int64(pid))
+      let back = try await waitForReturn(of: leader, oldPid: pid)
       report.timeline.append(("\(fault.done) replica back, pid \(back.pid)", since(back.answered)))
       report.timeline.append(("\(fault.done) replica caught up", since(back.caughtUp)))
     }

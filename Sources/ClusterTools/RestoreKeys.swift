@@ -1,3 +1,4 @@
+import ControlPlane
 import EventStore
 import Foundation
 import SecretEncryption

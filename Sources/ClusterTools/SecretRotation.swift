@@ -124,6 +124,8 @@ public struct SecretRotation: Sendable {
         switch response.status {
         case 400, 404:
           if !mayRecover { reason = "the servers' build lacks Secret encryption; upgrade them" }
+        case 401, 403:
+          throw EncryptionError("\(message ?? "access denied"); use an administrator's kubeconfig")
         case 429, 503:
           reason = message ?? "the server is unavailable; try again"
           mayRecover = true

@@ -55,9 +55,10 @@ public struct Server: Sendable {
     let apiConfiguration = try apiConfiguration(keys: keys)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
     let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
-    let (replica, encryption, api, hosts) = try await start(
+    let (replica, encryption, api, hosts, operations) = try await start(
       replicaConfiguration, apiConfiguration, renewer)
     let hosting = Task { await hosts?.run(api: api) }
+    let operating = Task { await operations.run() }
     let settings = configuration.settings
     let reconcilers = Task { [id] in
       // They write to namespaces that the API server makes first.
@@ -87,6 +88,7 @@ public struct Server: Sendable {
     await untilStopped()
     logger.info("stopping")
     hosting.cancel()
+    operating.cancel()
     removal.finish()
     if await !leaving.value { await Self.stopServing(api, reconcilers) }
     await encryption.stop()
@@ -105,7 +107,7 @@ public struct Server: Sendable {
   private func start(
     _ replicaConfiguration: ReplicaConfiguration, _ apiConfiguration: APIServerConfiguration,
     _ renewer: CertificateRenewer
-  ) async throws -> (Replica, KeyCoordinator, APIServer, HostService?) {
+  ) async throws -> (Replica, KeyCoordinator, APIServer, HostService?, ServerOperations) {
     var started: Replica?
     var startedEncryption: KeyCoordinator?
     do {
@@ -115,16 +117,21 @@ public struct Server: Sendable {
       startedEncryption = encryption
       let hosts = try HostService(
         configuration: configuration, home: home, replica: replica, logger: logger)
+      let operations = ServerOperations(
+        replica: replica, settings: configuration.settings, home: home,
+        configuration: configuration, logger: logger)
       let api = try await APIServer.start(
         configuration: apiConfiguration, store: encryption.store,
         clusterStatus: {
           let status = renewer.adding(to: await encryption.status(of: replica))
-          return hosts?.adding(to: status) ?? status
+          return operations.adding(to: hosts?.adding(to: status) ?? status)
         },
-        serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics },
+        serverMetrics: {
+          await ServerMetrics.families(of: replica) + renewer.metrics + operations.metrics
+        },
         clusterChange: { await encryption.respond(to: $0, on: replica) },
-        routes: hosts?.routes ?? [], logger: logger)
-      return (replica, encryption, api, hosts)
+        routes: operations.routes + (hosts?.routes ?? []), logger: logger)
+      return (replica, encryption, api, hosts, operations)
     } catch {
       await startedEncryption?.stop()
       await started?.shutdown()

@@ -24,7 +24,14 @@ extension ServerSettings {
 
   /// One line for each name that the server ignores because it does not know it.
   public var warnings: [String] {
-    controllerError.map { ["ignoring \($0)"] } ?? []
+    let plugins = APIServerConfiguration.admissionPluginNames
+    let unknown = APIServerConfiguration.unknownAdmissionPlugins(
+      among: Set(disabledAdmissionPlugins))
+    let lines = unknown.map {
+      "ignoring unknown admission plugin \(Self.describe($0, among: plugins)); the plugins are "
+        + plugins.sorted().joined(separator: ", ")
+    }
+    return lines + (controllerError.map { ["ignoring \($0)"] } ?? [])
   }
 
   private static func describe(_ name: String, among known: [String]) -> String {
@@ -34,9 +41,10 @@ extension ServerSettings {
 }
 
 extension ClusterConfiguration {
-  /// - Throws: `ConfigurationError` if `controllers` has an unknown name.
+  /// - Throws: `ConfigurationError` if `controllers` has an unknown name. A host only warns, so that
+  ///   an edit of the cluster-wide settings cannot keep the servers from starting.
   public func checkControllers() throws(ConfigurationError) {
-    guard let error = settings.controllerError else { return }
+    guard host == nil, let error = settings.controllerError else { return }
     throw ConfigurationError(
       path: path, problems: [.init(line: 0, key: "controllers", message: error)])
   }
@@ -46,6 +54,8 @@ extension APIServerConfiguration {
   mutating func apply(_ settings: ServerSettings) {
     disabledAdmissionPlugins = Set(settings.disabledAdmissionPlugins)
     allowPrivileged = settings.allowPrivileged
+    defaultNotReadyTolerationSeconds = Int64(settings.defaultTolerationSeconds)
+    defaultUnreachableTolerationSeconds = Int64(settings.defaultTolerationSeconds)
   }
 }
 

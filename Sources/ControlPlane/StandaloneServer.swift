@@ -52,9 +52,11 @@ public struct StandaloneServer: Sendable {
     public var kubeconfig: String
     let encryption: KeyCoordinator
     let renewing: Task<Void, Never>
+    let operating: Task<Void, Never>
     let reconcilers: Task<Void, Never>
 
     public func shutdown() async {
+      operating.cancel()
       renewing.cancel()
       await renewing.value
       reconcilers.cancel()
@@ -99,11 +101,15 @@ public struct StandaloneServer: Sendable {
     do {
       let encryption = try await KeyCoordinator.start(on: replica, logger: logger)
       startedEncryption = encryption
+      let operations = ServerOperations(
+        replica: replica, settings: settings, home: TaffrailHome(path: dataDirectory),
+        configuration: nil, logger: logger)
       let api = try await APIServer.start(
         configuration: configuration, store: encryption.store,
-        clusterStatus: { renewer.adding(to: await encryption.status(of: replica)) },
-        serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics },
-        clusterChange: { await encryption.respond(to: $0, on: replica) }, logger: logger)
+        clusterStatus: { operations.adding(to: renewer.adding(to: await encryption.status(of: replica))) },
+        serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics + operations.metrics },
+        clusterChange: { await encryption.respond(to: $0, on: replica) },
+        routes: operations.routes, logger: logger)
       await api.waitUntilReady()
       let address = api.boundAddresses.first ?? .init(host: host, port: port)
       let path = "\(dataDirectory)/kubeconfig"
@@ -117,6 +123,7 @@ public struct StandaloneServer: Sendable {
       return Running(
         api: api, replica: replica, keys: keys, kubeconfig: path, encryption: encryption,
         renewing: Task { [certificates] in await renewer.run(certificates) },
+        operating: Task { await operations.run() },
         reconcilers: runReconcilers(
           api, rootCertificate: rootCertificate,
           authorityKey: try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)))

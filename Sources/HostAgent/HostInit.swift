@@ -4,10 +4,14 @@ import LocalCluster
 
 /// `taffrail init`: makes this host the first server of a new cluster.
 public struct HostInit: Sendable {
+  /// Writes the cluster ID, CAs and replica of a backup into a new data directory.
+  public typealias Restore = @Sendable (TaffrailHome, _ serverID: Int) throws -> Void
+
   private let home: TaffrailHome
   private let options: HostOptions
   private let settings: String
   private let hasCustomSettings: Bool
+  private let restore: Restore?
   private let progress: ProgressReport
 
   /// - Parameters:
@@ -15,18 +19,24 @@ public struct HostInit: Sendable {
   ///   - hasCustomSettings: Whether the user gave any, which a repeated `init` must then match.
   public init(
     home: TaffrailHome, options: HostOptions, settings: String, hasCustomSettings: Bool,
-    progress: ProgressReport = ProgressReport()
+    restore: Restore? = nil, progress: ProgressReport = ProgressReport()
   ) {
     self.home = home
     self.options = options
     self.settings = settings
     self.hasCustomSettings = hasCustomSettings
+    self.restore = restore
     self.progress = progress
   }
 
   /// Safe to repeat. A failure before the service starts leaves no files behind.
   public func run() async throws {
     if let existing = try HostConfiguration.load(home: home) {
+      guard restore == nil else {
+        throw OperationError(
+          "this host is already part of a cluster, so nothing was restored; run `taffrail reset` "
+            + "first, or `taffrail init` without --restore to start it")
+      }
       try options.checkRepeats(existing, isServer: true)
       guard try !hasCustomSettings || ClusterView.load(home: home).settings == settings else {
         throw OperationError(
@@ -62,6 +72,7 @@ public struct HostInit: Sendable {
       _ = try directory.beginSetup()
       do {
         try home.replaceClusterIdentifier(by: .random(in: 1 ... .max))
+        try restore?(home, host.serverID ?? 1)
         try ClusterPKI.ensure(configuration: configuration, home: home).serviceAccountKeys
           .complete()
         try directory.commit(host, view: view)

@@ -1,7 +1,9 @@
 import ArgumentParser
 import ClusterTools
+import ControlPlane
 import EventStore
 import Foundation
+import KubernetesClient
 import LogTools
 import SecretEncryption
 
@@ -32,27 +34,57 @@ struct BackupCommand: AsyncParsableCommand {
 
         A backup includes the Secret encryption keys, the CAs and the service account keys. \
         Without --passphrase-file, anyone who can read it has full access to the cluster.
+
+        With a kubeconfig, the backup is downloaded from a running server; otherwise it is read \
+        from a data directory on this machine. \(ClusterTarget.discussion)
         """)
 
-    @OptionGroup var log: LogOptions
+    @OptionGroup var cluster: ClusterTarget
+    @Option(help: "A server's data directory. The server need not be running.")
+    var data: String?
     @OptionGroup var passphrase: PassphraseOptions
     @Option(help: "Base backup; write only the changes made after it.")
     var since: String?
     @Argument(help: "Output file or directory.")
     var target: String
 
+    func validate() throws {
+      guard data == nil || !cluster.namesKubeconfig else {
+        throw ValidationError("--data cannot be combined with --kubeconfig or --context")
+      }
+    }
+
+    /// Returns the backup and the newest revision that existed when it began.
+    private func make(passphrase: [UInt8]?) async throws -> (made: Backup.Made, newest: UInt64) {
+      let source: FolderLogSource
+      if let data {
+        source = try FolderLogSource(folder: data)
+      } else {
+        switch try cluster.resolve() {
+        case .local(let configuration, let home):
+          source = try await LogOptions.open(configuration, home)
+        case .remote(let kubeconfig):
+          let clients = try await ClusterClients(kubeconfig: kubeconfig, userAgent: "taffrail-backup")
+          defer { clients.shutDown() }
+          let newest = await clients.status().replicas.compactMap { $0.number("revision") }.max()
+          let made = try await BackupDownload(target: target)
+            .run(from: clients.endpoint, since: since, passphrase: passphrase)
+          return (made, UInt64(clamping: newest ?? 0))
+        }
+      }
+      let newest = source.revisions.upperBound
+      let backup = ClusterBackup(dataDirectory: source.folder, passphrase: passphrase)
+      return (try backup.make(to: target, since: since), newest)
+    }
+
     func run() async throws {
       let passphrase = try self.passphrase.read()
-      // Waits until all that was written before is in the folder that is read.
-      let source = try await log.open()
-      let newest = source.revisions.upperBound
-      let made = try ClusterBackup(dataDirectory: source.folder, passphrase: passphrase)
-        .make(to: target, since: since)
+      let (made, newest) = try await make(passphrase: passphrase)
       for note in made.notes { print("note: \(note)") }
       if made.header.revision < newest {
         print(
-          "note: revision \(newest) is in the server's log, but not yet in its database, so the "
-            + "backup lacks it; check whether the server's disk is full")
+          "note: revision \(newest) is not yet in the server's database, so the backup lacks it; "
+            + "check `taffrail cluster status` for lag or a full disk")
       }
       let content =
         made.header.isIncremental

@@ -16,37 +16,31 @@ extension ClusterCommand {
 
         CAs and service account keys from the backup are installed if the pki directory has none. \
         If a Secret's encryption key is missing, the command fails and changes nothing.
+
+        To restore onto hosts, use `taffrail init --restore` instead.
         """)
 
     @OptionGroup var options: ConfigurationOptions
     @Option(help: "A backup file or a server's data directory.")
     var from: String
-    @Option(help: "Revision or time to restore: 214, 10m or an RFC 3339 time.")
-    var at: String?
-    @OptionGroup var passphrase: PassphraseOptions
-    @Option(help: "A secret-keys file with encryption keys that the source lacks.")
-    var keys: String?
-
-    func validate() throws { _ = try moment() }
+    @OptionGroup var restore: RestoreOptions
 
     func run() async throws {
-      let (configuration, home) = try options.load()
+      let (configuration, home) = try options.loadLocal()
+      guard configuration.host == nil else {
+        throw BackupError(
+          "a cluster of hosts is restored with `taffrail init --restore FILE` on a new host, or on "
+            + "this one after `taffrail reset`. To save this host's data first, stop its service "
+            + "and run `taffrail backup FILE`")
+      }
       let report = try ClusterRestore(configuration: configuration, home: home)
-        .run(
-          from: from, at: try moment(),
-          keys: RestoreKeys(passphrase: try passphrase.read(), keyFile: keys))
+        .run(from: from, at: try restore.moment(), keys: try restore.restoreKeys())
       for note in report.notes { print("note: \(note)") }
       for folder in report.kept { print("kept: \(folder)") }
       print(
         "restored revision \(report.restore.restored), \(report.restore.keyCount) objects, into "
           + "\(report.folders.count) data directories; the new cluster begins with revision "
           + "\(report.restore.revision). Start it with `taffrail up`")
-    }
-
-    private func moment() throws -> StoreRestore.Moment {
-      guard let at else { return .newest }
-      if let revision = UInt64(at) { return .revision(revision) }
-      return .time(try Position.time(at, option: "--at"))
     }
   }
 }

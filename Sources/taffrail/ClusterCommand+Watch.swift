@@ -12,7 +12,7 @@ extension ClusterCommand {
         to stop.
         """)
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Option(name: .shortAndLong, help: "Seconds between updates.")
     var interval = 1.0
     @Option(help: "Exit after this many updates (default: run until interrupted).")
@@ -26,12 +26,10 @@ extension ClusterCommand {
     }
 
     func run() async throws {
-      let (configuration, home) = try options.load()
-      let clients = try ClusterClients(
-        configuration: configuration, home: home, userAgent: "taffrail-cluster")
+      let clients = try await target.connect()
       defer { clients.shutDown() }
       let isTerminal = isatty(STDOUT_FILENO) == 1
-      var view = ClusterWatchView(name: configuration.name, isTerminal: isTerminal)
+      var view = ClusterWatchView(name: clients.name, isTerminal: isTerminal)
       let start = ContinuousClock.now
       var looks = 0
       while count.map({ looks < $0 }) ?? true {

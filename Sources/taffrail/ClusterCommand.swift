@@ -5,11 +5,11 @@ import Foundation
 import JSONDocument
 import LogTools
 
-/// Where `cluster.conf` is; every subcommand that needs the cluster takes it.
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster",
     abstract: "Inspect the store's replicas, change membership and test failover.",
+    discussion: ClusterTarget.discussion,
     subcommands: [
       Status.self, Watch.self, Add.self, Promote.self, Remove.self, Replace.self, Transfer.self,
       Compact.self, KillLeader.self, Restore.self,
@@ -19,16 +19,14 @@ struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Show each replica: pid, role, term, applied revision, lag and log size.")
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Option(name: .shortAndLong, help: "Output format: table or json.")
     var output: OutputFormat = .table
 
     enum OutputFormat: String, ExpressibleByArgument { case table, json }
 
     func run() async throws {
-      let (configuration, home) = try options.load()
-      let clients = try ClusterClients(
-        configuration: configuration, home: home, userAgent: "taffrail-cluster")
+      let clients = try await target.connect()
       let status = await clients.status()
       clients.shutDown()
       switch output {
@@ -37,6 +35,7 @@ struct ClusterCommand: AsyncParsableCommand {
         print(
           ColumnText.render(header: ClusterStatus.header, rows: status.rows), terminator: "")
         if let summary = status.certificateSummary { print(summary) }
+        if let summary = status.backupSummary { print(summary) }
         for note in status.notes { print(note) }
       }
       if status.leader == nil { throw ExitCode(1) }
@@ -52,9 +51,13 @@ struct ClusterCommand: AsyncParsableCommand {
         --silent, pauses it (SIGSTOP) until a write succeeds without it. Prints a timeline, then \
         checks that every acknowledged write exists and that the watcher saw every event once and \
         in order. Exits with status 1 if a check fails.
+
+        With a cluster.conf, a leader on this machine gets the signal directly. Any other leader is \
+        asked through the API, which requires `drills: true` in its configuration; a pause then \
+        lasts three seconds.
         """)
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Option(
       name: [.customLong("times"), .customLong("repeat")],
       help: "Number of rounds. With more than one, prints the median failover time.")
@@ -74,9 +77,7 @@ struct ClusterCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-      let (configuration, home) = try options.load()
-      let clients = try ClusterClients(
-        configuration: configuration, home: home, userAgent: "taffrail-drill")
+      let clients = try await target.connect(userAgent: "taffrail-drill")
       defer { clients.shutDown() }
       var failovers: [Double] = []
       var failed = false
@@ -84,7 +85,10 @@ struct ClusterCommand: AsyncParsableCommand {
         if times > 1 { print("round \(round) of \(times)") }
         let report = try await FailoverDrill(
           clients: clients, writers: writers, fault: silent ? .silence : .kill
-        ).run { print($0) }
+        ).run {
+          print($0)
+          fflush(nil)
+        }
         for (label, milliseconds) in report.timeline {
           let time = figure(milliseconds)
           print(String(repeating: " ", count: max(0, 10 - time.count)) + "\(time) ms  \(label)")

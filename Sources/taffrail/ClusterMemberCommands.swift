@@ -12,20 +12,21 @@ extension ClusterCommand {
       discussion: """
         Add the server and its addresses to cluster.conf, run this command, then start the server \
         with `taffrail server --id ID`. It replicates the log as a learner and becomes a voter \
-        once it has caught up.
+        once it has caught up. To add a server host, run `taffrail join --server` on it instead.
         """)
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Argument(help: "Server ID, as listed in cluster.conf.") var id: Int
     @Flag(help: "Keep it a learner until `taffrail cluster promote`.") var learner = false
+    @OptionGroup var peer: PeerAddressOptions
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
-      try await MemberChange(options: options, waiting: waiting).run(reaching: (id, !learner)) {
-        let address = try $0.peerAddress(of: id)
+      try await MemberChange(target: target, waiting: waiting).run(reaching: (id, !learner)) {
+        let address = try peer.address(of: id, in: $0)
         return .change(
           .add(
-            server: ReplicaID(id), host: address.host, port: address.port, votes: !learner))
+            server: ReplicaID(clamping: id), host: address.host, port: address.port, votes: !learner))
       }
     }
   }
@@ -34,13 +35,13 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       abstract: "Promote a learner to voter once it has caught up.")
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Argument(help: "Server ID.") var id: Int
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
-      try await MemberChange(options: options, waiting: waiting).run(reaching: (id, true)) { _ in
-        .change(.promote(server: ReplicaID(id)))
+      try await MemberChange(target: target, waiting: waiting).run(reaching: (id, true)) { _ in
+        .change(.promote(server: ReplicaID(clamping: id)))
       }
     }
   }
@@ -53,13 +54,13 @@ extension ClusterCommand {
         remove it from cluster.conf.
         """)
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Argument(help: "Server ID.") var id: Int
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
-      try await MemberChange(options: options, waiting: waiting).run(reaching: nil) { _ in
-        .change(.remove(server: ReplicaID(id)))
+      try await MemberChange(target: target, waiting: waiting).run(reaching: nil) { _ in
+        .change(.remove(server: ReplicaID(clamping: id)))
       }
     }
   }
@@ -72,17 +73,18 @@ extension ClusterCommand {
         has caught up, a single membership change makes it a voter and removes the old server.
         """)
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Argument(help: "ID of the server to remove.") var id: Int
     @Argument(help: "ID of the new server, as listed in cluster.conf.") var successor: Int
+    @OptionGroup var peer: PeerAddressOptions
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
-      try await MemberChange(options: options, waiting: waiting).run(reaching: (successor, true)) {
-        let address = try $0.peerAddress(of: successor)
+      try await MemberChange(target: target, waiting: waiting).run(reaching: (successor, true)) {
+        let address = try peer.address(of: successor, in: $0)
         return .change(
           .replace(
-            server: ReplicaID(id), by: ReplicaID(successor), host: address.host,
+            server: ReplicaID(clamping: id), by: ReplicaID(clamping: successor), host: address.host,
             port: address.port))
       }
     }
@@ -92,12 +94,12 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       abstract: "Transfer leadership to another server.")
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Argument(help: "ID of the new leader.") var id: Int
     @OptionGroup var waiting: WaitOptions
 
     func run() async throws {
-      try await MemberChange(options: options, waiting: waiting).run(leading: id)
+      try await MemberChange(target: target, waiting: waiting).run(leading: id)
     }
   }
 }
@@ -112,7 +114,7 @@ extension ClusterCommand {
         The current state is unaffected.
         """)
 
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var target: ClusterTarget
     @Argument(help: "Oldest revision to keep.") var revision: UInt64
 
     func validate() throws {
@@ -120,9 +122,7 @@ extension ClusterCommand {
     }
 
     func run() async throws {
-      let (configuration, home) = try options.load()
-      let clients = try ClusterClients(
-        configuration: configuration, home: home, userAgent: "taffrail-cluster")
+      let clients = try await target.connect()
       defer { clients.shutDown() }
       let oldest = try await clients.compact(MemberRequest.compact(to: revision).json)
       print("compacted; the oldest revision is now \(oldest)")
@@ -143,18 +143,16 @@ struct WaitOptions: ParsableArguments {
 
 /// Sends a request to the leader, and follows what becomes of it.
 struct MemberChange {
-  var options: ConfigurationOptions
+  var target: ClusterTarget
   var waiting: WaitOptions
 
   /// - Parameter goal: the server that shall be a voter in the end, or a learner.
   func run(
     reaching goal: (id: Int, votes: Bool)?,
-    request: (ClusterConfiguration) throws -> MemberRequest
+    request: (ClusterTarget.Resolved) throws -> MemberRequest
   ) async throws {
-    let (configuration, home) = try options.load()
-    let request = try request(configuration)
-    let clients = try ClusterClients(
-      configuration: configuration, home: home, userAgent: "taffrail-cluster")
+    let request = try request(try target.resolve())
+    let clients = try await target.connect()
     defer { clients.shutDown() }
     print(try await clients.changeMembers(request.json))
     guard let goal else { return }
@@ -165,9 +163,7 @@ struct MemberChange {
   }
 
   func run(leading id: Int) async throws {
-    let (configuration, home) = try options.load()
-    let clients = try ClusterClients(
-      configuration: configuration, home: home, userAgent: "taffrail-cluster")
+    let clients = try await target.connect()
     defer { clients.shutDown() }
     let status = await clients.status()
     if status.leader?.id == id { return print("server \(id) is already the leader") }
@@ -178,10 +174,28 @@ struct MemberChange {
   }
 }
 
-extension ClusterConfiguration {
-  func peerAddress(of id: Int) throws -> HostPort {
-    guard let server = server(id: id) else {
-      throw OperationError("\(path) has no server with id \(id); add it there first")
+/// The Raft address of a new member.
+struct PeerAddressOptions: ParsableArguments {
+  @Option(
+    help: ArgumentHelp(
+      "Peer address of the new server (default: from cluster.conf).", valueName: "HOST:PORT"))
+  var peerAddress: String?
+
+  func validate() throws {
+    if let peerAddress, HostPort(peerAddress) == nil {
+      throw ValidationError("--peer-address must be HOST:PORT, not \(peerAddress.debugDescription)")
+    }
+  }
+
+  func address(of id: Int, in cluster: ClusterTarget.Resolved) throws -> HostPort {
+    if let given = peerAddress.flatMap({ HostPort($0) }) { return given }
+    guard case .local(let configuration, _) = cluster, configuration.host == nil else {
+      throw OperationError(
+        "the address of server \(id) is unknown; pass --peer-address, or run "
+          + "`taffrail join --server` on the new host")
+    }
+    guard let server = configuration.server(id: id) else {
+      throw OperationError("\(configuration.path) has no server with id \(id); add it there first")
     }
     return server.peerAddress
   }

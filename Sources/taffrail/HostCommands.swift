@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterConfiguration
+import ClusterTools
 import Foundation
 import HostAgent
 import HostEnrollment
@@ -62,18 +63,39 @@ struct InitCommand: AsyncParsableCommand {
     help: ArgumentHelp("YAML file with cluster-wide keys of cluster.conf.", valueName: "file"))
   var config: String?
   @OptionGroup(title: "Cluster settings") var overrides: SettingsOptions
+  @Option(
+    help: ArgumentHelp(
+      "Start from a backup or a server's data directory, with its objects, CAs and settings.",
+      valueName: "source"))
+  var restore: String?
+  @OptionGroup(title: "With --restore") var restoring: RestoreOptions
+
+  func validate() throws {
+    guard restore != nil || restoring.isEmpty else {
+      throw ValidationError("--at, --passphrase-file and --keys require --restore")
+    }
+  }
 
   func run() async throws {
+    let backup = try restore.map {
+      try HostRestore(from: $0, at: try restoring.moment(), keys: try restoring.restoreKeys())
+    }
     let defaults = try ClusterConfiguration.parse(settings: "", path: "")
-    var requested = try config.map(ClusterConfiguration.load(settingsFile:)) ?? defaults
+    var requested =
+      try config.map(ClusterConfiguration.load(settingsFile:))
+      ?? ClusterConfiguration.parse(settings: backup?.settings ?? "", path: "the backup's settings")
     requested.settings = try overrides.applied(to: requested.settings)
     if let error = requested.settings.controllerError { throw ValidationError(error) }
     for warning in requested.settings.warnings { print("warning: \(warning)") }
     let settings = try requested.settingsText(podRange: podRange, serviceRange: serviceRange)
+    try backup?.checkRanges(of: try ClusterConfiguration.parse(settings: settings, path: ""))
+    var install: HostInit.Restore?
+    if let backup { install = { try backup.install(in: $0, serverID: $1) } }
     try await HostInit(
       home: .host(), options: host.options, settings: settings,
-      hasCustomSettings: settings != defaults.settingsText()
+      hasCustomSettings: settings != defaults.settingsText(), restore: install
     ).run()
+    for line in try backup?.summary() ?? [] { print(line) }
   }
 }
 

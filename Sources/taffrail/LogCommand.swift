@@ -11,8 +11,8 @@ struct LogCommand: AsyncParsableCommand {
     abstract: "Read the event log: changes, their authors and causes, and past states.",
     discussion: """
       Reads a data directory on this machine, whether or not its server is running: the most \
-      up-to-date one in cluster.conf, or the one named by --data. Secret values are redacted \
-      unless --show-secrets is given.
+      up-to-date one in cluster.conf, this server host's own, or the one named by --data. Secret \
+      values are redacted unless --show-secrets is given.
       """,
     subcommands: [List.self, Show.self, Why.self, At.self, Verify.self, Stats.self])
 }
@@ -32,9 +32,15 @@ struct LogOptions: ParsableArguments {
   /// The folders to choose from.
   func folders() throws -> [String] {
     if let data { return [data] }
-    let (configuration, home) = try options.load()
-    return configuration.servers.map { home.serverFolder($0.id) }.filter {
-      FileManager.default.fileExists(atPath: $0)
+    let (configuration, home) = try options.loadLocal()
+    return Self.localServers(configuration, home).map(home.serverFolder)
+  }
+
+  private static func localServers(_ configuration: ClusterConfiguration, _ home: TaffrailHome)
+    -> [Int]
+  {
+    (configuration.host?.serverID.map { [$0] } ?? configuration.servers.map(\.id)).filter {
+      FileManager.default.fileExists(atPath: home.serverFolder($0))
     }
   }
 
@@ -48,8 +54,16 @@ struct LogOptions: ParsableArguments {
   /// Opens the log. Of a running cluster it waits until all that was written before is in it.
   func open() async throws -> FolderLogSource {
     if let data { return try FolderLogSource(folder: data) }
-    let (configuration, home) = try options.load()
-    let folders = try folders()
+    let (configuration, home) = try options.loadLocal()
+    return try await Self.open(configuration, home)
+  }
+
+  /// Opens the most advanced replica on this machine.
+  static func open(_ configuration: ClusterConfiguration, _ home: TaffrailHome) async throws
+    -> FolderLogSource
+  {
+    let local = localServers(configuration, home)
+    let folders = local.map(home.serverFolder)
     guard !folders.isEmpty else {
       throw LogToolError(
         "no server data directory in \(home.path); start the cluster with `taffrail up`, or"
@@ -59,14 +73,15 @@ struct LogOptions: ParsableArguments {
       configuration: configuration, home: home, userAgent: "taffrail-log")
     let status = await clients?.status()
     clients?.shutDown()
-    let furthest = status?.replicas.compactMap { replica in
+    let running = (status?.replicas ?? []).compactMap { replica in
       replica.number("revision").map { (revision: UInt64(clamping: $0), id: replica.id) }
-    }.max { $0.revision < $1.revision }
+    }
+    let furthest = running.filter { local.contains($0.id) }.max { $0.revision < $1.revision }
     guard let furthest, furthest.revision > 0 else {
       return try FolderLogSource.furthest(of: folders)
     }
     return try await FolderLogSource.live(
-      folder: home.serverFolder(furthest.id), revision: furthest.revision,
+      folder: home.serverFolder(furthest.id), revision: running.map(\.revision).max() ?? 0,
       timeoutMilliseconds: 3_000)
   }
 }

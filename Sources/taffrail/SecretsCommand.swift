@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import ClusterTools
+import ControlPlane
 import Foundation
 import KubernetesClient
 import LogTools
@@ -9,32 +10,39 @@ import SecretEncryption
 struct SecretsCommand: AsyncParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "secrets", abstract: "Inspect and rotate the keys that encrypt Secrets at rest.",
+    discussion: ClusterTarget.discussion,
     subcommands: [Status.self, Rotate.self])
 
   /// The running cluster or standalone server to connect to.
   struct Target: ParsableArguments {
-    @OptionGroup var options: ConfigurationOptions
+    @OptionGroup var cluster: ClusterTarget
     @Option(help: "Data directory of a running standalone server, instead of --config.")
     var data: String?
+
+    func validate() throws {
+      guard data == nil || !cluster.namesKubeconfig else {
+        throw ValidationError("--data cannot be combined with --kubeconfig or --context")
+      }
+    }
 
     func connect(waitSeconds: Int) throws -> SecretRotation {
       if let data {
         let server = try KubeConfiguration.load(path: "\(data)/kubeconfig")
         return try SecretRotation(servers: [server], waitSeconds: waitSeconds)
       }
-      let (configuration, home) = try options.load()
-      guard home.exists else {
-        throw HomeError(path: home.path, message: "holds no cluster; start one with `taffrail up`")
+      switch try cluster.resolve() {
+      case .remote(let kubeconfig):
+        return try SecretRotation(servers: [kubeconfig], waitSeconds: waitSeconds)
+      case .local(let configuration, let home):
+        guard home.exists else {
+          throw HomeError(
+            path: home.path, message: "holds no cluster; start one with `taffrail up`")
+        }
+        let kubeconfig = try KubeConfiguration.load(path: home.kubeconfig)
+        return try SecretRotation(
+          servers: configuration.servers.map { kubeconfig.connecting(to: $0.apiAddress) },
+          waitSeconds: waitSeconds)
       }
-      let kubeconfig = try KubeConfiguration.load(path: home.kubeconfig)
-      let servers = configuration.servers.map { server in
-        var direct = kubeconfig
-        direct.server = "https://\(server.apiAddress)"
-        direct.host = server.apiAddress.host
-        direct.port = server.apiAddress.port
-        return direct
-      }
-      return try SecretRotation(servers: servers, waitSeconds: waitSeconds)
     }
   }
 

@@ -26,6 +26,7 @@ struct UpCommand: AsyncParsableCommand {
     let (configuration, home) = try options.load()
     try configuration.checkControllers()
     let progress = ProgressReport()
+    for warning in configuration.settings.warnings { progress.note("warning: \(warning)") }
     let isHollow = try await ClusterStart(configuration: configuration, home: home, progress: progress)
       .run(images: images)
     let state = isHollow ? "is running, but its hollow nodes start no containers" : "is ready"

@@ -11,6 +11,27 @@ public enum Backup {
     public var notes: [String]
   }
 
+  /// The backup that an incremental one continues.
+  public struct Base: Sendable, Hashable {
+    /// Names it in errors.
+    public var name: String
+    public var id: UInt64
+    public var clusterID: UInt64
+    public var revision: Revision
+
+    public init(name: String, id: UInt64, clusterID: UInt64, revision: Revision) {
+      self.name = name
+      self.id = id
+      self.clusterID = clusterID
+      self.revision = revision
+    }
+
+    public init(file: String) throws(BackupError) {
+      let header = try BackupHeader.read(file)
+      self.init(name: file, id: header.id, clusterID: header.clusterID, revision: header.revision)
+    }
+  }
+
   /// The end of a backup's file name.
   public static let suffix = ".backup"
 
@@ -24,19 +45,24 @@ public enum Backup {
     of folder: String, to target: String, since base: String?,
     attach: (HistoryReader) throws -> [UInt8] = { _ in [] }
   ) throws(BackupError) -> Made {
-    var isFolder: ObjCBool = false
-    let exists = FileManager.default.fileExists(atPath: target, isDirectory: &isFolder)
-    if exists, !isFolder.boolValue {
-      throw BackupError("\(target) already exists; name a new file or a directory")
-    }
-    let earlier = try base.map { (file) throws(BackupError) in try BackupHeader.read(file) }
+    try make(of: folder, to: target, base: try base.map(Base.init(file:)), attach: attach)
+  }
+
+  /// Like `make(of:to:since:attach:)`, for a base that need not be a local file.
+  ///
+  /// - Parameter scratch: The directory for the copy of the database; `nil` means `TMPDIR`.
+  public static func make(
+    of folder: String, to target: String, base earlier: Base?, scratch: String? = nil,
+    attach: (HistoryReader) throws -> [UInt8]
+  ) throws(BackupError) -> Made {
+    let isFolder = try isDirectory(target: target)
     let temporary: TemporaryFolder
-    do { temporary = try TemporaryFolder() } catch { throw BackupError("\(error)") }
+    do { temporary = try TemporaryFolder(in: scratch) } catch { throw BackupError("\(error)") }
     let database = "\(temporary.path)/\(Projection.fileName)"
     do throws(ProjectionError) {
       let notes = try StoreCopy.make(of: folder, to: database)
       let meta = try ProjectionMeta.read(SQLiteConnection(path: database, mode: .readWrite))
-      if let earlier { try check(meta, goesOnFrom: earlier, base ?? "") }
+      if let earlier { try check(meta, goesOnFrom: earlier, earlier.name) }
       let attachment: [UInt8]
       do { attachment = try attach(try HistoryReader(path: database)) } catch {
         throw ProjectionError.failed("\(error)")
@@ -48,7 +74,7 @@ public enum Backup {
         timeMilliseconds: wallClockMilliseconds(), byteCount: try size(of: database))
       header.attachmentBytes = UInt64(attachment.count)
       var file = target
-      if isFolder.boolValue || target.hasSuffix("/") {
+      if isFolder {
         file = try name(in: target, header)
       }
       do { try BackupFile.write(database, header: header, attachment: attachment, to: file) } catch {
@@ -60,7 +86,19 @@ public enum Backup {
     }
   }
 
-  private static func name(
+  /// Returns whether `target` names a directory for the backup rather than its file.
+  ///
+  /// - Throws: If it is an existing file.
+  static func isDirectory(target: String) throws(BackupError) -> Bool {
+    var isFolder: ObjCBool = false
+    let exists = FileManager.default.fileExists(atPath: target, isDirectory: &isFolder)
+    if exists, !isFolder.boolValue {
+      throw BackupError("\(target) already exists; name a new file or a directory")
+    }
+    return isFolder.boolValue || target.hasSuffix("/")
+  }
+
+  static func name(
     in folder: String, _ header: BackupHeader
   ) throws(ProjectionError) -> String {
     do {
@@ -78,7 +116,7 @@ public enum Backup {
   }
 
   private static func check(
-    _ meta: ProjectionMeta, goesOnFrom earlier: BackupHeader, _ file: String
+    _ meta: ProjectionMeta, goesOnFrom earlier: Base, _ file: String
   ) throws(ProjectionError) {
     guard meta.clusterID == earlier.clusterID else {
       throw .failed("\(file) is a backup of another cluster; create a full backup")

@@ -8,7 +8,7 @@ import Foundation
 /// blocks' checksums, so that a backup that was cut between two blocks is noticed.
 /// An attachment and its CRC-32C may follow, which builds that predate attachments ignore.
 enum BackupFile {
-  private static let maximumAttachmentBytes = 16 << 20
+  static let maximumAttachmentBytes = 16 << 20
   private static let maximumCompressed = SnapshotBlock.maximumBytes + (64 << 10)
 
   /// Writes the database at `database` into a new file. It appears under its name only when it is
@@ -54,6 +54,11 @@ enum BackupFile {
       unlink(temporary)
       throw BackupError("\(temporary) cannot be written: \(error.localizedDescription)")
     }
+    try publish(temporary, as: file)
+  }
+
+  /// Durably renames a complete, synced backup to its final name.
+  static func publish(_ temporary: String, as file: String) throws(BackupError) {
     guard rename(temporary, file) == 0 else {
       throw BackupError("\(temporary) cannot be renamed to \(file): \(errnoText())")
     }

@@ -28,6 +28,10 @@ public struct StoreRestore: Sendable {
   public let notes: [String]
   /// The attachments of a backup and of those it is based on, oldest first.
   public let attachments: [[UInt8]]
+  /// Whether the source is a replica's directory rather than a backup.
+  public let isDirectory: Bool
+  /// The entries of the source that were left out.
+  public let omitted: [Entry]
   private let temporary: TemporaryFolder
 
   private var database: String { "\(temporary.path)/\(Projection.fileName)" }
@@ -35,8 +39,10 @@ public struct StoreRestore: Sendable {
   /// Reads `source`, a backup or a replica's folder, which is not changed.
   ///
   /// - Parameter known: the newest revision that anybody else knows of: the source may be older.
+  /// - Parameter isOmitted: Selects keys to leave out of the new cluster.
   public init(
-    from source: String, at moment: Moment, clusterID: UInt64, beyond known: Revision = 0
+    from source: String, at moment: Moment, clusterID: UInt64, beyond known: Revision = 0,
+    omitting isOmitted: ((Key) -> Bool)? = nil
   ) throws(BackupError) {
     do throws(ProjectionError) {
       let temporary = try TemporaryFolder()
@@ -56,7 +62,14 @@ public struct StoreRestore: Sendable {
       }
       let meta = try Projection.meta(of: database)
       let restored = try Self.rewind(database, to: moment)
-      revision = max(meta.revision, known) + Self.revisionMargin
+      let revision = max(meta.revision, known) + Self.revisionMargin
+      self.revision = revision
+      var omitted: [Entry] = []
+      if let isOmitted {
+        // The deletion needs a consistent state, and its history is discarded by the next call.
+        _ = try Self.renew(database, clusterID: clusterID, revision: revision - 1)
+        omitted = try Self.delete(where: isOmitted, in: database)
+      }
       keyCount = try Self.renew(database, clusterID: clusterID, revision: revision)
       // A server that was wiped, or a slip of the hand: nobody wants an empty cluster restored.
       guard keyCount > 0 else {
@@ -66,6 +79,8 @@ public struct StoreRestore: Sendable {
       self.restored = restored
       self.clusterID = clusterID
       self.notes = notes
+      self.omitted = omitted
+      isDirectory = isFolder.boolValue
       self.attachments = attachments
       self.temporary = temporary
     } catch {
@@ -117,6 +132,22 @@ public struct StoreRestore: Sendable {
       try RequestBlock.replaceAll(in: connection, by: requests)
     }
     return wanted
+  }
+
+  private static func delete(
+    where isOmitted: (Key) -> Bool, in database: String
+  ) throws(ProjectionError) -> [Entry] {
+    let projection = try Projection(path: database)
+    let found = try projection.loadCurrent()
+    let entries = found.entries.filter { isOmitted($0.key) }
+    guard !entries.isEmpty else { return [] }
+    var state = try found.restored()
+    let transaction = Transaction(
+      mutations: entries.map { .delete(key: $0.key) },
+      provenance: Provenance(user: "system:restore", verb: "delete"),
+      timeMilliseconds: wallClockMilliseconds())
+    try projection.write(batch: [AppliedEntry(index: 2, term: 1, bytes: 0, transaction, to: &state)])
+    return entries
   }
 
   /// Makes it the first state of a new cluster. Its history begins here: whoever has seen later

@@ -47,9 +47,9 @@ public struct FolderHistory: Sendable {
 final class TemporaryFolder: Sendable {
   let path: String
 
-  init() throws(ProjectionError) {
+  init(in parent: String? = nil) throws(ProjectionError) {
     path =
-      FileManager.default.temporaryDirectory
+      (parent.map { URL(fileURLWithPath: $0) } ?? FileManager.default.temporaryDirectory)
       .appendingPathComponent("taffrail-history-\(UUID().uuidString)").path
     do {
       try FileManager.default.createDirectory(

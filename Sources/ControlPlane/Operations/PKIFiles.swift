@@ -2,7 +2,7 @@ import ClusterConfiguration
 import Foundation
 
 /// The files of a `pki` directory that cannot be reissued: CAs and service account keys.
-enum PKIFiles {
+public enum PKIFiles {
   /// Files that belong together. The private key is first: a server recreates the rest from it.
   private static let groups: [[String]] = [
     ["ca.key", "ca.crt"], ["peer-ca.key", "peer-ca.crt"],
@@ -19,7 +19,7 @@ enum PKIFiles {
   /// Writes the groups that `directory` lacks, and never replaces a file.
   ///
   /// - Returns: The names of the private keys that were kept although `files` has others.
-  static func install(_ files: [String: String], in directory: String) throws -> [String] {
+  public static func install(_ files: [String: String], in directory: String) throws -> [String] {
     let present = try read(from: directory)
     var kept: [String] = []
     for group in groups where files[group[0]] != nil {

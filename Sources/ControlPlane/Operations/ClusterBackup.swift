@@ -18,11 +18,17 @@ public struct ClusterBackup {
 
   /// - Throws: If a live Secret's key is missing, before the backup is written.
   public func make(to target: String, since base: String?) throws -> Backup.Made {
+    try make(to: target, base: try base.map(Backup.Base.init(file:)), scratch: nil)
+  }
+
+  /// - Parameter scratch: The directory for the copy of the database; `nil` means `TMPDIR`.
+  func make(to target: String, base: Backup.Base?, scratch: String?) throws -> Backup.Made {
     let keyFile = Keyring.file(in: dataDirectory)
     // Read before and after the copy: a concurrent rotation adds and destroys keys.
     let keysBefore = try Keyring(file: keyFile)
     let pki = try pkiDirectory.map(PKIFiles.read) ?? [:]
-    var made = try Backup.make(of: dataDirectory, to: target, since: base) { copy in
+    var made = try Backup.make(of: dataDirectory, to: target, base: base, scratch: scratch) {
+      copy in
       let secrets = try StoredSecrets { try copy.state(at: copy.newestRevision, prefix: $0) }
       let keyring = secrets.neededKeys(of: keysBefore.union(try Keyring(file: keyFile)))
       if let failure = secrets.firstUnreadable(with: keyring) {
@@ -49,24 +55,24 @@ public struct ClusterBackup {
 }
 
 /// The live Secrets of a backup or data directory, as stored.
-struct StoredSecrets {
+public struct StoredSecrets {
   private let entries: [Entry]
   private let record: EncryptionRecord?
 
   /// - Parameter read: Returns the entries under a prefix.
-  init(read: (Key) throws -> [Entry]) throws {
+  public init(read: (Key) throws -> [Entry]) throws {
     entries = try read(SecretCipher.prefix)
     record = try read(EncryptionRecord.key).first.flatMap { EncryptionRecord(value: $0.value) }
   }
 
   /// Returns the keys of `keyring` that this state refers to.
-  func neededKeys(of keyring: Keyring) -> Keyring {
+  public func neededKeys(of keyring: Keyring) -> Keyring {
     let needed = Set(entries.compactMap { SecretCipher.keyID(of: $0.value) })
     return keyring.filter(needed.union(record?.liveKeys ?? []).contains)
   }
 
   /// Decrypts every Secret, and describes the first failure.
-  func firstUnreadable(with keyring: Keyring) -> String? {
+  public func firstUnreadable(with keyring: Keyring) -> String? {
     for entry in entries {
       do {
         _ = try SecretCipher.decrypt(

@@ -1,0 +1,96 @@
+import ClusterConfiguration
+import ControlPlane
+import EventStore
+import HostEnrollment
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import SecretEncryption
+
+/// The data of `taffrail init --restore`: a backup, prepared for the first server of a new cluster.
+///
+/// Host registrations and bootstrap tokens are left out, because they describe the old machines and
+/// would revive revoked tokens. Nodes are kept: only an administrator knows whether their pods
+/// still run.
+public struct HostRestore: Sendable {
+  private static let settingsKey: Key = systemKey("configmaps", ClusterSettingsObject.name)
+
+  private let restore: StoreRestore
+  private let keys: BackupKeys
+
+  /// Reads and verifies `source`, a backup or a replica's directory. Changes no file.
+  public init(from source: String, at moment: StoreRestore.Moment, keys: RestoreKeys) throws {
+    let omittedKeys = [Self.settingsKey, Self.systemKey("configmaps", ServerDirectory.objectName)]
+    let omittedPrefixes = [HostRecord.objectName(host: ""), "bootstrap-token-"].map {
+      Self.systemKey("secrets", $0)
+    }
+    restore = try StoreRestore(from: source, at: moment, clusterID: .random(in: 1 ... .max)) {
+      omittedKeys.contains($0) || omittedPrefixes.contains(where: $0.hasPrefix)
+    }
+    self.keys = try keys.collect(for: restore, dataDirectories: restore.isDirectory ? [source] : [])
+  }
+
+  /// The cluster settings as YAML; nil if the source is not from a cluster of hosts.
+  public var settings: String? {
+    restore.omitted.first { $0.key == Self.settingsKey }
+      .flatMap { try? JSONValue(parsing: $0.value) }?
+      .at("data", ClusterSettingsObject.key)?.stringValue
+  }
+
+  /// - Throws: If the restored Services or Nodes have addresses outside the configured ranges.
+  public func checkRanges(of configuration: ClusterConfiguration) throws {
+    let service = try objects(Key("services/default/kubernetes")).first {
+      $0.at("metadata", "name") == "kubernetes"
+    }
+    if let address = service?.at("spec", "clusterIP")?.stringValue,
+      address != "\(configuration.kubernetesServiceAddress)"
+    {
+      throw BackupError(
+        "the backup's service range starts at \(address), which \(configuration.serviceRange) "
+          + "does not; pass the original range with --service-range")
+    }
+    for node in try objects(Key("nodes/")) {
+      guard let text = node.at("spec", "podCIDR")?.stringValue, let range = IPRange(ipv4: text),
+        !configuration.podRange.contains(range)
+      else { continue }
+      throw BackupError(
+        "the backup has a node with the pod range \(text), outside \(configuration.podRange); "
+          + "pass the original range with --pod-range")
+    }
+  }
+
+  /// Writes the cluster ID, the CAs and the replica of server `id` into a new data directory.
+  public func install(in home: TaffrailHome, serverID id: Int) throws {
+    try home.replaceClusterIdentifier(by: restore.clusterID)
+    _ = try PKIFiles.install(keys.pki, in: home.pkiFolder)
+    try restore.makeFolder(home.serverFolder(id), replicaID: UInt64(id))
+    if !keys.keyring.ids.isEmpty {
+      try keys.keyring.write(to: Keyring.file(in: home.serverFolder(id)))
+    }
+  }
+
+  /// Describes the result and the next steps, one line each.
+  public func summary() throws -> [String] {
+    var lines = restore.notes.map { "note: \($0)" }
+    lines.append("Restored revision \(restore.restored), \(restore.keyCount) objects.")
+    if keys.pki.isEmpty {
+      lines.append("The source has no CAs, so earlier kubeconfigs and tokens are not valid.")
+    }
+    let nodes = try objects(Key("nodes/")).count
+    if nodes > 0 {
+      lines.append(
+        "The backup has \(nodes) Nodes. Once an old host is gone or reset, run `kubectl delete "
+          + "node NAME` to replace its pods and free its name; then add hosts with `taffrail join`."
+      )
+    }
+    return lines
+  }
+
+  private func objects(_ prefix: Key) throws -> [JSONValue] {
+    try restore.entries(prefix: prefix).compactMap { try? JSONValue(parsing: $0.value) }
+  }
+
+  private static func systemKey(_ resource: String, _ name: String) -> Key {
+    Key(resource: resource, group: "", namespace: "kube-system", name: name)
+  }
+}

@@ -1,0 +1,127 @@
+import ChildProcesses
+import ClusterConfiguration
+import EventStore
+import Foundation
+import JSONDocument
+import KubernetesClient
+import Logging
+import MetricFamilies
+import SecretEncryption
+import Synchronization
+
+/// Writes a server's scheduled backups, and deletes expired ones once a newer one is complete.
+final class ScheduledBackups: Sendable {
+  private struct State {
+    /// The retained backups, oldest first.
+    var backups: [(name: String, time: Int64)] = []
+    var failures: Int = 0
+    /// The error of the latest attempt, if it failed.
+    var error: String?
+  }
+
+  private let source: ReplicaBackup
+  private let schedule: BackupSchedule
+  private let directory: String
+  private let passphraseFile: String?
+  private let logger: Logger
+  private let state: Mutex<State> = Mutex(State())
+
+  /// Returns nil if scheduled backups are off.
+  init?(source: ReplicaBackup, settings: ServerSettings.Backups, logger: Logger) {
+    guard settings.intervalSeconds > 0 else { return nil }
+    self.source = source
+    self.logger = logger
+    schedule = BackupSchedule(
+      clusterID: source.replica.configuration.clusterID, serverID: source.replica.configuration.id,
+      intervalSeconds: Int64(settings.intervalSeconds), keep: settings.keep)
+    directory = source.home.resolve(settings.directory)
+    passphraseFile =
+      settings.passphraseFile.isEmpty ? nil : source.home.resolve(settings.passphraseFile)
+  }
+
+  /// Runs until the task is cancelled.
+  func run() async {
+    _ = await list()
+    while (try? await Task.sleep(for: .seconds(schedule.delaySeconds))) != nil {
+      guard schedule.isDue(names: await list(), now: WallClock.now.seconds) else { continue }
+      do {
+        try await backUp()
+        state.withLock { $0.error = nil }
+      } catch {
+        guard !Task.isCancelled else { return }
+        state.withLock { state in
+          state.failures += 1
+          state.error = "\(error)"
+        }
+        logger.error("scheduled backup failed and will be retried: \(error)")
+      }
+    }
+  }
+
+  private func backUp() async throws {
+    // A stale copy would only displace an older restore point.
+    guard await source.catchUp() else {
+      throw BackupError("the replica is not up to date; check the cluster's quorum and this disk")
+    }
+    await remove(schedule.interrupted(names: await list()))
+    let passphrase = try await OwnThread.value { [directory, passphraseFile] in
+      try AtomicFile.createFolder(directory)
+      return try passphraseFile.map { try BackupKeys.passphrase(file: $0) }
+    }
+    let now = WallClock.now.seconds
+    let file = "\(directory)/\(schedule.name(at: now))"
+    try await source.write(to: file, passphrase: passphrase)
+    logger.notice("wrote a scheduled backup", metadata: ["file": "\(file)"])
+    await remove(schedule.expired(names: await list(), now: now))
+    _ = await list()
+  }
+
+  /// Returns the names in the directory, which may be on a slow network file system.
+  private func list() async -> [String] {
+    let names = await OwnThread.value { [directory] in
+      (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    }
+    let backups = schedule.backups(among: names)
+    state.withLock { $0.backups = backups }
+    return names
+  }
+
+  private func remove(_ names: [String]) async {
+    await OwnThread.value { [directory, logger] in
+      for name in names where unlink("\(directory)/\(name)") != 0 {
+        logger.warning("cannot delete \(directory)/\(name): \(String(cString: strerror(errno)))")
+      }
+    }
+  }
+
+  /// The `backups` object of `/taffrail/status`.
+  var json: JSONValue {
+    let state = state.withLock { $0 }
+    var json: JSONValue = [
+      "intervalSeconds": .int(schedule.intervalSeconds), "directory": .string(directory),
+      "count": JSONValue(state.backups.count),
+    ]
+    if let newest = state.backups.last {
+      json["lastSuccess"] = .string(WallClock(seconds: newest.time).time)
+      json["lastFile"] = .string(newest.name)
+    }
+    if let error = state.error { json["error"] = .string(error) }
+    return json
+  }
+
+  var metrics: [MetricFamily] {
+    let state = state.withLock { $0 }
+    return [
+      MetricFamily(
+        "taffrail_backup_last_success_timestamp_seconds", .gauge,
+        "Time of the newest scheduled backup, in seconds since 1970; 0 if there is none.",
+        value: state.backups.last?.time ?? 0),
+      MetricFamily(
+        "taffrail_backup_files", .gauge, "Scheduled backups that this server retains.",
+        value: state.backups.count),
+      MetricFamily(
+        "taffrail_backup_failures_total", .counter, "Scheduled backups that failed.",
+        value: state.failures),
+    ]
+  }
+}

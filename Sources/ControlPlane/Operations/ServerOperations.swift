@@ -1,0 +1,76 @@
+import APIServer
+import ClusterConfiguration
+import EventStore
+import JSONDocument
+import Logging
+import MetricFamilies
+import TLSCredentials
+
+/// The parts of a server that serve its operator: backups, drills and the relay to other members.
+struct ServerOperations: Sendable {
+  /// No built-in role except `cluster-admin` grants access to these routes.
+  let routes: [NonResourceRoute]
+  private let source: ReplicaBackup
+  private let scheduled: ScheduledBackups?
+  private let allowsDrills: Bool
+  private let apiAddresses: @Sendable () -> [Int: HostPort]
+
+  /// - Parameter configuration: Nil for a standalone server, which has no other members.
+  init(
+    replica: Replica, settings: ServerSettings, home: TaffrailHome,
+    configuration: ClusterConfiguration?, logger: Logger
+  ) {
+    let apiAddresses =
+      configuration.map { Self.apiAddresses(in: $0, home: home) } ?? { @Sendable in [:] }
+    let relay = MemberRelay(kubeconfig: home.kubeconfig) { id in
+      let isMember = await replica.status()?.membership.servers.contains { $0.id == id } ?? false
+      return isMember ? apiAddresses()[id] : nil
+    }
+    let drill = DrillRequest.route(
+      serverID: Int(replica.configuration.id), isEnabled: settings.drills, logger: logger)
+    self.apiAddresses = apiAddresses
+    source = ReplicaBackup(replica: replica, home: home)
+    scheduled = ScheduledBackups(source: source, settings: settings.backups, logger: logger)
+    allowsDrills = settings.drills
+    routes = [BackupRoute(source: source, logger: logger).route, drill] + relay.routes
+  }
+
+  /// Runs scheduled backups until the task is cancelled.
+  func run() async {
+    source.removeLeftovers()
+    await scheduled?.run()
+  }
+
+  var metrics: [MetricFamily] { scheduled?.metrics ?? [] }
+
+  /// Adds `drills`, `backups` and each member's `apiAddress` to a `/taffrail/status` response.
+  func adding(to status: JSONValue) -> JSONValue {
+    var status = status
+    status["drills"] = .bool(allowsDrills)
+    if let scheduled { status["backups"] = scheduled.json }
+    guard let members = status["members"]?.arrayValue else { return status }
+    let addresses = apiAddresses()
+    status["members"] = .array(
+      members.map { member in
+        var member = member
+        if member["apiAddress"] == nil, let id = member["id"]?.intValue,
+          let address = addresses[Int(id)]
+        {
+          member["apiAddress"] = .string(address.description)
+        }
+        return member
+      })
+    return status
+  }
+
+  /// Follows the configuration's files, which gain servers while this one runs.
+  private static func apiAddresses(in configuration: ClusterConfiguration, home: TaffrailHome)
+    -> @Sendable () -> [Int: HostPort]
+  {
+    let servers = Reloading(
+      initial: configuration.servers, paths: [configuration.path, home.clusterViewFile],
+      checkInterval: .milliseconds(250)
+    ) { previous in (try? ClusterConfiguration.load(path: configuration.path).servers) ?? previous }
+    return { Dictionary(servers.current.map { ($0.id, $0.apiAddress) }) { first, _ in first } }
+  }
+}

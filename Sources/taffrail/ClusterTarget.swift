@@ -1,0 +1,84 @@
+import ArgumentParser
+import ClusterConfiguration
+import ClusterTools
+import Foundation
+import KubernetesClient
+
+/// The flags that select the cluster of `cluster`, `secrets` and `backup`.
+struct ClusterTarget: ParsableArguments {
+  enum Resolved {
+    case local(ClusterConfiguration, TaffrailHome)
+    case remote(KubeConfiguration)
+  }
+
+  /// For the help of the commands that take these flags.
+  static let discussion: String = """
+    Without --config, --kubeconfig or --context, the cluster is the first of: ./cluster.conf, \
+    KUBECONFIG, the cluster of `taffrail up`, this server host's cluster, and ~/.kube/config.
+    """
+
+  @OptionGroup var options: ConfigurationOptions
+  @Option(help: ArgumentHelp("An administrator's kubeconfig.", valueName: "file"))
+  var kubeconfig: String?
+  @Option(help: ArgumentHelp("Kubeconfig context (default: the current one).", valueName: "name"))
+  var context: String?
+
+  /// Whether the user gave a kubeconfig flag.
+  var namesKubeconfig: Bool { kubeconfig != nil || context != nil }
+
+  func validate() throws {
+    guard options.config == nil || !namesKubeconfig else {
+      throw ValidationError("--config cannot be combined with --kubeconfig or --context")
+    }
+  }
+
+  func resolve() throws -> Resolved {
+    let hints = ClusterLocation.Hints(
+      config: options.config, kubeconfig: kubeconfig, context: context,
+      environment: ProcessInfo.processInfo.environment, installed: options.installed)
+    switch ClusterLocation(hints, exists: FileManager.default.fileExists(atPath:)) {
+    case .configuration(let path):
+      let configuration = try ClusterConfiguration.load(path: path)
+      return .local(configuration, TaffrailHome.resolve(configuration))
+    case .kubeconfig(let paths):
+      return .remote(try KubeConfiguration.load(paths: paths, context: context))
+    case nil:
+      throw ClusterAccessError(
+        "no cluster found: cluster.conf is missing and KUBECONFIG is not set; pass --kubeconfig "
+          + "FILE or --config FILE, or run this command as root on a server host")
+    }
+  }
+
+  func connect(userAgent: String = "taffrail-cluster") async throws -> ClusterClients {
+    switch try resolve() {
+    case .local(let configuration, let home):
+      try ClusterClients(configuration: configuration, home: home, userAgent: userAgent)
+    case .remote(let kubeconfig):
+      try await ClusterClients(kubeconfig: kubeconfig, userAgent: userAgent)
+    }
+  }
+}
+
+extension ConfigurationOptions {
+  /// The places where `taffrail up`, `init` and `join` leave a cluster's configuration.
+  var installed: [ClusterLocation.Installed] {
+    let paths = [existingPath, TaffrailHome.host().hostFile].compactMap { $0 }
+    return paths.map { path in
+      let home = TaffrailHome(path: URL(fileURLWithPath: path).deletingLastPathComponent().path)
+      return ClusterLocation.Installed(configuration: path, kubeconfig: home.kubeconfig)
+    }
+  }
+
+  /// Like `load`, but falls back to this server host, for commands that need a data directory.
+  func loadLocal() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
+    let host = TaffrailHome.host()
+    guard config == nil, existingPath == nil, FileManager.default.fileExists(atPath: host.hostFile)
+    else { return try load() }
+    let configuration = try ClusterConfiguration.load(path: host.hostFile)
+    guard configuration.host?.serverID != nil else {
+      throw ClusterAccessError(
+        "this host is a worker and has no replica; run this command on a server host")
+    }
+    return (configuration, host)
+  }
+}
