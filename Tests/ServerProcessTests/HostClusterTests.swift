@@ -120,6 +120,48 @@ struct HostClusterTests {
     }
   }
 
+  @Test func aBackupRestoresOntoOtherAddresses() async throws {
+    try await withHosts { folder, running in
+      let old = try LoopbackHost("one", 31, in: folder, directory: "old")
+      let oldWorker = try LoopbackHost("two", 32, in: folder, directory: "old-worker")
+      let (one, two) = (
+        try LoopbackHost("one", 33, in: folder), try LoopbackHost("two", 34, in: folder)
+      )
+      let settings = ["--service-range", "10.77.0.0/16", "--controllers", "none"]
+      try await old.taffrail(["init"] + old.options + settings).expect(status: 0)
+      running.append(try old.start())
+      let oldToken = try await old.token()
+      try await oldWorker.join(old.url, oldToken).expect(status: 0)
+      let secret = RandomSecret("kept")
+      try await secret.write(to: old.client())
+      let file = folder.path + "/old.backup"
+      try await old.taffrail(["backup", file]).expect("full state", status: 0)
+      try await old.taffrail(["log", "list"]).expect("kept", status: 0)
+      try await running[0].stop()
+
+      let restore = ["init", "--restore", file, "--set", "drills=true"] + one.options
+      try await one.taffrail(restore + ["--service-range", "10.96.0.0/16"]).expect("original range")
+      #expect(one.isAbsent)
+      try await one.taffrail(restore).expect("Restored revision", status: 0)
+      try await one.taffrail(restore).expect("nothing was restored")
+      running.append(try one.start())
+      try await two.join(one.url, try await one.token("--server"), "--server").expect(status: 0)
+      running.append(try two.start())
+      try await running[2].printed("server is a voter")
+      var client = two.client()
+      client.credential = old.client().credential
+      try await client.untilReady(running[2])
+      try await secret.expectServed(by: client)
+      try await oldWorker.taffrail(["cluster", "restore", "--from", file]).expect("is a worker")
+      let status = try await client.get("/taffrail/status").json
+      #expect(status["drills"] == true && status.at("backups", "intervalSeconds") == 43_200)
+      try await two.taffrail(["cluster", "status"])
+        .expect(String(one.url.dropFirst(8)), String(two.url.dropFirst(8)), status: 0)
+      let late = try LoopbackHost("late", 35, in: folder)
+      try await late.join(one.url, oldToken).expect("token")
+    }
+  }
+
   @Test func rejectedJoinsLeaveNothingAndWorkersRenew() async throws {
     try await withHosts { folder, running in
       let one = try LoopbackHost("one", 21, in: folder)

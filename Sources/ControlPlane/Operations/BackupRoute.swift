@@ -2,7 +2,7 @@ import APIServer
 import ChildProcesses
 import EventStore
 import Foundation
-import KubernetesCore
+import KubernetesAPI
 import Logging
 import Synchronization
 
