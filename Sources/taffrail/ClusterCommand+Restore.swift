@@ -27,7 +27,7 @@ extension ClusterCommand {
 
     func run() async throws {
       let (configuration, home) = try options.loadLocal()
-      guard configuration.host == nil else {
+      guard !FileManager.default.fileExists(atPath: home.hostFile) else {
         throw BackupError(
           "a cluster of hosts is restored with `taffrail init --restore FILE` on a new host, or on "
             + "this one after `taffrail reset`. To save this host's data first, stop its service "

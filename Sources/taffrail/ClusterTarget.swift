@@ -38,8 +38,8 @@ struct ClusterTarget: ParsableArguments {
       environment: ProcessInfo.processInfo.environment, installed: options.installed)
     switch ClusterLocation(hints, exists: FileManager.default.fileExists(atPath:)) {
     case .configuration(let path):
-      let configuration = try ClusterConfiguration.load(path: path)
-      return .local(configuration, TaffrailHome.resolve(configuration))
+      let (configuration, home) = try options.loadLocal(path: path)
+      return .local(configuration, home)
     case .kubeconfig(let paths):
       return .remote(try KubeConfiguration.load(paths: paths, context: context))
     case nil:
@@ -71,14 +71,24 @@ extension ConfigurationOptions {
 
   /// Like `load`, but falls back to this server host, for commands that need a data directory.
   func loadLocal() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
-    let host = TaffrailHome.host()
-    guard config == nil, existingPath == nil, FileManager.default.fileExists(atPath: host.hostFile)
-    else { return try load() }
-    let configuration = try ClusterConfiguration.load(path: host.hostFile)
-    guard configuration.host?.serverID != nil else {
+    let hostFile = TaffrailHome.host().hostFile
+    let isHost = FileManager.default.fileExists(atPath: hostFile)
+    guard let path = existingPath ?? (isHost ? hostFile : nil) else { return try load() }
+    return try loadLocal(path: path)
+  }
+
+  /// Loads `path`. A `cluster.conf` that merely lies in the working directory does not apply to a
+  /// data directory that belongs to a host.
+  func loadLocal(path: String) throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
+    var configuration = try ClusterConfiguration.load(path: path)
+    let home = TaffrailHome.resolve(configuration)
+    if config == nil, FileManager.default.fileExists(atPath: home.hostFile) {
+      configuration = try ClusterConfiguration.load(hostHome: home)
+    }
+    if let host = configuration.host, host.serverID == nil {
       throw ClusterAccessError(
         "this host is a worker and has no replica; run this command on a server host")
     }
-    return (configuration, host)
+    return (configuration, home)
   }
 }

@@ -1,7 +1,7 @@
 import Foundation
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Synchronization
 import Testing
 

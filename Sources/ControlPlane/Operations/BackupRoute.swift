@@ -2,7 +2,7 @@ import APIServer
 import ChildProcesses
 import EventStore
 import Foundation
-import KubernetesAPI
+import KubernetesCore
 import Logging
 import Synchronization
 

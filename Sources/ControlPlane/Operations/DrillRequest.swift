@@ -1,7 +1,7 @@
 import APIServer
 import Foundation
 import JSONDocument
-import KubernetesAPI
+import KubernetesCore
 import Logging
 
 /// The body of `POST /taffrail/drill`, which makes a server kill or pause its own process.

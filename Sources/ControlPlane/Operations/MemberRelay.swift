@@ -1,8 +1,8 @@
 import APIServer
 import ClusterConfiguration
 import JSONDocument
-import KubernetesAPI
 import KubernetesClient
+import KubernetesCore
 import Synchronization
 
 /// `/taffrail/relay?server=ID&to=TARGET`: forwards an operator's request to another member, for
