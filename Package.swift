@@ -360,6 +360,7 @@ let package = Package(
       name: "ServerProcessTests",
       dependencies: [
         "ConnectionLimits", "ChildProcesses", "JSONDocument", "KubernetesSchema",
+        "KubernetesCore",
         "KubernetesClient", nio, nioPosix, nioSSL, nioLocks,
       ], exclude: ["KubectlTour", "Releases"]),
     .testTarget(
