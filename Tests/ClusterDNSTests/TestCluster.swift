@@ -8,11 +8,11 @@ struct KnownServices: ServiceDirectory {
   var slices: [JSONValue] = []
 
   func service(namespace: String, name: String) -> JSONValue? {
-    services.first { $0.metadataNamespace == namespace && $0.metadataName == name }
+    services.first { $0.meta.namespace == namespace && $0.meta.name == name }
   }
 
   func hasServices(namespace: String) -> Bool {
-    services.contains { $0.metadataNamespace == namespace }
+    services.contains { $0.meta.namespace == namespace }
   }
 
   func services(clusterIP: String) -> [JSONValue] {
@@ -21,7 +21,7 @@ struct KnownServices: ServiceDirectory {
 
   func endpointSlices(namespace: String, service: String) -> [JSONValue] {
     slices.filter {
-      $0.metadataNamespace == namespace
+      $0.meta.namespace == namespace
         && $0.at("metadata", "labels", "kubernetes.io/service-name")?.stringValue == service
     }
   }
