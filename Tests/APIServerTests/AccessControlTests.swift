@@ -135,8 +135,8 @@ import Testing
       #expect(
         refused.message.hasSuffix(
           "no relationship found between node 'one' and this object"))
-      let other = try await node.get("/api/v1/nodes/two")
-      #expect(other.message.hasSuffix("only its own Node object"))
+      let otherNodeObject = try await node.get("/api/v1/nodes/two")
+      #expect(otherNodeObject.message.hasSuffix("only its own Node object"))
       // `taffrail:node-proxier` allows the list, for the routes to other nodes.
       #expect(try await node.get("/api/v1/nodes").status == 200)
       _ = try await admin.send(
