@@ -20,7 +20,7 @@ import Testing
       let member = plural.prefix(1).lowercased() + plural.dropFirst()
       names.formUnion([
         "\"\(info.resource)\"", "\"\(info.groupResource)\"", "\"\(info.kind)\"", ".is\(plural)",
-        "== .\(member)", "(.\(member)", "\(info.kind)Strategy",
+        "== .\(member)", "(.\(member),", "(.\(member))", "\(info.kind)Strategy",
       ])
     }
     let files = try FileManager.default.contentsOfDirectory(

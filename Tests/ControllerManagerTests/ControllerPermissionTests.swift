@@ -240,7 +240,7 @@ import Testing
           let calls: [() async throws -> Void] = [
             { _ = try await client.get(.secrets, namespace: space, name: "s") },
             { _ = try await client.list(.secrets, namespace: nil, options: ListOptions()) },
-            { _ = try await client.read(path: "/api/v1/secrets") },
+            { _ = try await client.read(path: "/apis/rbac.authorization.k8s.io/v1/roles") },
             { _ = try await client.create(.secrets, namespace: space, object: secret) },
             { _ = try await client.update(.secrets, namespace: space, name: "s", object: secret) },
             { try await client.delete(.secrets, namespace: space, name: "s", options: .init()) },
