@@ -107,6 +107,15 @@ struct NodeReporter: Sendable {
     }
   }
 
+  /// Whether the node controller has overwritten the status. Its grace period is a setting, so the
+  /// length of an outage does not tell.
+  private var isMarkedUnreachable: Bool {
+    guard let node = knownNode() else { return false }
+    return CoreV1.Node(node).status.conditions.contains {
+      $0.type == "Ready" && $0.status == "Unknown"
+    }
+  }
+
   private func keepStatus() async {
     var written: (node: NodeObject, time: ContinuousClock.Instant)?
     while !Task.isCancelled {
@@ -114,7 +123,7 @@ struct NodeReporter: Sendable {
       if Task.isCancelled { return }
       let node = await node()
       if let written, written.node.problem == node.problem, written.node.images == node.images,
-        written.node.pressure == node.pressure,
+        written.node.pressure == node.pressure, !isMarkedUnreachable,
         ExtendedResources.changes(of: knownNode()?["status"]).isEmpty,
         ContinuousClock.now - written.time < .seconds(Self.statusSeconds)
       {
