@@ -36,10 +36,11 @@ package final class HTTPListener: Sendable {
 
   /// - Parameters:
   ///   - name: Names the listener in log messages.
-  ///   - tls: Called for each new connection, so that certificates can change.
+  ///   - tls: Called for each new connection, so that certificates can change. With nil the
+  ///     listener speaks plain HTTP/1.1, which is only safe on loopback.
   package static func start(
     name: String, addresses: [(host: String, port: Int)],
-    tls: @escaping @Sendable () -> ListenerTLS,
+    tls: (@Sendable () -> ListenerTLS)?,
     group: any EventLoopGroup, limits: HTTPLimits,
     application: any HTTPApplication
   ) async throws -> HTTPListener {
@@ -59,6 +60,12 @@ package final class HTTPListener: Sendable {
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           guard connections.add(channel) else { throw ChannelError.ioOnClosedChannel }
+          guard let tls else {
+            return try configureHTTP1(
+              channel, connections: connections,
+              peer: ConnectionPeer(channel.eventLoop.makeSucceededFuture(PeerIdentity.none)),
+              limits: limits, application: application)
+          }
           try configure(
             channel, connections: connections, tls: tls(), limits: limits,
             application: application)
@@ -117,19 +124,27 @@ package final class HTTPListener: Sendable {
       http1ChannelConfigurator: { channel in
         channel.eventLoop.makeCompletedFuture {
           try settle(channel)
-          try channel.pipeline.syncOperations.addUpgradableServerHandlers(
-            maximumHeaderBytes: limits.maximumHeaderBytes)
-          try channel.pipeline.syncOperations.addHandler(
-            HTTPProtocolErrorHandler(application, maximumHeaderBytes: limits.maximumHeaderBytes))
-          let requests = HTTPRequestHandler(
-            application: application, peer: identity.value,
-            timeouts: connections.timeouts.timeouts(of: channel.eventLoop), limits: limits,
-            connections: connections)
-          try channel.pipeline.syncOperations.addHandler(
-            HTTP1Connection(requests, eventLoop: channel.eventLoop))
+          try configureHTTP1(
+            channel, connections: connections, peer: identity.value, limits: limits,
+            application: application)
         }
       }
     ).whenFailure { _ in channel.close(promise: nil) }
+  }
+
+  private static func configureHTTP1(
+    _ channel: any Channel, connections: OpenConnections, peer: ConnectionPeer,
+    limits: HTTPLimits, application: any HTTPApplication
+  ) throws {
+    let operations = channel.pipeline.syncOperations
+    try operations.addUpgradableServerHandlers(maximumHeaderBytes: limits.maximumHeaderBytes)
+    try operations.addHandler(
+      HTTPProtocolErrorHandler(application, maximumHeaderBytes: limits.maximumHeaderBytes))
+    let requests = HTTPRequestHandler(
+      application: application, peer: peer,
+      timeouts: connections.timeouts.timeouts(of: channel.eventLoop), limits: limits,
+      connections: connections)
+    try operations.addHandler(HTTP1Connection(requests, eventLoop: channel.eventLoop))
   }
 
   private static func configureHTTP2(
