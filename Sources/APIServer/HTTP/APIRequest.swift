@@ -24,7 +24,8 @@ struct APIRequest: Sendable {
       query = QueryParameters(parsing: uri.utf8[mark...].dropFirst())
       headers = head.headers
       let typeText = headers.first(name: "content-type") ?? ""
-      let type = MediaType(typeText).type
+      let isCanonical = typeText.isEmpty || typeText == "application/json"
+      let type = isCanonical ? typeText : MediaType(typeText).type
       // Parameters alone are no type, but neither is it absent.
       contentType = type.isEmpty ? typeText : type
       var info = RequestInfo(method, rawPath, query)

@@ -35,6 +35,7 @@ extension HTTPResponse {
 
   /// The response in gzip's form, where it is long and the client takes that.
   func compressed(for request: APIRequest, among compressions: Compressions) -> HTTPResponse {
+    if case .bytes(let bytes) = body, bytes.count <= Self.shortBytes { return self }
     guard status == .ok, request.method != .HEAD, request.streamed == nil,
       Self.takesGzip(request.headers)
     else { return self }

@@ -2,6 +2,7 @@ import APIRegistry
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import Synchronization
 
 /// Rejects creates in a missing or terminating namespace, and protects the system namespaces.
 final class NamespaceLifecyclePlugin: MutatingAdmission, TransactionalAdmission {
@@ -12,6 +13,9 @@ final class NamespaceLifecyclePlugin: MutatingAdmission, TransactionalAdmission 
   private static let deletionPath: [[UInt8]] = [
     Array("metadata".utf8), Array("deletionTimestamp".utf8),
   ]
+
+  /// The stored bytes of the namespace that was last found active.
+  private let lastActive: Mutex<[UInt8]?> = Mutex(nil)
 
   func mutates(_ target: AdmissionTarget) -> Bool {
     target.operation == .create && target.isNamespaced && !target.isReview
@@ -45,11 +49,13 @@ final class NamespaceLifecyclePlugin: MutatingAdmission, TransactionalAdmission 
     guard let entry = try await request.cluster.confirmedEntry(key) else {
       throw .notFound(.namespaces, name: namespace)
     }
-    // The common case needs no parsing.
+    // The common cases need no parsing.
+    if lastActive.withLock({ $0 == entry.value }) { return }
     if let phase = JSONScan.range(of: Self.phasePath, in: entry.value),
       entry.value[phase].elementsEqual("\"Active\"".utf8),
       JSONScan.range(of: Self.deletionPath, in: entry.value) == nil
     {
+      lastActive.withLock { $0 = entry.value }
       return
     }
     let value = try ObjectCodec.parse(entry.value, key: key)

@@ -62,6 +62,10 @@ public enum GoFormat {
 
   /// A string as `%q` prints it.
   public static func quoted(_ text: String) -> String {
+    let needsNoEscapes = text.utf8.allSatisfy {
+      $0 >= 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
+    }
+    if needsNoEscapes { return "\"" + text + "\"" }
     var result = "\""
     for scalar in text.unicodeScalars {
       switch scalar {

@@ -109,11 +109,14 @@ extension Defaulting {
       }
       image = image[..<at]
     }
-    var parts = image.split(separator: "/", omittingEmptySubsequences: false)
-    if let name = parts.last, let colon = name.lastIndex(of: ":") {
-      guard name[name.index(after: colon)...] == "latest" else { return "IfNotPresent" }
-      parts[parts.count - 1] = name[..<colon]
+    let bytes = image.utf8
+    if let last = bytes.lastIndex(where: { $0 == UInt8(ascii: ":") || $0 == UInt8(ascii: "/") }),
+      bytes[last] == UInt8(ascii: ":")
+    {
+      guard bytes[last...].elementsEqual(":latest".utf8) else { return "IfNotPresent" }
+      image = Substring(bytes[..<last])
     }
+    var parts = image.split(separator: "/", omittingEmptySubsequences: false)
     var length = parts.reduce(parts.count - 1) { $0 + $1.utf8.count }
     if parts.count > 1, let host = parts.first,
       host == "localhost" || host.contains(where: { ".:".contains($0) || $0.isUppercase })
