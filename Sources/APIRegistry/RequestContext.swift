@@ -16,6 +16,8 @@ public struct RequestContext: Sendable {
   public var agent: String
   /// The revision that this call reacts to; 0 where it begins a chain.
   public var cause: Revision
+  /// The timer or runtime event that this call reacts to, in words; empty if there is none.
+  public var reason: String = ""
   public var dryRun: Bool
   public var fieldValidation: FieldValidationMode
   /// Whether the caller has said so.
@@ -51,6 +53,6 @@ public struct RequestContext: Sendable {
   func provenance(verb: String, subresource: String) -> Provenance {
     Provenance(
       user: user.name, impersonator: impersonator, agent: agent, verb: verb,
-      subresource: subresource, cause: cause)
+      subresource: subresource, cause: cause, reason: reason)
   }
 }

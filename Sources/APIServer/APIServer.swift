@@ -162,13 +162,15 @@ public final class APIServer: Sendable {
   /// - Parameters:
   ///   - agent: Recorded in the log in place of a User-Agent.
   ///   - cause: Returns the revision that the current write reacts to.
+  ///   - reason: Returns the timer or runtime event that the current write reacts to, in words.
   public func inProcess(
     as user: UserInfo, agent: String = "", cause: @escaping @Sendable () -> Revision = { 0 },
+    reason: @escaping @Sendable () -> String = { "" },
     onDenial: @escaping InProcessAPI.DenialHandler = { _, _ in }
   ) -> InProcessAPI {
     InProcessAPI(
       dispatcher: dispatcher, registry: registry, user: user, agent: agent, cause: cause,
-      onDenial: onDenial)
+      reason: reason, onDenial: onDenial)
   }
 
   /// The token that a Secret is to hold for a service account.

@@ -22,7 +22,7 @@ public struct InProcessClient: KubernetesClient {
   public init(api: APIServer, user: UserInfo, agent: String, logger: Logger) {
     let denials = DenialLog(logger: logger)
     self.api = api.inProcess(
-      as: user, agent: agent, cause: { WriteContext.cause },
+      as: user, agent: agent, cause: { WriteContext.cause }, reason: { WriteContext.reason },
       onDenial: { denials.record($0, of: $1) })
   }
 

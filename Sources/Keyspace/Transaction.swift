@@ -86,10 +86,13 @@ public struct Provenance: Sendable, Hashable {
   public var subresource: String
   /// The revision that this write reacts to; 0 where it begins a chain.
   public var cause: Revision
+  /// The timer or runtime event that made the write necessary, in words; empty if there is none.
+  /// Only the first `maximumReasonBytes` are stored.
+  public var reason: String
 
   public init(
     user: String, impersonator: String = "", agent: String = "", verb: String,
-    subresource: String = "", cause: Revision = 0
+    subresource: String = "", cause: Revision = 0, reason: String = ""
   ) {
     self.user = user
     self.impersonator = impersonator
@@ -97,6 +100,7 @@ public struct Provenance: Sendable, Hashable {
     self.verb = verb
     self.subresource = subresource
     self.cause = cause
+    self.reason = reason
   }
 }
 

@@ -53,7 +53,7 @@ public enum TransactionCodec {
     writer.varint(provenance.cause)
     writer.text(provenance.user)
     writer.text(provenance.impersonator)
-    writer.text(provenance.agent)
+    writer.text(provenance.storedAgent)
     writer.text(provenance.verb)
     writer.text(provenance.subresource)
     writer.varint(UInt64(transaction.compares.count))
@@ -146,8 +146,9 @@ extension TransactionCodec {
       }
     }
     let provenance = transaction.provenance
+    let agent = provenance.reason.isEmpty ? provenance.agent : provenance.storedAgent
     let texts = (
-      provenance.user.utf8.count, provenance.impersonator.utf8.count, provenance.agent.utf8.count,
+      provenance.user.utf8.count, provenance.impersonator.utf8.count, agent.utf8.count,
       provenance.verb.utf8.count, provenance.subresource.utf8.count
     )
     let longest = max(texts.0, texts.1, texts.2, texts.3, texts.4)

@@ -71,7 +71,7 @@ public struct TransactionDecoder: Sendable {
     for writer in writers where reader.has(writer.bytes, in: range) { return writer.provenance }
     reader.goBack(to: range.lowerBound)
     let provenance = Provenance(
-      user: try reader.text(), impersonator: try reader.text(), agent: try reader.text(),
+      user: try reader.text(), impersonator: try reader.text(), storedAgent: try reader.text(),
       verb: try reader.text(), subresource: try reader.text())
     guard range.count <= Self.rememberedBytes else { return provenance }
     let writer = Writer(bytes: reader.bytes(in: range), provenance: provenance)

@@ -265,7 +265,7 @@ import Testing
 
   @Test func everyWriteSaysWhoAndWhy() async throws {
     try await TestServer.run { server in
-      let admin = server.admin.with("Taffrail-Cause", "7")
+      let admin = server.admin.with("Taffrail-Cause", "7").with("Taffrail-Reason", "a%1B%20b")
       let sink = RecordingSink()
       let handle = try server.replica.watch(
         prefix: .init("configmaps/"), after: server.replica.current().revision, sink: sink)
@@ -283,6 +283,7 @@ import Testing
       #expect(events.map(\.provenance.impersonator) == ["", "kubernetes-admin"])
       #expect(events.map(\.provenance.agent) == ["taffrail-test/1", "taffrail-test/1"])
       #expect(events.map(\.provenance.cause) == [7, 7])
+      #expect(events.map(\.provenance.reason) == ["a  b", "a  b"])
       #expect(events.allSatisfy { $0.requestID != 0 })
     }
   }

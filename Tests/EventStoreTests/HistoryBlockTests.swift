@@ -14,7 +14,8 @@ import Testing
       createRevision: revision / 2, previousRevision: revision % 3 == 0 ? 0 : revision - 1,
       provenance: Provenance(
         user: user, impersonator: revision % 2 == 0 ? "root" : "", agent: "kubectl/ß",
-        verb: "update", subresource: "status", cause: revision / 3),
+        verb: "update", subresource: "status", cause: revision / 3,
+        reason: position == 1 ? "no heartbeat for 40 s" : ""),
       timeMilliseconds: time, requestID: revision &* 0x9E37_79B9_7F4A_7C15, isCommitted: true)
   }
 

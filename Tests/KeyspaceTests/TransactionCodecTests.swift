@@ -9,7 +9,7 @@ import Testing
     mutations: [put("a", "{}", at: 1), put("b", "größer"), delete("c")],
     provenance: Provenance(
       user: "anna", impersonator: "root", agent: "kubectl/v1.33", verb: "patch",
-      subresource: "status", cause: .max),
+      subresource: "status", cause: .max, reason: "no heartbeat for 40 s"),
     requestID: .max, timeMilliseconds: 1_700_000_000_000)
 
   @Test func roundTrip() throws {
@@ -19,6 +19,25 @@ import Testing
       .put(key: Key("k"), value: [UInt8](repeating: 7, count: 3 << 20), revisionOffset: 3 << 20)
     ])
     #expect(try TransactionCodec.decode(TransactionCodec.encode(large)) == large)
+  }
+
+  /// The bytes equal those of an earlier build that was given the stored string as the user agent.
+  @Test func aReasonIsStoredInTheUserAgentOfVersionOne() throws {
+    func encoded(_ agent: String, _ reason: String) -> [UInt8] {
+      var transaction = Self.sample
+      transaction.provenance = Provenance(user: "u", agent: agent, verb: "v", reason: reason)
+      return TransactionCodec.encode(transaction)
+    }
+    #expect(encoded("a", "why").dropFirst(18).starts(with: "\u{1}u\0\u{5}a\0why\u{1}v\0".utf8))
+    let longest = String(repeating: "a", count: TransactionLimits.textBytes)
+    for (agent, reason, expected) in [
+      ("a\0forged", "", ["a forged", ""]), ("", "\u{301}x", ["", "\u{301}x"]),
+      ("a", String(repeating: "€", count: 100), ["a", String(repeating: "€", count: 85)]),
+      (longest, "why", [longest, ""]),
+    ] {
+      let provenance = try TransactionCodec.decode(encoded(agent, reason)).provenance
+      #expect([provenance.agent, provenance.reason] == expected)
+    }
   }
 
   @Test func everyPrefixIsRefused() {

@@ -17,7 +17,7 @@ import Testing
     let client = try server.client(certificates)
     let pod = try await client.get(.pods, namespace: "default", name: "a b")
     #expect(pod.at("metadata", "name") == "a")
-    _ = try await WriteContext.$cause.withValue(42) {
+    _ = try await WriteContext.with(WriteCause(revision: 42, reason: "90%\r\n")) {
       try await client.patch(
         .deployments, namespace: "x", name: "d", patch: ["spec": ["replicas": 2]], type: .merge,
         subresource: "scale")
@@ -31,6 +31,7 @@ import Testing
     #expect(requests[1].method == "PATCH")
     #expect(requests[1].uri == "/apis/apps/v1/namespaces/x/deployments/d/scale")
     #expect(requests[1].headers.first(name: "Taffrail-Cause") == "42")
+    #expect(requests.map { $0.headers["Taffrail-Reason"] } == [[], ["90%25%0D%0A"]])
     #expect(requests[1].headers.first(name: "Content-Type") == "application/merge-patch+json")
     #expect(requests[1].body == #"{"spec":{"replicas":2}}"#)
     try await server.kill()

@@ -47,6 +47,15 @@ struct ResourceCall: Sendable {
     {
       context.cause = cause
     }
+    // A reason is free text that the log tools print, so workloads may not supply one.
+    if let reason = request.headers.first(name: "taffrail-reason"),
+      user.isMaster || user.groups.contains("system:nodes")
+    {
+      let scalars = percentDecoded(reason.utf8).unicodeScalars.prefix(Provenance.maximumReasonBytes)
+      context.reason = String(
+        String.UnicodeScalarView(
+          scalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
+    }
     // Reads ignore these options, and deletions have `DeleteOptions`.
     let isWrite = request.method != .GET && request.method != .DELETE
     let dryRun = isWrite ? request.query.all("dryRun") : []

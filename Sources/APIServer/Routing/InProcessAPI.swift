@@ -45,6 +45,8 @@ public struct InProcessAPI: Sendable {
   let agent: String
   /// Returns the revision that the current write reacts to.
   let cause: @Sendable () -> Revision
+  /// Returns the timer or runtime event that the current write reacts to, in words.
+  let reason: @Sendable () -> String
   let onDenial: DenialHandler
 
   public func get(_ target: Target) async throws(APIStatus) -> JSONValue {
@@ -155,8 +157,9 @@ public struct InProcessAPI: Sendable {
     switch try dispatcher.routes.route(for: filtered.info) {
     case .aggregated(let api): return .aggregated(api)
     case .resource(let resource):
-      let context = RequestContext(
+      var context = RequestContext(
         user: filtered.user, agent: agent, cause: cause(), fieldManager: fieldManager)
+      context.reason = reason()
       return .local(
         try ResourceEndpoint(filtered.info, of: resource),
         ResourceRequest(

@@ -51,8 +51,9 @@ struct HistoryBlock {
       if flags & HistoryBlockBuilder.otherWriter != 0 {
         writers.append(
           Provenance(
-            user: try reader.text(), impersonator: try reader.text(), agent: try reader.text(),
-            verb: try reader.text(), subresource: try reader.text()))
+            user: try reader.text(), impersonator: try reader.text(),
+            storedAgent: try reader.text(), verb: try reader.text(),
+            subresource: try reader.text()))
       }
       guard !writers.isEmpty else { throw .damaged("a history block has no writer information") }
       let key = try reader.range()

@@ -84,7 +84,7 @@ struct HistoryBlockBuilder {
     writer = provenance
     bytes.append(text: provenance.user)
     bytes.append(text: provenance.impersonator)
-    bytes.append(text: provenance.agent)
+    bytes.append(text: provenance.storedAgent)
     bytes.append(text: provenance.verb)
     bytes.append(text: provenance.subresource)
   }
@@ -95,5 +95,6 @@ extension Provenance {
   fileprivate func isWriter(of other: Provenance) -> Bool {
     user == other.user && verb == other.verb && agent == other.agent
       && subresource == other.subresource && impersonator == other.impersonator
+      && reason == other.reason
   }
 }

@@ -9,7 +9,7 @@ public final class EventRecorder: Sendable {
   private struct Pending {
     var event: RecordedEvent
     var time: WallClock
-    var cause: UInt64
+    var cause: WriteCause
   }
 
   private struct State {
@@ -55,7 +55,7 @@ public final class EventRecorder: Sendable {
   ) {
     var event = RecordedEvent(about: about, kind: kind, reason: reason, message: message)
     (event.action, event.related) = (action, related)
-    let pending = Pending(event: event, time: .now, cause: WriteContext.cause)
+    let pending = Pending(event: event, time: .now, cause: WriteContext.current)
     let waiter: CheckedContinuation<Void, Never>? = state.withLockedValue { state in
       guard state.pending.count < Self.maximumPending else {
         state.dropped += 1
@@ -84,7 +84,7 @@ public final class EventRecorder: Sendable {
         continue
       }
       for pending in batch where !Task.isCancelled {
-        await WriteContext.$cause.withValue(pending.cause) { await write(pending) }
+        await WriteContext.with(pending.cause) { await write(pending) }
       }
     }
   }

@@ -73,6 +73,12 @@ public final class HTTPSClient: Sendable {
     }
     let cause = WriteContext.cause
     if cause != 0 { headers.add(name: "Taffrail-Cause", value: String(cause)) }
+    let reason = WriteContext.reason
+    if !reason.isEmpty {
+      // The server stores at most 256 bytes; a longer text must not exceed its header limit.
+      let text = String(reason.unicodeScalars.prefix(256))
+      headers.add(name: "Taffrail-Reason", value: ResourcePath.encoded(text))
+    }
     if let contentType { headers.add(name: "Content-Type", value: contentType) }
     if let bodyBytes { headers.add(name: "Content-Length", value: String(bodyBytes)) }
     return HTTPRequestHead(version: .http1_1, method: method, uri: path, headers: headers)
