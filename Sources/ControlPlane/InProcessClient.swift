@@ -8,7 +8,7 @@ import Logging
 public struct InProcessClient: KubernetesClient {
   private typealias Target = InProcessAPI.Target
 
-  private let api: InProcessAPI
+  let api: InProcessAPI
 
   /// - Parameters:
   ///   - user: The identity that RBAC authorizes and that the log records.

@@ -50,9 +50,20 @@ public protocol KubernetesClient: Sendable {
   func delete(
     _ resource: GroupVersionResource, namespace: String?, name: String, options: DeleteOptions
   ) async throws
+
+  /// Binds pods of one namespace in a single store transaction: all of them or none.
+  ///
+  /// - Throws: 501 if the client cannot; the HTTP API has no such request.
+  func bindAtomically(_ bindings: [JSONValue], namespace: String) async throws
 }
 
 extension KubernetesClient {
+  public func bindAtomically(_ bindings: [JSONValue], namespace: String) async throws {
+    throw APIStatus(
+      code: 501, reason: "NotImplemented",
+      message: "atomic bindings need the scheduler that runs inside the server")
+  }
+
   public func create(_ resource: GroupVersionResource, namespace: String?, object: JSONValue)
     async throws -> JSONValue
   {

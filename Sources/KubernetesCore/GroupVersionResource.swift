@@ -47,4 +47,8 @@ extension GroupVersionResource {
     group: "resource.k8s.io", resource: "resourceclaimtemplates")
   public static let resourceSlices = Self(group: "resource.k8s.io", resource: "resourceslices")
   public static let deviceClasses = Self(group: "resource.k8s.io", resource: "deviceclasses")
+  public static let podGroups = Self(
+    group: "scheduling.k8s.io", version: "v1alpha2", resource: "podgroups")
+  public static let workloads = Self(
+    group: "scheduling.k8s.io", version: "v1alpha2", resource: "workloads")
 }

@@ -131,7 +131,7 @@ extension Registry {
   }
 
   /// An object as it is stored, and in the version that was asked for.
-  private func read(_ entry: Entry, _ info: ResourceInfo, readsAll: Bool) async throws(APIStatus)
+  func read(_ entry: Entry, _ info: ResourceInfo, readsAll: Bool) async throws(APIStatus)
     -> (stored: JSONValue, served: JSONValue)
   {
     let stored = try ObjectCodec.parse(entry.value, key: entry.key, readsAll: readsAll)
@@ -169,7 +169,7 @@ extension Registry {
   /// - Parameters:
   ///   - sent: The object that the request asks for; mutating admission may change it.
   ///   - allocated: Receives the keys of the values that the allocator chose.
-  private func changed(
+  func changed(
     _ old: JSONValue, revision: Revision, sent: inout JSONValue, _ rules: Subresource,
     _ write: WriteRequest, _ subject: AdmissionSubject, isApply: Bool, allocated: inout Set<Key>
   ) async throws(APIStatus) -> JSONValue {

@@ -15,6 +15,12 @@ enum StrategyTable {
   private static let standard: any ResourceStrategy = BasicStrategy()
   private static let custom: any ResourceStrategy = CustomResourceStrategy()
 
+  /// The fields of a PodGroup and its template behind the gates TopologyAwareWorkloadScheduling,
+  /// DRAWorkloadResourceClaims and WorkloadAwarePreemption.
+  private static let disabledGroupFields: [String] = [
+    "schedulingConstraints", "resourceClaims", "disruptionMode", "priorityClassName", "priority",
+  ]
+
   /// The strategies of built-in resources, by `ResourceInfo.groupResource`.
   static let builtIn: [String: any ResourceStrategy] = [
     "componentstatuses": BasicStrategy(
@@ -52,6 +58,13 @@ enum StrategyTable {
       // KEP-4355, coordinated leader election.
       disabledFields: [["spec", "strategy"], ["spec", "preferredHolder"]]),
     "priorityclasses.scheduling.k8s.io": PriorityClassStrategy(),
+    "podgroups.scheduling.k8s.io": BasicStrategy(
+      .tracksGeneration,
+      disabledFields: disabledGroupFields.map { ["spec", $0] } + [
+        ["status", "resourceClaimStatuses"]
+      ]),
+    "workloads.scheduling.k8s.io": BasicStrategy(
+      disabledFields: disabledGroupFields.map { ["spec", "podGroupTemplates", "*", $0] }),
     "runtimeclasses.node.k8s.io": RuntimeClassStrategy(),
 
     "endpointslices.discovery.k8s.io": EndpointSliceStrategy(),

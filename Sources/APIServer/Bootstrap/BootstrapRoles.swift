@@ -46,6 +46,7 @@ enum BootstrapRoles {
     write | networking.k8s.io | ingresses networkpolicies
     read write | coordination.k8s.io | leases
     write | resource.k8s.io | resourceclaims resourceclaimtemplates
+    write | scheduling.k8s.io | podgroups workloads
     role system:aggregate-to-view
     label view
     read | core | configmaps endpoints persistentvolumeclaims persistentvolumeclaims/status pods replicationcontrollers replicationcontrollers/scale serviceaccounts services services/status
@@ -60,6 +61,7 @@ enum BootstrapRoles {
     read | policy | poddisruptionbudgets poddisruptionbudgets/status
     read | networking.k8s.io | ingresses ingresses/status networkpolicies
     read | resource.k8s.io | resourceclaims resourceclaims/status resourceclaimtemplates
+    read | scheduling.k8s.io | podgroups podgroups/status workloads
     role system:heapster
     read | core | events namespaces nodes pods
     read | extensions | deployments
@@ -180,6 +182,8 @@ enum BootstrapRoles {
     read | resource.k8s.io | resourceslices
     create delete | resource.k8s.io | resourceclaims
     patch update | resource.k8s.io | resourceclaims/binding
+    read | scheduling.k8s.io | podgroups
+    patch update | scheduling.k8s.io | podgroups/status
     """
 
   /// Each is bound to the service account of its name in kube-system.
@@ -265,6 +269,9 @@ enum BootstrapRoles {
     patch update | core | pods/status
     patch update | resource.k8s.io | resourceclaims/binding
     events
+    role podgroup-protection-controller
+    read update | scheduling.k8s.io | podgroups
+    read | core | pods
     role device-taint-eviction-controller
     delete read | core | pods
     patch update | core | pods/status

@@ -31,7 +31,7 @@ public struct InProcessAPI: Sendable {
   /// Receives each denial by the filter chain, with the request's verb and resource.
   public typealias DenialHandler = @Sendable (_ denial: APIStatus, _ request: String) -> Void
 
-  private enum Destination {
+  enum Destination {
     case local(ResourceEndpoint, ResourceRequest)
     case aggregated(AggregatedService)
   }
@@ -150,7 +150,7 @@ public struct InProcessAPI: Sendable {
     return request
   }
 
-  private func route(_ verb: String, _ target: Target, fieldManager: String = "")
+  func route(_ verb: String, _ target: Target, fieldManager: String = "")
     async throws(APIStatus) -> Destination
   {
     let filtered = try await filter(target.info(verb: verb))

@@ -105,6 +105,9 @@ admissionregistration.k8s.io	v1	validatingwebhookconfigurations	ValidatingWebhoo
 apiextensions.k8s.io	v1	customresourcedefinitions	CustomResourceDefinition	cluster	create,delete,deletecollection,get,list,patch,update,watch	customresourcedefinition	crd,crds	api-extensions	-	apiextensions.k8s.io/v1	jfWCUB31mvA=
 apiextensions.k8s.io	v1	customresourcedefinitions/status	CustomResourceDefinition	cluster	get,patch,update	-	-	-	-	apiextensions.k8s.io/v1	-
 scheduling.k8s.io	v1	priorityclasses	PriorityClass	cluster	create,delete,deletecollection,get,list,patch,update,watch	priorityclass	pc	-	-	scheduling.k8s.io/v1	1QwjyaZjj3Y=
+scheduling.k8s.io	v1alpha2	podgroups	PodGroup	namespaced	create,delete,deletecollection,get,list,patch,update,watch	podgroup	-	-	-	scheduling.k8s.io/v1alpha2	YYgX3v5V204=
+scheduling.k8s.io	v1alpha2	podgroups/status	PodGroup	namespaced	get,patch,update	-	-	-	-	scheduling.k8s.io/v1alpha2	-
+scheduling.k8s.io	v1alpha2	workloads	Workload	namespaced	create,delete,deletecollection,get,list,patch,update,watch	workload	-	-	-	scheduling.k8s.io/v1alpha2	vSX7gJe5Mx8=
 coordination.k8s.io	v1	leases	Lease	namespaced	create,delete,deletecollection,get,list,patch,update,watch	lease	-	-	-	coordination.k8s.io/v1	gqkMMb/YqFM=
 node.k8s.io	v1	runtimeclasses	RuntimeClass	cluster	create,delete,deletecollection,get,list,patch,update,watch	runtimeclass	-	-	-	node.k8s.io/v1	WQTu1GL3T2Q=
 discovery.k8s.io	v1	endpointslices	EndpointSlice	namespaced	create,delete,deletecollection,get,list,patch,update,watch	endpointslice	-	-	-	discovery.k8s.io/v1	qgS0xkrxYAI=

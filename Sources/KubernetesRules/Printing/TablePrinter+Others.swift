@@ -109,6 +109,20 @@ extension TablePrinter {
         .string(row.age), .string(row.string("preemptionPolicy")),
       ]
     },
+    "scheduling.k8s.io/Workload": { row in [.string(row.name), .string(row.age)] },
+    "scheduling.k8s.io/PodGroup": { row in
+      let scheduled = row.condition(SchedulingV1alpha2.PodGroup.scheduledCondition)
+      let status: JSONValue =
+        row.isBeingDeleted
+        ? "Terminating"
+        : scheduled?["status"] == "True" ? "Scheduled" : scheduled?["reason"] ?? "Pending"
+      return [
+        .string(row.name),
+        row.object.at("spec", "schedulingPolicy", "gang") == nil ? "Basic" : "Gang",
+        orNone(row.string("spec", "podGroupTemplateRef", "workload", "workloadName")), status,
+        .string(row.age),
+      ]
+    },
     "certificates.k8s.io/CertificateSigningRequest": { row in
       let types = Set(row.list("status", "conditions").compactMap { $0["type"]?.stringValue })
       var state =

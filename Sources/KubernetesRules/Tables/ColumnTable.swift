@@ -281,6 +281,13 @@ scheduling.k8s.io	v1	priorityclasses	Value	integer	-	0
 scheduling.k8s.io	v1	priorityclasses	Global-Default	boolean	-	0
 scheduling.k8s.io	v1	priorityclasses	Age	string	-	0
 scheduling.k8s.io	v1	priorityclasses	PreemptionPolicy	string	-	0
+scheduling.k8s.io	v1alpha2	podgroups	Name	string	name	0
+scheduling.k8s.io	v1alpha2	podgroups	Policy	string	-	0
+scheduling.k8s.io	v1alpha2	podgroups	Workload	string	-	0
+scheduling.k8s.io	v1alpha2	podgroups	Status	string	-	0
+scheduling.k8s.io	v1alpha2	podgroups	Age	string	-	0
+scheduling.k8s.io	v1alpha2	workloads	Name	string	name	0
+scheduling.k8s.io	v1alpha2	workloads	Age	string	-	0
 coordination.k8s.io	v1	leases	Name	string	name	0
 coordination.k8s.io	v1	leases	Holder	string	-	0
 coordination.k8s.io	v1	leases	Age	string	-	0

@@ -43,7 +43,7 @@ extension DescriptionTables {
     core.v1.PodSpec.runtimeClassName	RuntimeClass whose handler containerd uses for this pod. The class must exist; if the node lacks the handler, the pod stays Pending. Default: the node's standard runtime, runc.
     core.v1.PodSpec.schedulerName	Scheduler responsible for the pod. The pod stays Pending if no scheduler of this name runs. Default: default-scheduler.
     core.v1.PodSpec.schedulingGates	Holds that keep the pod from being scheduled until all are removed. They can be added only on create.
-    core.v1.PodSpec.schedulingGroup	Group of pods to be scheduled together. This feature is disabled: the server drops the field.
+    core.v1.PodSpec.schedulingGroup	Makes the pod a member of a PodGroup. The pod stays pending until that group exists. Immutable.
     core.v1.PodSpec.securityContext	User, groups, sysctls and security profiles for all containers. A container's own securityContext overrides the settings that both have.
     core.v1.PodSpec.serviceAccount	Deprecated spelling of serviceAccountName; the server keeps the two equal.
     core.v1.PodSpec.serviceAccountName	ServiceAccount in the pod's namespace as which the containers authenticate to the API. It must exist when the pod is created. Default: "default".
@@ -70,7 +70,7 @@ extension DescriptionTables {
     core.v1.PodReadinessGate.conditionType	Type of the entry in status.conditions that must be True, such as "example.com/registered". A missing entry counts as False.
     core.v1.PodSchedulingGate	Hold that keeps a pod Pending, with reason SchedulingGated, until a controller removes it.
     core.v1.PodSchedulingGate.name	Identifies the hold, usually after the controller that will remove it. Unique within the pod.
-    core.v1.PodSchedulingGroup	Membership in a group of pods for gang scheduling. This feature is disabled.
+    core.v1.PodSchedulingGroup	Membership in a group of pods for gang scheduling.
     core.v1.PodSchedulingGroup.podGroupName	PodGroup in the same namespace that holds the group's scheduling policy.
     core.v1.PodResourceClaim	Pod-local name for a ResourceClaim. Set exactly one of resourceClaimName and resourceClaimTemplateName.
     core.v1.PodResourceClaim.name	DNS label by which containers refer to this entry in resources.claims.

@@ -3,7 +3,7 @@
 /// Descriptions of API types and fields, for the OpenAPI documents.
 enum DescriptionTables {
   /// Hash of all descriptions.
-  static let digest: String = "54847a6c4eb29ba8"
+  static let digest: String = "a241441a51cafd88"
 
   /// Each line holds a type or field, such as `core.v1.Pod.spec`, a tab and the text.
   static let all: [StaticString] = [
@@ -13,6 +13,7 @@ enum DescriptionTables {
     topicJobs,
     topicMetadata,
     topicNetworking,
+    topicPodGroups,
     topicPods,
     topicRbac,
     topicScheduling,

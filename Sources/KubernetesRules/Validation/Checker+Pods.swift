@@ -143,6 +143,7 @@ extension Validation.Checker {
         NameRules.qualifiedName(type), "\(field).readinessGates[\(index)].conditionType",
         .string(type))
     }
+    if let group = spec["schedulingGroup"] { schedulingGroup(group, "\(field).schedulingGroup") }
     var names: Set<String> = []
     for (index, gate) in (spec["schedulingGates"]?.arrayValue ?? []).enumerated() {
       let place = "\(field).schedulingGates[\(index)]"

@@ -80,6 +80,8 @@ public enum Validation {
     "networking.k8s.io/ServiceCIDR": { $0.serviceCIDR() },
     "policy/PodDisruptionBudget": { $0.podDisruptionBudget() },
     "scheduling.k8s.io/PriorityClass": { $0.priorityClass() },
+    "scheduling.k8s.io/PodGroup": { $0.podGroup() },
+    "scheduling.k8s.io/Workload": { $0.workload() },
     "node.k8s.io/RuntimeClass": { $0.runtimeClass() },
     "storage.k8s.io/StorageClass": { $0.storageClass() },
     "storage.k8s.io/VolumeAttributesClass": { $0.volumeAttributesClass() },
@@ -140,6 +142,12 @@ public enum Validation {
     },
     "networking.k8s.io/ServiceCIDR": { $0.serviceCIDRUpdate($1) },
     "scheduling.k8s.io/PriorityClass": { $0.priorityClassUpdate($1) },
+    "scheduling.k8s.io/PodGroup": {
+      $0.immutableSpecFields(["podGroupTemplateRef", "schedulingPolicy"], $1)
+    },
+    "scheduling.k8s.io/Workload": {
+      $0.immutableSpecFields(["controllerRef", "podGroupTemplates"], $1)
+    },
     "node.k8s.io/RuntimeClass": { checker, old in checker.immutable("handler", old["handler"]) },
     "storage.k8s.io/StorageClass": { $0.storageClassUpdate($1) },
     "storage.k8s.io/VolumeAttributesClass": { $0.volumeAttributesClassUpdate($1) },
@@ -215,6 +223,7 @@ public enum Validation {
     "flowcontrol.apiserver.k8s.io/FlowSchema": { $0.uniqueConditions() },
     "flowcontrol.apiserver.k8s.io/PriorityLevelConfiguration": { $0.uniqueConditions() },
     "policy/PodDisruptionBudget": { $0.podDisruptionBudgetStatus() },
+    "scheduling.k8s.io/PodGroup": { $0.conditions() },
     "/ResourceQuota": { $0.resourceQuotaStatus() },
     "storage.k8s.io/VolumeAttachment": { $0.volumeAttachmentStatus() },
   ]

@@ -17,5 +17,74 @@ extension CatalogueTables {
 	items	[]%scheduling.v1.PriorityClass	2	!
 	kind	string		
 	metadata	%m.v1.ListMeta	1	
+%scheduling.v1alpha2.BasicSchedulingPolicy	object	
+%scheduling.v1alpha2.GangSchedulingPolicy	object	
+	minCount	integer:int32	1	!;d0
+%scheduling.v1alpha2.PodGroup	object	scheduling.k8s.io/v1alpha2/PodGroup
+	apiVersion	string		
+	kind	string		
+	metadata	%m.v1.ObjectMeta	1	
+	spec	%scheduling.v1alpha2.PodGroupSpec	2	!
+	status	%scheduling.v1alpha2.PodGroupStatus	3	
+%scheduling.v1alpha2.PodGroupList	object	scheduling.k8s.io/v1alpha2/PodGroupList
+	apiVersion	string		
+	items	[]%scheduling.v1alpha2.PodGroup	2	!
+	kind	string		
+	metadata	%m.v1.ListMeta	1	
+%scheduling.v1alpha2.PodGroupResourceClaim	object	
+	name	string	1	!;d""
+	resourceClaimName	string	2	
+	resourceClaimTemplateName	string	3	
+%scheduling.v1alpha2.PodGroupResourceClaimStatus	object	
+	name	string	1	!;d""
+	resourceClaimName	string	2	
+%scheduling.v1alpha2.PodGroupSchedulingConstraints	object	
+	topology	[]%scheduling.v1alpha2.TopologyConstraint	1	latomic
+%scheduling.v1alpha2.PodGroupSchedulingPolicy	object	
+	basic	%scheduling.v1alpha2.BasicSchedulingPolicy	1	
+	gang	%scheduling.v1alpha2.GangSchedulingPolicy	2	
+%scheduling.v1alpha2.PodGroupSpec	object	
+	disruptionMode	string	5	
+	podGroupTemplateRef	%scheduling.v1alpha2.PodGroupTemplateReference	1	
+	priority	integer:int32	7	
+	priorityClassName	string	6	
+	resourceClaims	[]%scheduling.v1alpha2.PodGroupResourceClaim	4	lmap;smerge,retainKeys;pname;kname
+	schedulingConstraints	%scheduling.v1alpha2.PodGroupSchedulingConstraints	3	
+	schedulingPolicy	%scheduling.v1alpha2.PodGroupSchedulingPolicy	2	!
+%scheduling.v1alpha2.PodGroupStatus	object	
+	conditions	[]%m.v1.Condition	1	lmap;smerge;ptype;ktype
+	resourceClaimStatuses	[]%scheduling.v1alpha2.PodGroupResourceClaimStatus	2	lmap;smerge,retainKeys;pname;kname
+%scheduling.v1alpha2.PodGroupTemplate	object	
+	disruptionMode	string	5	
+	name	string	1	!;d""
+	priority	integer:int32	7	
+	priorityClassName	string	6	
+	resourceClaims	[]%scheduling.v1alpha2.PodGroupResourceClaim	4	lmap;smerge,retainKeys;pname;kname
+	schedulingConstraints	%scheduling.v1alpha2.PodGroupSchedulingConstraints	3	
+	schedulingPolicy	%scheduling.v1alpha2.PodGroupSchedulingPolicy	2	!
+%scheduling.v1alpha2.PodGroupTemplateReference	object	
+	workload	%scheduling.v1alpha2.WorkloadPodGroupTemplateReference	1	
+%scheduling.v1alpha2.TopologyConstraint	object	
+	key	string	1	!;d""
+%scheduling.v1alpha2.TypedLocalObjectReference	object	
+	apiGroup	string	1	
+	kind	string	2	!;d""
+	name	string	3	!;d""
+%scheduling.v1alpha2.Workload	object	scheduling.k8s.io/v1alpha2/Workload
+	apiVersion	string		
+	kind	string		
+	metadata	%m.v1.ObjectMeta	1	
+	spec	%scheduling.v1alpha2.WorkloadSpec	2	!
+%scheduling.v1alpha2.WorkloadList	object	scheduling.k8s.io/v1alpha2/WorkloadList
+	apiVersion	string		
+	items	[]%scheduling.v1alpha2.Workload	2	!
+	kind	string		
+	metadata	%m.v1.ListMeta	1	
+%scheduling.v1alpha2.WorkloadPodGroupTemplateReference	object	
+	podGroupTemplateName	string	2	!;d""
+	workloadName	string	1	!;d""
+%scheduling.v1alpha2.WorkloadSpec	object	
+	controllerRef	%scheduling.v1alpha2.TypedLocalObjectReference	1	
+	podGroupTemplates	[]%scheduling.v1alpha2.PodGroupTemplate	2	!;lmap;kname
 """#
 }

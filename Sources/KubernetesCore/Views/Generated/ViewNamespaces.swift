@@ -40,5 +40,8 @@ public enum PolicyV1 {}
 /// Typed views of the `resource.v1` types.
 public enum ResourceV1 {}
 
+/// Typed views of the `scheduling.v1alpha2` types.
+public enum SchedulingV1alpha2 {}
+
 /// Typed views of the `storage.v1` types.
 public enum StorageV1 {}
