@@ -56,7 +56,7 @@ public final class APIServer: Sendable {
       let authorizer = Authorizer(store: store, logger: logger)
       let registry = Registry(
         store: store, configuration: settings, loops: group, access: authorizer,
-        webhooks: WebhookCaller(group: group), logger: logger)
+        webhooks: configuration.readOnly ?? WebhookCaller(group: group), logger: logger)
       let limiter = RequestLimiter(
         reading: .init(places: max(1, configuration.maximumRequestsInFlight)),
         mutating: .init(places: max(1, configuration.maximumMutatingInFlight)),
@@ -72,8 +72,10 @@ public final class APIServer: Sendable {
       let dispatcher = RequestDispatcher(
         filters: FilterChain(
           authenticator: Authenticator(
-            tokens: tokens, store: store, anonymousAuth: configuration.anonymousAuth),
-          flowControl: flowControl, limiter: limiter, authorizer: authorizer),
+            tokens: tokens, store: configuration.readOnly == nil ? store : FrozenStore.empty,
+            anonymousAuth: configuration.anonymousAuth),
+          flowControl: flowControl, limiter: limiter, authorizer: authorizer,
+          readOnly: configuration.readOnly),
         routes: try RouteTable(
           handlers,
           extensions: NonResourceRoute.cluster(status: clusterStatus, change: clusterChange)
@@ -118,7 +120,9 @@ public final class APIServer: Sendable {
     var advertised = configuration
     if advertised.advertisePort == 0 { advertised.advertisePort = bound.first?.port ?? 0 }
     let bootstrap = Bootstrap(registry: registry, configuration: advertised, logger: logger)
+    let isReadOnly = configuration.readOnly != nil
     let bootstrapping = Task {
+      if isReadOnly { return dispatcher.handlers.health.markBootstrapped() }
       if await bootstrap.makeObjects() { dispatcher.handlers.health.markBootstrapped() }
     }
     let definitions = DefinitionController(registry: registry, logger: logger)
@@ -126,6 +130,7 @@ public final class APIServer: Sendable {
       apis: dispatcher.handlers.aggregation.apis, client: dispatcher.handlers.aggregation.client,
       logger: logger)
     background = Task {
+      if isReadOnly { return }
       await withTaskGroup(of: Void.self) { group in
         group.addTask { await definitions.run() }
         group.addTask { await aggregations.run() }

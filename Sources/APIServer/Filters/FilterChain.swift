@@ -36,11 +36,13 @@ final class FilterChain: Sendable {
   private let limiter: RequestLimiter
   private let impersonation: ImpersonationGate
   private let authorizer: Authorizer
+  private let readOnly: ReadOnlyMode?
 
   init(
     authenticator: Authenticator, flowControl: FlowControl, limiter: RequestLimiter,
-    authorizer: Authorizer
+    authorizer: Authorizer, readOnly: ReadOnlyMode? = nil
   ) {
+    self.readOnly = readOnly
     self.authenticator = authenticator
     self.flowControl = flowControl
     self.limiter = limiter
@@ -150,6 +152,7 @@ final class FilterChain: Sendable {
   // MARK: Authorization
 
   private func authorize(_ request: FilteredRequest) throws(APIStatus) {
+    if let readOnly, let http = request.http { try readOnly.check(http) }
     switch request.info.access {
     case .public: return
     case .probe where request.info.verb == "get": return

@@ -30,7 +30,8 @@ final class Handlers: Sendable {
     let tlsContexts = TLSContexts()
     let kubelets = try KubeletClient(configuration, contexts: tlsContexts)
     let requests = Metrics()
-    let aggregatedAPIs = AggregatedAPIs(store: registry.store)
+    let aggregatedAPIs = AggregatedAPIs(
+      store: configuration.readOnly == nil ? registry.store : FrozenStore.empty)
     resources = ResourceHandler(
       registry: registry,
       reviews: ReviewHandler(registry: registry, authorizer: authorizer, tokens: tokens),
