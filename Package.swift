@@ -80,6 +80,9 @@ let package = Package(
     // The open file limit, and the log of saturated listeners.
     .target(name: "ConnectionLimits", dependencies: [nio, nioPosix, logging]),
 
+    // Channel handlers that gRPC clients need for servers written in Go.
+    .target(name: "GRPCSupport", dependencies: [nio]),
+
     // The store.
     .target(
       name: "EventStore",
@@ -164,7 +167,7 @@ let package = Package(
     .target(
       name: "ContainerRuntime",
       dependencies: [
-        nio,
+        "GRPCSupport", nio,
         protobuf,
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
@@ -310,6 +313,7 @@ let package = Package(
       name: "ContainerRuntimeTests",
       dependencies: [
         "ChildProcesses", "ContainerRuntime", "LocalCluster", "PodNetwork", "KubernetesCore", nio,
+        "GRPCSupport",
         .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),

@@ -1,5 +1,6 @@
 import GRPCCore
 import GRPCNIOTransportHTTP2
+import GRPCSupport
 import NIOCore
 
 /// The runtime at the other end of a Unix socket.

@@ -8,6 +8,19 @@ public struct KeyspaceSnapshot: KeyspaceReader {
     self.tree = tree
   }
 
+  /// Returns the state at an earlier `revision`, given all events after it in order.
+  package func undoing(_ events: [Event], to revision: Revision) -> KeyspaceSnapshot {
+    var tree = tree
+    for event in events.reversed() {
+      if let previous = event.previous {
+        tree.set(event.key, KeyspaceState.Stored(entry: previous, hash: 0))
+      } else {
+        tree.remove(event.key)
+      }
+    }
+    return KeyspaceSnapshot(revision: revision, tree: tree)
+  }
+
   /// How many keys there are.
   public var count: Int { tree.count }
 

@@ -86,6 +86,14 @@ public struct KeyspaceState: Sendable {
     return (result, events)
   }
 
+  /// Applies a transaction that another store has committed at `revision`. Ignores its compares.
+  package mutating func replay(_ transaction: Transaction, at revision: Revision) -> [Event] {
+    precondition(revision > self.revision, "revisions must increase")
+    self.revision = revision
+    memory.remember(transaction.requestID, .committed(revision: revision))
+    return transaction.mutations.compactMap { apply($0, of: transaction, at: revision) }
+  }
+
   private mutating func apply(
     _ mutation: Mutation, of transaction: Transaction, at revision: Revision
   ) -> Event? {
@@ -146,7 +154,7 @@ public struct KeyspaceState: Sendable {
 
   /// `value` with `revision` in decimal inserted at `offset`; as it is where there is none, or
   /// one outside of the value (which `TransactionCodec` refuses).
-  static func splice(_ revision: Revision, into value: [UInt8], at offset: Int?) -> [UInt8] {
+  package static func splice(_ revision: Revision, into value: [UInt8], at offset: Int?) -> [UInt8] {
     guard let offset, offset >= 0, offset <= value.count else { return value }
     return value.withUnsafeBytes { RevisionStamp.insert(revision, into: $0, at: offset) }
   }

@@ -8,6 +8,7 @@ import PodNetwork
 import Testing
 
 @testable import ContainerRuntime
+@testable import GRPCSupport
 
 @Suite struct ContainerRuntimeClientTests {
   @Test(arguments: ["http://x", "containerd.sock", "", "unix://relative/path"])

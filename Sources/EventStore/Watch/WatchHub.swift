@@ -13,11 +13,11 @@ import NIOCore
 ///
 /// `@unchecked Sendable`: every access to the variables, those of the watches included, is under
 /// the monitor's lock.
-final class WatchHub: @unchecked Sendable {
+package final class WatchHub: @unchecked Sendable {
   /// One watch. Cancelling may let a delivery that is under way come through.
-  final class Watch: WatchHandle, @unchecked Sendable {
-    let prefix: Key
-    let sink: any WatchSink
+  package final class Watch: WatchHandle, @unchecked Sendable {
+    package let prefix: Key
+    package let sink: any WatchSink
     fileprivate weak var hub: WatchHub?
     /// Events from the window that the apply thread hands over before anything live.
     fileprivate var backlog: [Event] = []
@@ -29,13 +29,13 @@ final class WatchHub: @unchecked Sendable {
       self.hub = hub
     }
 
-    func cancel() { hub?.remove(self) }
+    package func cancel() { hub?.remove(self) }
   }
 
   /// A watch that begins before what memory holds.
-  struct Replay: Sendable {
-    var watch: Watch
-    var after: Revision
+  package struct Replay: Sendable {
+    package var watch: Watch
+    package var after: Revision
   }
 
   private struct Delivery {
@@ -73,7 +73,7 @@ final class WatchHub: @unchecked Sendable {
   /// Begins to read history for a watch.
   private let replay: @Sendable (Replay) -> Void
 
-  init(
+  package init(
     snapshot: KeyspaceSnapshot, window: EventWindow, wake: @escaping @Sendable () -> Void,
     replay: @escaping @Sendable (Replay) -> Void
   ) {
@@ -84,12 +84,12 @@ final class WatchHub: @unchecked Sendable {
     self.replay = replay
   }
 
-  var current: KeyspaceSnapshot {
+  package var current: KeyspaceSnapshot {
     monitor.withLock { read() }
   }
 
   /// Of the state that was published last, also while the next one is made.
-  var publishedRevision: Revision { monitor.withLock { revision } }
+  package var publishedRevision: Revision { monitor.withLock { revision } }
 
   /// Only within the lock; waits for a state that is about to be published.
   private func read() -> KeyspaceSnapshot {
@@ -105,7 +105,7 @@ final class WatchHub: @unchecked Sendable {
     }
   }
 
-  enum Recent {
+  package enum Recent {
     case found(KeyspaceSnapshot)
     case older
     case forgotten(oldest: Revision)
@@ -114,7 +114,7 @@ final class WatchHub: @unchecked Sendable {
 
   /// The state that was the present at `revision`, if somebody read it then and it is not long
   /// ago.
-  func recent(_ revision: Revision) -> Recent {
+  package func recent(_ revision: Revision) -> Recent {
     monitor.withLock {
       if revision == self.revision {
         let present = read()
@@ -127,8 +127,16 @@ final class WatchHub: @unchecked Sendable {
     }
   }
 
+  /// The current state and the events after `revision`; `nil` if the window lacks some of them.
+  package func changes(after revision: Revision) -> (state: KeyspaceSnapshot, events: [Event])? {
+    monitor.withLock {
+      let state = read()
+      return window.events(after: revision, prefix: Key("")).map { (state, $0) }
+    }
+  }
+
   /// No watch and no read begins before `revision` any more.
-  func forget(before revision: Revision) {
+  package func forget(before revision: Revision) {
     monitor.withLock { floor = max(floor, revision) }
   }
 
@@ -147,15 +155,15 @@ final class WatchHub: @unchecked Sendable {
     }
   }
 
-  var oldestAllowed: Revision { monitor.withLock { floor } }
+  package var oldestAllowed: Revision { monitor.withLock { floor } }
 
   /// The oldest revision from which memory can serve a watch.
-  var oldestWindowRevision: Revision { monitor.withLock { window.oldestRevision } }
+  package var oldestWindowRevision: Revision { monitor.withLock { window.oldestRevision } }
 
   // MARK: Any thread
 
   /// Begins a watch after `revision`; `oldest` is where the retained history begins.
-  func watch(
+  package func watch(
     prefix: Key, after revision: Revision, oldest: Revision, sink: any WatchSink
   ) throws(StoreError) -> Watch {
     let watch = Watch(prefix: prefix, sink: sink, hub: self)
@@ -203,13 +211,13 @@ final class WatchHub: @unchecked Sendable {
   // MARK: The thread that reads history
 
   /// Whether the watch still wants its history.
-  func isReplaying(_ watch: Watch) -> Bool {
+  package func isReplaying(_ watch: Watch) -> Bool {
     monitor.withLock { replaying[ObjectIdentifier(watch)] != nil }
   }
 
   /// From `revision` on memory may have it all: then the apply thread takes over. False where
   /// more history must be read first.
-  func finishReplay(_ watch: Watch, after revision: Revision) -> Bool {
+  package func finishReplay(_ watch: Watch, after revision: Revision) -> Bool {
     let isLive = monitor.withLock {
       guard replaying[ObjectIdentifier(watch)] != nil else { return true }
       guard goLive(watch, after: revision) else { return false }
@@ -221,7 +229,7 @@ final class WatchHub: @unchecked Sendable {
   }
 
   /// History could not be read.
-  func failReplay(_ watch: Watch, _ error: StoreError) {
+  package func failReplay(_ watch: Watch, _ error: StoreError) {
     let wasReplaying = monitor.withLock {
       replaying.removeValue(forKey: ObjectIdentifier(watch)) != nil
     }
@@ -245,7 +253,7 @@ final class WatchHub: @unchecked Sendable {
   }
 
   /// Publishes the state after a batch of transactions and hands its events over.
-  func publish(_ snapshot: KeyspaceSnapshot, events: [Event]) {
+  package func publish(_ snapshot: KeyspaceSnapshot, events: [Event]) {
     let deliveries = monitor.withLock {
       let backlogs = takeBacklogs()
       replace(snapshot)
@@ -272,13 +280,13 @@ final class WatchHub: @unchecked Sendable {
   }
 
   /// Hands over what waits for watches that have just begun.
-  func deliverBacklogs() {
+  package func deliverBacklogs() {
     deliver(monitor.withLock { takeBacklogs() })
   }
 
   /// The state is replaced by one that doesn't follow from what was published: watches end, and
   /// begin again from it.
-  func reset(_ snapshot: KeyspaceSnapshot, window: EventWindow) {
+  package func reset(_ snapshot: KeyspaceSnapshot, window: EventWindow) {
     endAll(
       .compacted(oldest: snapshot.revision), keepsServing: true,
       then: {
@@ -289,7 +297,7 @@ final class WatchHub: @unchecked Sendable {
   }
 
   /// Ends all watches for good.
-  func stop(_ error: StoreError) { endAll(error, keepsServing: false, then: {}) }
+  package func stop(_ error: StoreError) { endAll(error, keepsServing: false, then: {}) }
 
   private func endAll(_ error: StoreError, keepsServing: Bool, then change: () -> Void) {
     let watches = monitor.withLock {

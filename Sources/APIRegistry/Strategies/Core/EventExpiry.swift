@@ -14,8 +14,8 @@ package final class EventExpiry: WatchSink {
     var isFollowing = false
   }
 
-  /// Of one transaction.
-  private static let maximumDeletions = 500
+  /// Per transaction; etcd accepts 128 operations by default.
+  private static let maximumDeletions = 100
   private static let prefix = Key(resource: "events", group: "", namespace: nil, name: "")
 
   private let registry: Registry

@@ -5,14 +5,16 @@ import NIOCore
 /// gRPC servers written in Go measure the line with a ping for about each request. To NIO more than
 /// 200 control frames in 30 s are an attack (`ControlFrameRateLimitConfiguration`, which gRPC gives
 /// no way to set): it would break the connection, and with it all calls that are under way.
-final class PingAnswerer: ChannelInboundHandler {
-  typealias InboundIn = ByteBuffer
-  typealias InboundOut = ByteBuffer
-  typealias OutboundOut = ByteBuffer
+package final class PingAnswerer: ChannelInboundHandler {
+  package typealias InboundIn = ByteBuffer
+  package typealias InboundOut = ByteBuffer
+  package typealias OutboundOut = ByteBuffer
 
   private var filter = PingFilter()
 
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+  package init() {}
+
+  package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let (rest, answers) = filter.filter(unwrapInboundIn(data))
     // A read comes between whole frames of what is written.
     if answers.readableBytes > 0 {
