@@ -45,6 +45,8 @@ public struct APIServerConfiguration: Sendable {
   public var frontProxyName = "front-proxy-client"
   /// Signs it, for aggregated APIs to know.
   public var frontProxyCAPath = ""
+  /// Whether the server serves `metrics.k8s.io` itself while no APIService registers that group.
+  public var servesResourceMetrics: Bool = false
   public var disabledAdmissionPlugins: Set<String>
   /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for a node that is not ready.
   public var defaultNotReadyTolerationSeconds: Int64 = 300

@@ -168,7 +168,9 @@ extension CELCost {
         traversal(size, times: 2),
         replaced(size, first, arguments.dropFirst().first?.knownSize ?? Size(0))
       )
-    case "split": return (traversal(size, times: 2), Size(minimum: 0, maximum: size.maximum))
+    case "split":
+      let parts = arguments.dropFirst().first?.literal ?? size.maximum
+      return (traversal(size, times: 2), Size(minimum: 0, maximum: parts))
     case "join":
       var length = element.map { size.multiplied(by: $0.size) } ?? Size(0)
       if !arguments.isEmpty {

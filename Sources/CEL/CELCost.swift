@@ -16,6 +16,8 @@ package struct CELCost {
     /// Of the elements, or keys and values, of a list or map that the expression makes.
     var key: Size?
     var element: Size?
+    /// The value of an integer literal that is not negative.
+    var literal: UInt64?
   }
 
   enum Place {
@@ -81,6 +83,8 @@ package struct CELCost {
       return Estimate(cost: cost, value: value)
     }
     switch expression {
+    case .literal(.int(let number), _):
+      return result(0, Value(size: Size(1), literal: UInt64(exactly: number)))
     case .literal(let value, _):
       return result(0, Value(size: Size(UInt64(value.count ?? 1))))
     case .identifier(let name, _):

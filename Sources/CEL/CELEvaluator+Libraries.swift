@@ -57,6 +57,14 @@ extension CELEvaluator {
     return address
   }
 
+  /// Parses a CIDR, rejecting IPv4-mapped addresses and leading zeros in the prefix length.
+  private static func prefix(_ text: String) -> IPRange? {
+    guard let range = IPRange(text), !range.address.isMapped,
+      text.hasSuffix("/\(range.prefixLength)")
+    else { return nil }
+    return range
+  }
+
   /// Values that are made of text, and whether they can be.
   private func parsed(_ name: String, _ text: String, _ argument: CELValue?) throws(CELError)
     -> CELValue?
@@ -73,31 +81,31 @@ extension CELEvaluator {
     case "isIP": return .bool(Self.address(text) != nil)
     case "ip":
       guard let address = Self.address(text) else {
-        throw CELError(message: "IP Address '\(text)' parse error during conversion from string")
+        throw CELError(message: ConversionErrors.ip(text))
       }
       return .ip(address)
     case "ip.isCanonical":
       guard let address = Self.address(text) else {
-        throw CELError(message: "IP Address '\(text)' parse error during conversion from string")
+        throw CELError(message: ConversionErrors.ip(text))
       }
       return .bool(address.description == text)
-    case "isCIDR": return .bool(IPRange(text) != nil)
+    case "isCIDR": return .bool(Self.prefix(text) != nil)
     case "cidr":
-      guard let range = IPRange(text) else {
-        throw CELError(message: "network address parse error during conversion from string")
+      guard let range = Self.prefix(text) else {
+        throw CELError(message: ConversionErrors.cidr(text))
       }
       return .cidr(range)
     case "isURL": return .bool(WebAddress(parsing: text) != nil)
     case "url":
       guard let address = WebAddress(parsing: text) else {
-        throw CELError(message: "URL parse error during conversion from string")
+        throw CELError(message: ConversionErrors.url(text))
       }
       return .url(address)
     case "isSemver":
       return .bool(SemanticVersion(parsing: text, normalizing: isNormalizing) != nil)
     case "semver":
       guard let version = SemanticVersion(parsing: text, normalizing: isNormalizing) else {
-        throw CELError(message: "semver parse error during conversion from string")
+        throw CELError(message: ConversionErrors.semver(text, normalizing: isNormalizing))
       }
       return .semver(version)
     case "format.named":
@@ -168,16 +176,14 @@ extension CELEvaluator {
     switch (name, argument) {
     case ("containsIP", .ip(let address)?): return .bool(Self.contains(range, address.bytes))
     case ("containsIP", .string(let text)?):
-      guard let address = IPAddress(text) else {
-        throw CELError(message: "IP Address '\(text)' parse error during conversion from string")
-      }
+      guard let address = Self.address(text) else { throw CELError(message: "no such overload") }
       return .bool(Self.contains(range, address.bytes))
     case ("containsCIDR", .cidr(let other)?):
       return .bool(
         other.prefixLength >= range.prefixLength && Self.contains(range, other.address.bytes))
     case ("containsCIDR", .string(let text)?):
-      guard let other = IPRange(text) else {
-        throw CELError(message: "network address parse error during conversion from string")
+      guard let other = Self.prefix(text) else {
+        throw CELError(message: ConversionErrors.cidr(text))
       }
       return .bool(
         other.prefixLength >= range.prefixLength && Self.contains(range, other.address.bytes))

@@ -25,10 +25,9 @@ import Testing
     ]
   }
 
-  @Test func servedWhileItsAPIServiceIsThere() async throws {
-    try await TestServer.run { server in
+  @Test func servedUnlessAnotherServerRegisters() async throws {
+    try await TestServer.run(adjust: { $0.servesResourceMetrics = true }) { server in
       let admin = server.admin
-      #expect(try await admin.get(Self.root + "/nodes").status == 404)
       let pod = try await admin.send(
         .POST, "/api/v1/namespaces/default/pods",
         [
@@ -47,17 +46,6 @@ import Testing
         }
       ) { kubelet in
         try await ProxyTests.makeNode(kubelet, server)
-        let made = try await admin.send(
-          .POST, "/apis/apiregistration.k8s.io/v1/apiservices",
-          [
-            "apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService",
-            "metadata": ["name": "v1beta1.metrics.k8s.io"],
-            "spec": [
-              "group": "metrics.k8s.io", "version": "v1beta1", "groupPriorityMinimum": 100,
-              "versionPriority": 100,
-            ],
-          ])
-        #expect(made.status == 201, "\(made.message)")
         let begun = ContinuousClock.now
         try await read(admin)
         // Those in the same process get the same.
@@ -67,14 +55,29 @@ import Testing
         // All who ask within some seconds make one request.
         let spans = (ContinuousClock.now - begun) / NodeSummaries.lifetime
         #expect(kubelet.requests.count <= 1 + Int(spans))
+
+        // Another server takes over while its APIService exists, and no object is in its way.
+        let services = "/apis/apiregistration.k8s.io/v1/apiservices"
+        let made = try await admin.send(
+          .POST, services,
+          [
+            "apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService",
+            "metadata": ["name": "v1beta1.metrics.k8s.io"],
+            "spec": [
+              "group": "metrics.k8s.io", "version": "v1beta1", "groupPriorityMinimum": 100,
+              "versionPriority": 100, "service": ["namespace": "default", "name": "absent"],
+            ],
+          ])
+        try #require(made.status == 201, "\(made.message)")
+        while try await admin.get(Self.root).status != 503 { await Task.yield() }
+        _ = try await admin.send(.DELETE, services + "/v1beta1.metrics.k8s.io")
+        while try await admin.get(Self.root).status != 200 { await Task.yield() }
       }
     }
   }
 
   private func read(_ admin: TestClient) async throws {
-    // The server hears of its own APIService a moment after it was made.
-    var nodes = try await admin.get(Self.root + "/nodes")
-    while nodes.status == 404 { nodes = try await admin.get(Self.root + "/nodes") }
+    let nodes = try await admin.get(Self.root + "/nodes")
     let node = try #require(nodes.json["items"]?.arrayValue?.first, "\(nodes.text)")
     #expect(node["usage"] == ["cpu": "250000000n", "memory": "2048Ki"])
     #expect(node["window"] == "15s")

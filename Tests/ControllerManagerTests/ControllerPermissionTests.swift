@@ -97,7 +97,7 @@ import Testing
     ],
     "devicetaint": ["patch pods/status", "delete pods", events],
     "resourcemetrics": [
-      "create apiservices.apiregistration.k8s.io",
+      "get,delete apiservices.apiregistration.k8s.io",
       "create,escalate clusterroles.rbac.authorization.k8s.io",
     ],
     "certificate": [

@@ -33,6 +33,7 @@ final class AggregatedAPIs: Sendable {
     resource: resource.resource, group: resource.group, namespace: nil, name: "")
 
   private let store: any EventStore
+  private let servesResourceMetrics: Bool
   private let state = Mutex(State())
   /// Requests for everything else must not wait for the lock.
   private let hasAny = Atomic<Bool>(false)
@@ -42,8 +43,9 @@ final class AggregatedAPIs: Sendable {
   let changes: AsyncStream<Void>
   private let changed: AsyncStream<Void>.Continuation
 
-  init(store: any EventStore) {
+  init(store: any EventStore, servesResourceMetrics: Bool) {
     self.store = store
+    self.servesResourceMetrics = servesResourceMetrics
     (changes, changed) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     subscription = ChangeSubscription(store, prefixes: [Self.prefix])
     subscription.begin { [weak self] in self?.refresh() }
@@ -63,7 +65,9 @@ final class AggregatedAPIs: Sendable {
       .compactMap { try? JSONValue(parsing: $0.value) }
     let services = objects.compactMap { AggregatedService($0) }
       .sorted(by: AggregatedService.isBefore)
-    let ownMetrics = objects.first { $0.meta.name == ResourceMetricsAPI.serviceName }
+    let registered = objects.first { $0.meta.name == ResourceMetricsAPI.serviceName }
+    let isBuiltIn = servesResourceMetrics && !services.contains { $0.group == ResourceMetricsAPI.group }
+    let ownMetrics = (registered ?? (isBuiltIn ? ResourceMetricsAPI.defaultAPIService : nil))
       .flatMap { AggregatedService(ownMetrics: $0) }
     state.withLock { state in
       state.ownMetrics = ownMetrics

@@ -413,7 +413,8 @@ enum BootstrapRoles {
 
   /// The permissions that Taffrail's controllers need beyond upstream's roles, by service account.
   ///
-  /// - clusterrole-aggregation-controller also installs the resource metrics API and its role.
+  /// - clusterrole-aggregation-controller also installs the role of the resource metrics API, and
+  ///   deletes the APIService that earlier builds stored for it.
   /// - persistent-volume-binder also provisions local-path volumes, and asks a node to remove one
   ///   through an annotation.
   /// - pvc-protection-controller also protects volumes and VolumeAttributesClasses.
@@ -421,7 +422,7 @@ enum BootstrapRoles {
   /// - tokens-controller has no role upstream, where it acts as the controller manager itself.
   static let controllerExtensions = """
     role clusterrole-aggregation-controller
-    create | apiregistration.k8s.io | apiservices
+    get delete | apiregistration.k8s.io | apiservices
     create | rbac.authorization.k8s.io | clusterroles
     role persistent-volume-binder
     get patch | core | nodes

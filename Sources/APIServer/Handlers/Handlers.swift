@@ -31,7 +31,8 @@ final class Handlers: Sendable {
     let kubelets = try KubeletClient(configuration, contexts: tlsContexts)
     let requests = Metrics()
     let aggregatedAPIs = AggregatedAPIs(
-      store: configuration.readOnly == nil ? registry.store : FrozenStore.empty)
+      store: configuration.readOnly == nil ? registry.store : FrozenStore.empty,
+      servesResourceMetrics: configuration.servesResourceMetrics)
     resources = ResourceHandler(
       registry: registry,
       reviews: ReviewHandler(registry: registry, authorizer: authorizer, tokens: tokens),

@@ -3,11 +3,18 @@ import KubernetesCore
 
 /// The API `metrics.k8s.io`: what nodes and pods use, as `kubectl top` and autoscalers read it. Pure.
 ///
-/// It is served here while its APIService is there and names no other server.
+/// It is served here unless an APIService names another server for it.
 enum ResourceMetricsAPI {
   static let group = "metrics.k8s.io"
   static let version = "v1beta1"
   static let serviceName = "\(version).\(group)"
+
+  /// The registration in effect without an APIService. It is not stored, because Helm does not
+  /// install a chart over an existing object.
+  static let defaultAPIService: JSONValue = [
+    "metadata": ["name": .string(serviceName)],
+    "spec": ["groupPriorityMinimum": 100, "versionPriority": 100],
+  ]
 
   /// Its APIResourceList.
   static let resources: JSONValue = [

@@ -45,16 +45,20 @@ struct LocalPathController: Sendable {
 
   @Sendable private func reconcile(_ item: Item) async throws -> Requeue? {
     switch item {
-    case .storageClass: try await makeClass()
+    case .storageClass:
+      try await WriteContext.with(WriteCause(reason: "the cluster has no StorageClass")) {
+        try await makeClass()
+      }
     case .claim(let key): return try await reconcile(claim: key)
     case .volume(let name): try await reconcile(volume: name)
     }
     return nil
   }
 
-  /// One that is there stays as its users have changed it.
+  /// Creates the default class if the cluster has no StorageClass. Administrators who deleted it in
+  /// favor of their own keep their choice.
   private func makeClass() async throws {
-    guard classes.get(name: LocalPath.className) == nil else { return }
+    guard classes.list().isEmpty else { return }
     do {
       _ = try await context.client.create(
         .storageClasses, namespace: nil, object: LocalPathPlanner.storageClass)

@@ -2,29 +2,20 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 
-/// Turns on the API `metrics.k8s.io`, which API servers answer for while its APIService names no
-/// other server, and lets everybody read it who may view a namespace.
+/// Lets every user who may view a namespace read the built-in `metrics.k8s.io`.
 ///
-/// Both objects are made once, when the controllers start, and stay as their users change them: so
-/// somebody can put another metrics server in its place.
+/// The controller stores no object under a name that metrics-server uses, so that its manifests and
+/// charts install without a conflict.
 struct ResourceMetricsController: Sendable {
   private static let clusterRoles = GroupVersionResource(
     group: "rbac.authorization.k8s.io", resource: "clusterroles")
 
-  /// Group and version as upstream's metrics server registers them.
-  static let apiService: JSONValue = [
-    "apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService",
-    "metadata": ["name": "v1beta1.metrics.k8s.io"],
-    "spec": [
-      "group": "metrics.k8s.io", "version": "v1beta1", "groupPriorityMinimum": 100,
-      "versionPriority": 100,
-    ],
-  ]
+  private static let apiServiceName: String = "v1beta1.metrics.k8s.io"
 
   static let role: JSONValue = [
     "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
     "metadata": [
-      "name": "system:aggregated-metrics-reader",
+      "name": "taffrail:aggregated-metrics-reader",
       "labels": [
         "rbac.authorization.k8s.io/aggregate-to-admin": "true",
         "rbac.authorization.k8s.io/aggregate-to-edit": "true",
@@ -44,14 +35,26 @@ struct ResourceMetricsController: Sendable {
     return {
       queue.add("metrics.k8s.io", cause: 0)
       await context.run(queue) { _ in
-        for (resource, object) in [(ServedResources.apiServices, apiService), (clusterRoles, role)]
-        {
+        try await WriteContext.with(WriteCause(reason: "the controllers started")) {
           do {
-            _ = try await context.client.create(resource, namespace: nil, object: object)
+            _ = try await context.client.create(clusterRoles, namespace: nil, object: role)
           } catch let status as APIStatus where status.reason == "AlreadyExists" {}
+          _ = try await ignoringNotFound { try await deleteStoredAPIService(context.client) }
         }
         return nil
       }
     }
+  }
+
+  /// Deletes the APIService that earlier builds created, unless a user has changed it.
+  private static func deleteStoredAPIService(_ client: any KubernetesClient) async throws {
+    let resource = ServedResources.apiServices
+    let stored = try await client.get(resource, namespace: nil, name: apiServiceName)
+    guard stored.at("spec", "service") == nil, stored.meta.labels.dictionary.isEmpty,
+      stored.meta.annotations.dictionary.isEmpty
+    else { return }
+    try await client.delete(
+      resource, namespace: nil, name: apiServiceName,
+      options: DeleteOptions(preconditionResourceVersion: stored.meta.resourceVersion))
   }
 }

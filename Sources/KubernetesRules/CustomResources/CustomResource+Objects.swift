@@ -56,12 +56,15 @@ extension CustomResource {
   /// What is wrong with an object, its metadata aside.
   ///
   /// - Parameter others: what was found wrong with its metadata.
-  public func validate(_ object: JSONValue, old: JSONValue?, after others: [FieldError] = [])
-    -> Verdict
-  {
+  /// - Parameter isStatusUpdate: Whether the write goes through the `status` subresource.
+  public func validate(
+    _ object: JSONValue, old: JSONValue?, after others: [FieldError] = [],
+    isStatusUpdate: Bool = false
+  ) -> Verdict {
     var verdict = Verdict()
     guard let schema else { return verdict }
-    verdict.errors = schema.validate(object, old: old)
+    verdict.errors =
+      isStatusUpdate ? Self.statusErrors(schema, object, old) : schema.validate(object, old: old)
     verdict.errors += schema.embeddedResourceErrors(in: object)
     if old.map({ schema.duplicates(in: $0).isEmpty }) ?? true {
       verdict.errors += schema.duplicates(in: object)
@@ -83,6 +86,18 @@ extension CustomResource {
     verdict.errors += result.errors
     verdict.warnings = result.warnings
     return verdict
+  }
+
+  /// Validates only the status, as a document of its own: messages name paths relative to it.
+  private static func statusErrors(
+    _ schema: StructuralSchema, _ object: JSONValue, _ old: JSONValue?
+  ) -> [FieldError] {
+    guard let status = object["status"], let schema = schema.member("status") else { return [] }
+    return schema.validate(status, old: old?["status"]).map { error in
+      var error = error
+      error.field = error.field == "<nil>" ? "status" : "status.\(error.field)"
+      return error
+    }
   }
 
   /// What is read as a `Scale` must be numbers.

@@ -132,6 +132,7 @@ import Testing
     (#""type":"string","maxLength":30000"#, "self.contains(self)", "14.4x"),
     (#""type":"string","maxLength":30000"#, "self.matches(self)", "36.0x"),
     (#""type":"string","maxLength":3000000"#, "self.split(',').all(x, x.size() > 3)", "7.4x"),
+    (#""type":"string","maxLength":1"#, "self.split(',', 4000000).all(x, x.size() > 3)", "2.4x"),
     (
       #""type":"string","maxLength":3000000"#,
       "self.replace('','b').matches('xxxxxxxxxxxxxxxxxxxxx')", "1.7x"

@@ -31,7 +31,8 @@ final class CustomResourceStrategy: ResourceStrategy {
   /// Validates the object against the schema and its CEL rules.
   func validate(_ object: JSONValue, _ write: WriteRequest, errors: inout [FieldError]) {
     guard let custom = write.info.custom else { return }
-    let verdict = custom.validate(object, old: write.old, after: errors)
+    let verdict = custom.validate(
+      object, old: write.old, after: errors, isStatusUpdate: write.subresource == "status")
     for warning in verdict.warnings { write.context.warnings.add(warning) }
     errors += verdict.errors
   }
