@@ -51,11 +51,24 @@ public protocol WatchSink: AnyObject, Sendable {
   func receive(_ events: [Event], upTo revision: Revision)
   /// The watch ends, e.g. because the replica stops or reloads its state from a snapshot.
   func end(_ error: StoreError)
+  /// If set, the store may omit events outside the partition, and batches without events. The
+  /// sink then reads its progress from `WatchHandle.deliveredRevision`.
+  var partition: WatchPartition? { get }
+}
+
+extension WatchSink {
+  public var partition: WatchPartition? { nil }
 }
 
 /// A running watch; ends when cancelled.
 public protocol WatchHandle: Sendable {
   func cancel()
+  /// A revision through which the sink has received all its events; 0 if none is known.
+  var deliveredRevision: Revision { get }
+}
+
+extension WatchHandle {
+  public var deliveredRevision: Revision { 0 }
 }
 
 /// What the API server needs of a store: a transaction log with a present, a past and watches.

@@ -12,6 +12,9 @@ final class DecryptingSink: WatchSink {
     self.sink = sink
   }
 
+  /// Secrets are only partitioned by parts of their keys, which are not encrypted.
+  var partition: WatchPartition? { sink.partition }
+
   func receive(_ events: [Event], upTo revision: Revision) {
     guard !hasEnded.load(ordering: .relaxed) else { return }
     var decrypted: [Event] = []

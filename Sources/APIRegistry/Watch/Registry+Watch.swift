@@ -70,6 +70,8 @@ package final class Watch: Sendable {
   private let pump: WatchPump
   init(pump: WatchPump) { self.pump = pump }
   package func cancel() { pump.cancel() }
+  /// Delivers the latest revision that the watch has reached. Call it on the watch's event loop.
+  package func deliverProgress() { pump.deliverProgress() }
 }
 
 /// Where a watch begins.
@@ -137,7 +139,8 @@ extension Registry {
   ///
   /// - Parameters:
   ///   - takesEvents: deliver `events` where nothing is selected.
-  ///   - isPaced: deliver together with the loop's other watches, up to 4 ms later.
+  ///   - isPaced: deliver together with the loop's other watches, up to 4 ms later. The watch is
+  ///     woken only for its partition, and reports other progress in `deliverProgress`.
   package func watch(
     from start: WatchStart, loop: any EventLoop, takesEvents: Bool = false, isPaced: Bool = false,
     receive: @escaping @Sendable (WatchDelivery) -> Void
@@ -146,7 +149,10 @@ extension Registry {
     let takesEvents = takesEvents && !start.selection.hasSelectors && start.onlyKey == nil
     let restriction = historyRestriction(start.info, start.selection)
     let isRejected = LockedValue(false)
-    let pump = WatchPump(loop: loop, pacer: isPaced ? pacers.pacer(of: loop) : nil) { delivery in
+    let pump = WatchPump(
+      loop: loop, pacer: isPaced ? pacers.pacer(of: loop) : nil,
+      partition: isPaced ? start.partition(in: prefix(start.info, namespace: nil)) : nil
+    ) { delivery in
       switch delivery {
       case .events(var events, let upTo):
         guard upTo >= start.after else { return }

@@ -24,6 +24,7 @@ final class WatchPump: WatchSink {
   /// More than a list of a large cluster's pods changing at once.
   static let maximumQueuedEvents = 20_000
 
+  let partition: WatchPartition?
   private let state = Mutex(State())
   private let loop: any EventLoop
   /// Says when to deliver; nil: at once.
@@ -32,8 +33,10 @@ final class WatchPump: WatchSink {
 
   /// - Parameter deliver: called on `loop`, one delivery at a time.
   init(
-    loop: any EventLoop, pacer: WatchPacer? = nil, deliver: @escaping @Sendable (Delivery) -> Void
+    loop: any EventLoop, pacer: WatchPacer? = nil, partition: WatchPartition? = nil,
+    deliver: @escaping @Sendable (Delivery) -> Void
   ) {
+    self.partition = partition
     self.loop = loop
     self.pacer = pacer
     self.deliver = deliver
@@ -81,6 +84,16 @@ final class WatchPump: WatchSink {
     }
     guard isFirst else { return }
     if let pacer { pacer.request(self) } else { loop.execute { self.drain() } }
+  }
+
+  /// Delivers the queued events and the store's progress since the last of them; on the loop.
+  func deliverProgress() {
+    let revision = state.withLock { $0.handle }?.deliveredRevision ?? 0
+    state.withLock { state in
+      // After an overflow, events before that revision are missing.
+      if state.end == nil { state.upTo = max(state.upTo, revision) }
+    }
+    drain()
   }
 
   /// Delivers what there is; on the loop.

@@ -12,20 +12,22 @@ struct WatchBookmarks {
   private static let secondsBeforeEnd: Int64 = 2
 
   /// - Parameters:
+  ///   - watch: The watch to ask for its progress before each bookmark.
   ///   - timeoutSeconds: how long the watch lasts from now on.
   ///   - intervalSeconds: A shorter interval, for a client that detects silent connections.
   init(
-    of session: WatchSession, on loop: any EventLoop, timeoutSeconds: Int64, intervalSeconds: Int64?
+    of session: WatchSession, watch: Watch? = nil, on loop: any EventLoop, timeoutSeconds: Int64,
+    intervalSeconds: Int64?
   ) {
-    let delay = intervalSeconds.map { min(.seconds(min(max($0, 1), 60)), Self.delay) } ?? Self.delay
-    repeated = loop.scheduleRepeatedTask(initialDelay: delay, delay: delay) { _ in
+    let bookmark: @Sendable () -> Void = {
+      watch?.deliverProgress()
       session.bookmark()
     }
+    let delay = intervalSeconds.map { min(.seconds(min(max($0, 1), 60)), Self.delay) } ?? Self.delay
+    repeated = loop.scheduleRepeatedTask(initialDelay: delay, delay: delay) { _ in bookmark() }
     last =
       timeoutSeconds > Self.secondsBeforeEnd
-      ? loop.scheduleTask(in: .seconds(timeoutSeconds - Self.secondsBeforeEnd)) {
-        session.bookmark()
-      } : nil
+      ? loop.scheduleTask(in: .seconds(timeoutSeconds - Self.secondsBeforeEnd), bookmark) : nil
   }
 
   func cancel() {

@@ -66,7 +66,7 @@ struct WatchHandler: Sendable {
       let bookmarks =
         request.allowBookmarks
         ? WatchBookmarks(
-          of: session, on: loop, timeoutSeconds: timeoutSeconds,
+          of: session, watch: watch, on: loop, timeoutSeconds: timeoutSeconds,
           intervalSeconds: call.request.query["bookmarkSeconds"].flatMap(Int64.init)) : nil
       var forget: (@Sendable () -> Void)?
       if call.resource.custom != nil {

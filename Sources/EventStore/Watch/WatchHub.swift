@@ -18,18 +18,24 @@ package final class WatchHub: @unchecked Sendable {
   package final class Watch: WatchHandle, @unchecked Sendable {
     package let prefix: Key
     package let sink: any WatchSink
+    fileprivate let partition: WatchPartition?
     fileprivate weak var hub: WatchHub?
     /// Events from the window that the apply thread hands over before anything live.
     fileprivate var backlog: [Event] = []
     fileprivate var isCancelled = false
+    /// Whether the watch is live and has received its backlog.
+    fileprivate var isCaughtUp: Bool = false
 
     fileprivate init(prefix: Key, sink: any WatchSink, hub: WatchHub) {
       self.prefix = prefix
       self.sink = sink
       self.hub = hub
+      partition = sink.partition
     }
 
     package func cancel() { hub?.remove(self) }
+
+    package var deliveredRevision: Revision { hub?.deliveredRevision(of: self) ?? 0 }
   }
 
   /// A watch that begins before what memory holds.
@@ -42,6 +48,7 @@ package final class WatchHub: @unchecked Sendable {
     var watch: Watch
     var events: [Event]
     var upTo: Revision
+    var isBacklog: Bool = false
   }
 
   private let monitor = Monitor()
@@ -62,6 +69,9 @@ package final class WatchHub: @unchecked Sendable {
   private static let maximumRecents = 512
   /// Live watches by prefix, so that each event is compared once with each prefix.
   private var live: [Key: [ObjectIdentifier: Watch]] = [:]
+  private var partitioned: PartitionedWatches = PartitionedWatches()
+  /// The revision through which all deliveries have returned.
+  private var delivered: Revision = 0
   private var backlogged: [Watch] = []
   /// Watches that still read history.
   private var replaying: [ObjectIdentifier: Watch] = [:]
@@ -150,8 +160,8 @@ package final class WatchHub: @unchecked Sendable {
   var counts: Counts {
     monitor.withLock {
       Counts(
-        live: live.values.reduce(0) { $0 + $1.count }, replaying: replaying.count,
-        windowEvents: window.count, windowBytes: window.bytes)
+        live: live.values.reduce(partitioned.all.count) { $0 + $1.count },
+        replaying: replaying.count, windowEvents: window.count, windowBytes: window.bytes)
     }
   }
 
@@ -192,8 +202,16 @@ package final class WatchHub: @unchecked Sendable {
     guard let events = window.events(after: revision, prefix: watch.prefix) else { return false }
     watch.backlog = events
     backlogged.append(watch)
-    live[watch.prefix, default: [:]][ObjectIdentifier(watch)] = watch
+    if let partition = watch.partition {
+      partitioned.insert(watch, partition)
+    } else {
+      live[watch.prefix, default: [:]][ObjectIdentifier(watch)] = watch
+    }
     return true
+  }
+
+  private func deliveredRevision(of watch: Watch) -> Revision {
+    monitor.withLock { watch.isCaughtUp && !watch.isCancelled ? delivered : 0 }
   }
 
   private func remove(_ watch: Watch) {
@@ -203,6 +221,7 @@ package final class WatchHub: @unchecked Sendable {
       watch.backlog = []
       backlogged.removeAll { $0 === watch }
       replaying[id] = nil
+      if let partition = watch.partition { partitioned.remove(watch, partition) }
       live[watch.prefix]?[id] = nil
       if live[watch.prefix]?.isEmpty == true { live[watch.prefix] = nil }
     }
@@ -261,6 +280,7 @@ package final class WatchHub: @unchecked Sendable {
       return backlogs + route(events)
     }
     deliver(deliveries)
+    monitor.withLock { delivered = snapshot.revision }
   }
 
   private func replace(_ new: KeyspaceSnapshot) {
@@ -301,8 +321,10 @@ package final class WatchHub: @unchecked Sendable {
 
   private func endAll(_ error: StoreError, keepsServing: Bool, then change: () -> Void) {
     let watches = monitor.withLock {
-      let watches = live.values.flatMap(\.values) + replaying.values
+      let watches = live.values.flatMap(\.values) + partitioned.all + replaying.values
+      for watch in watches { watch.isCancelled = true }
       live = [:]
+      partitioned = PartitionedWatches()
       replaying = [:]
       backlogged = []
       if !keepsServing { stopped = error }
@@ -316,7 +338,7 @@ package final class WatchHub: @unchecked Sendable {
     defer { backlogged.removeAll() }
     return backlogged.map { watch in
       defer { watch.backlog = [] }
-      return Delivery(watch: watch, events: watch.backlog, upTo: revision)
+      return Delivery(watch: watch, events: watch.backlog, upTo: revision, isBacklog: true)
     }
   }
 
@@ -328,6 +350,7 @@ package final class WatchHub: @unchecked Sendable {
         deliveries.append(Delivery(watch: watch, events: matching, upTo: revision))
       }
     }
+    partitioned.route(events) { deliveries.append(Delivery(watch: $0, events: $1, upTo: revision)) }
     return deliveries
   }
 
@@ -336,6 +359,7 @@ package final class WatchHub: @unchecked Sendable {
       let isCancelled = monitor.withLock { delivery.watch.isCancelled }
       guard !isCancelled else { continue }
       delivery.watch.sink.receive(delivery.events, upTo: delivery.upTo)
+      if delivery.isBacklog { monitor.withLock { delivery.watch.isCaughtUp = true } }
     }
   }
 }
