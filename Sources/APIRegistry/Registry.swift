@@ -94,7 +94,13 @@ public final class Registry: Sendable {
 
   /// Commits. A transaction that is repeated keeps its request id, which makes the repetition harmless.
   package func commit(_ transaction: Transaction) async throws(APIStatus) -> TransactionResult {
-    try await patiently { () async throws(StoreError) in try await store.commit(transaction) }
+    let result = try await patiently { () async throws(StoreError) in
+      try await store.commit(transaction)
+    }
+    if case .conflict(let key, _) = result, key.hasPrefix(LeaderFence.prefix) {
+      throw LeaderFence.rejection
+    }
+    return result
   }
 
   /// Asks the store, and while it has no leader asks again.
@@ -120,7 +126,8 @@ public final class Registry: Sendable {
     subresource: String = ""
   ) -> Transaction {
     Transaction(
-      compares: compares, mutations: mutations,
+      // The fence comes first, so that its failure is the one reported.
+      compares: context.fence.map { [$0.compare] + compares } ?? compares, mutations: mutations,
       provenance: context.provenance(verb: verb, subresource: subresource),
       requestID: UInt64.random(in: 1...UInt64.max), timeMilliseconds: clock())
   }

@@ -18,6 +18,8 @@ public struct RequestContext: Sendable {
   public var cause: Revision
   /// The timer or runtime event that this call reacts to, in words; empty if there is none.
   public var reason: String = ""
+  /// The term of leadership that every transaction of this call is conditional on.
+  public var fence: LeaderFence?
   public var dryRun: Bool
   public var fieldValidation: FieldValidationMode
   /// Whether the caller has said so.

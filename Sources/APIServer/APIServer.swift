@@ -178,6 +178,14 @@ public final class APIServer: Sendable {
       reason: reason, onDenial: onDenial)
   }
 
+  /// Calls `changed`, which must not block, whenever a leader Lease changes hands.
+  package func observeLeaderChanges(_ changed: @escaping @Sendable () -> Void) -> ChangeSubscription
+  {
+    let subscription = ChangeSubscription(registry.store, prefixes: [LeaderFence.prefix])
+    subscription.begin(changed)
+    return subscription
+  }
+
   /// The token that a Secret is to hold for a service account.
   public func token(heldBy secret: JSONValue, for account: JSONValue) async throws(APIStatus)
     -> String

@@ -5,10 +5,10 @@ import KubernetesCore
 import Logging
 
 /// The `KubernetesClient` of reconcilers in the server's own process, on top of `InProcessAPI`.
-public struct InProcessClient: KubernetesClient {
+public struct InProcessClient: ReplicaClient {
   private typealias Target = InProcessAPI.Target
 
-  let api: InProcessAPI
+  private(set) var api: InProcessAPI
 
   /// - Parameters:
   ///   - user: The identity that RBAC authorizes and that the log records.
@@ -26,6 +26,16 @@ public struct InProcessClient: KubernetesClient {
       onDenial: { denials.record($0, of: $1) })
   }
 
+  /// Returns a client whose writes commit only during `term` of the Lease `lease`.
+  public func fenced(by term: LeaderTerm, of lease: String) -> InProcessClient {
+    var client = self
+    client.api.fencing = InProcessAPI.Fencing(
+      fence: { () async throws(APIStatus) -> LeaderFence in
+        LeaderFence(lease: lease, revision: try await term.fence())
+      }, onRejection: { term.end() })
+    return client
+  }
+
   public func get(_ resource: GroupVersionResource, namespace: String?, name: String)
     async throws -> JSONValue
   {
@@ -37,9 +47,16 @@ public struct InProcessClient: KubernetesClient {
   public func list(_ resource: GroupVersionResource, namespace: String?, options: ListOptions)
     async throws -> ObjectList
   {
+    try await list(resource, namespace: namespace, options: options) { $0 }
+  }
+
+  public func list(
+    _ resource: GroupVersionResource, namespace: String?, options: ListOptions,
+    transform: @Sendable (JSONValue) -> JSONValue
+  ) async throws -> ObjectList {
     let list = try await api.list(
       Target(resource, namespace: namespace), labelSelector: options.labelSelector,
-      fieldSelector: options.fieldSelector)
+      fieldSelector: options.fieldSelector, transform: transform)
     return ObjectList(items: list.items, resourceVersion: list.resourceVersion)
   }
 
@@ -47,9 +64,20 @@ public struct InProcessClient: KubernetesClient {
     _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
     options: ListOptions, receive: @escaping @Sendable ([WatchEvent]) -> Void
   ) async throws {
+    try await watch(
+      resource, namespace: namespace, after: resourceVersion, options: options, receive: receive,
+      progress: { _ in })
+  }
+
+  public func watch(
+    _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
+    options: ListOptions, receive: @escaping @Sendable ([WatchEvent]) -> Void,
+    progress: @escaping @Sendable (UInt64) -> Void
+  ) async throws {
     try await api.watch(
       Target(resource, namespace: namespace), after: resourceVersion,
-      labelSelector: options.labelSelector, fieldSelector: options.fieldSelector
+      labelSelector: options.labelSelector, fieldSelector: options.fieldSelector,
+      progress: progress
     ) { changes in
       receive(
         changes.compactMap { change in

@@ -8,8 +8,13 @@ import Logging
 import Scheduler
 
 /// The controllers and the scheduler of one server. Each of the two works on one server at a
-/// time: on the one that holds its Lease in kube-system.
+/// time: on the one that holds its Lease in kube-system. On the others it is a warm standby.
 public struct Reconcilers: Sendable {
+  private typealias Component = @Sendable (LeaderTerm) async throws -> Void
+
+  private static let controllerManager: String = "kube-controller-manager"
+  private static let scheduler: String = "kube-scheduler"
+
   var api: APIServer
   /// Distinguishes servers in the Leases.
   var identity: String
@@ -25,6 +30,8 @@ public struct Reconcilers: Sendable {
   /// The range from which nodes get their pod ranges; nil if each node brings its own.
   var podRange: IPRange?
   var logger: Logger
+  /// Nil if the server has no Raft peers; a dead holder's Lease must then expire.
+  var deaths: ServerDeaths?
 
   public init(
     api: APIServer, identity: String, rootCertificate: String,
@@ -45,51 +52,56 @@ public struct Reconcilers: Sendable {
 
   /// Runs until cancelled. A reconciler that fails is started again after a moment.
   public func run() async {
+    let cache = InformerCache()
+    var components: [(elector: LeaderElector, run: Component)] = []
+    if !controllers.isEmpty {
+      components.append((elector(Self.controllerManager), { try await runControllers($0, cache) }))
+    }
+    if runsScheduler {
+      components.append((elector(Self.scheduler), { try await runScheduler($0, cache) }))
+    }
+    guard !components.isEmpty else { return }
+    let electors = components.map(\.elector)
+    let changes = api.observeLeaderChanges { for elector in electors { elector.wake() } }
+    defer { changes.stop() }
+    deaths?.observe { identity in
+      for elector in electors { elector.reportDeath(of: identity) }
+    }
     await withTaskGroup(of: Void.self) { group in
-      if !controllers.isEmpty {
-        group.addTask { await runControllers() }
-      }
-      guard runsScheduler else { return }
-      group.addTask {
-        await lead("kube-scheduler") {
-          try await Scheduler(
-            client: client(user: "system:kube-scheduler", agent: "kube-scheduler"),
-            options: .init(identity: identity)
-          ).run()
-        }
-      }
+      group.addTask { await cache.run() }
+      for component in components { group.addTask { await component.elector.run(component.run) } }
     }
   }
 
-  private func runControllers() async {
-    await lead("kube-controller-manager") {
-      try await ControllerManager(
-        clients: { client(user: $0, agent: "kube-controller-manager") },
-        options: .init(
-          rootCertificate: rootCertificate, clientAuthority: clientAuthority,
-          secretTokens: { try await api.token(heldBy: $0, for: $1) },
-          policyTypeChecker: { PolicyTypeCheck(definitions: $1).result(of: $0) },
-          nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers,
-          podRange: podRange, servesLoadBalancers: servesLoadBalancers)
-      ).run()
-    }
+  private func runControllers(_ term: LeaderTerm, _ cache: InformerCache) async throws {
+    let lease = Self.controllerManager
+    try await ControllerManager(
+      clients: { client(user: $0, agent: lease).fenced(by: term, of: lease) },
+      options: .init(
+        rootCertificate: rootCertificate, clientAuthority: clientAuthority,
+        secretTokens: { try await api.token(heldBy: $0, for: $1) },
+        policyTypeChecker: { PolicyTypeCheck(definitions: $1).result(of: $0) },
+        nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers,
+        podRange: podRange, servesLoadBalancers: servesLoadBalancers)
+    ).run(informers: SharedInformers(client: client(of: lease), cache: cache, term: term))
   }
 
-  private func client(user: String, agent: String) -> any KubernetesClient {
+  private func runScheduler(_ term: LeaderTerm, _ cache: InformerCache) async throws {
+    let client = client(of: Self.scheduler)
+    try await Scheduler(
+      client: client.fenced(by: term, of: Self.scheduler), options: .init(identity: identity)
+    ).run(informers: SharedInformers(client: client, cache: cache, term: term))
+  }
+
+  private func client(user: String, agent: String) -> InProcessClient {
     InProcessClient(api: api, user: user, agent: agent, logger: logger)
   }
 
-  private func lead(_ name: String, body: @escaping @Sendable () async throws -> Void) async {
-    let elector = LeaderElector(
-      client: client(user: "system:\(name)", agent: name), name: name, identity: identity)
-    while !Task.isCancelled {
-      do {
-        try await elector.run(lead: body)
-      } catch {
-        if Task.isCancelled { return }
-        logger.error("\(name) exited: \(error); restarting it")
-        try? await Task.sleep(for: .seconds(1))
-      }
-    }
+  private func client(of component: String) -> InProcessClient {
+    client(user: "system:\(component)", agent: component)
+  }
+
+  private func elector(_ lease: String) -> LeaderElector {
+    LeaderElector(client: client(of: lease), name: lease, identity: identity)
   }
 }

@@ -52,6 +52,8 @@ public struct Server: Sendable {
     let (removals, removal) = AsyncStream.makeStream(
       of: Void.self, bufferingPolicy: .bufferingNewest(1))
     replicaConfiguration.onLeaving = { removal.yield() }
+    let deaths = ServerDeaths()
+    replicaConfiguration.onPeerDeath = { deaths.report(server: $0) }
     let apiConfiguration = try apiConfiguration(keys: keys)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
     let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
@@ -65,13 +67,14 @@ public struct Server: Sendable {
       await api.waitUntilReady()
       guard !Task.isCancelled else { return }
       ProgramPages.giveBack()
-      await Reconcilers(
-        api: api, identity: "server-\(id)", rootCertificate: rootCertificate,
+      var reconcilers = Reconcilers(
+        api: api, identity: ServerDeaths.identity(ofServer: id), rootCertificate: rootCertificate,
         clientAuthority: authorityKey.map {
           .init(certificatePEM: rootCertificate, keyPEM: $0)
         }, settings: settings, podRange: configuration.host == nil ? nil : configuration.podRange,
-        logger: logger
-      ).run()
+        logger: logger)
+      reconcilers.deaths = deaths
+      await reconcilers.run()
     }
     logger.info(
       "serving",

@@ -166,9 +166,10 @@ public struct ControllerManager: Sendable {
   }
 
   /// Runs until the task is cancelled.
-  public func run() async throws {
-    let shared = clients("system:kube-controller-manager")
-    let informers = SharedInformers(client: shared)
+  ///
+  /// - Parameter shared: Informers with a `LeaderTerm`. Until it leads, only their handlers run.
+  public func run(informers shared: SharedInformers? = nil) async throws {
+    let informers = shared ?? SharedInformers(client: clients("system:kube-controller-manager"))
     var runs: [@Sendable () async -> Void] = []
     for entry in Self.registry where options.controllers?.contains(entry.name) ?? true {
       let client = clients("system:serviceaccount:kube-system:\(entry.user)")
@@ -177,13 +178,18 @@ public struct ControllerManager: Sendable {
       let context = ControllerContext(
         name: entry.name, client: client, informers: informers, recorder: recorder,
         options: options)
-      runs.append(entry.make(context))
-      runs.append { await recorder.run() }
+      runs.append(StandbyQueues.creating { entry.make(context) })
+      runs.append {
+        // The previous leader has reported what this server saw on standby.
+        recorder.discard(olderThanSeconds: 2)
+        await recorder.run()
+      }
     }
+    informers.boundStandbyState()
     let all = runs
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { await informers.run() }
-      try await informers.waitForSync()
+      try await informers.waitForLeadership()
       for run in all { group.addTask { await run() } }
       try await group.waitForAll()
     }

@@ -108,6 +108,9 @@ public struct ReplicaConfiguration: Sendable {
   /// Called on a thread of the replica when its log says that it is removed from the cluster, which may be
   /// long past where it is catching up: `Replica.isLeaving` tells.
   public var onLeaving: (@Sendable () -> Void)?
+  /// Called on the peers' event loop when a peer's process appears to have died: its connection
+  /// closed, and a new one failed at once. A partition or a paused process times out instead.
+  public var onPeerDeath: (@Sendable (ReplicaID) -> Void)?
   /// Called once, on a thread of the replica, when it can't go on, e.g. after a failed sync; the
   /// process should exit non-zero.
   public var onFatal: (@Sendable (String) -> Void)?

@@ -38,16 +38,18 @@ public struct Scheduler: Sendable {
   static var now: Int64 { MonotonicClock.nowNanoseconds / 1_000_000 }
 
   /// Runs until the task is cancelled.
-  public func run() async throws {
+  ///
+  /// - Parameter shared: Informers with a `LeaderTerm`. Until it leads, only their handlers run.
+  public func run(informers shared: SharedInformers? = nil) async throws {
     let state = NIOLockedValueBox(SchedulerState())
     // One key, so that waking twice before a look is one look.
     let wake = WorkQueue<Bool>()
-    let informers = SharedInformers(client: client)
+    let informers = shared ?? SharedInformers(client: client)
     follow(informers, state, wake)
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { await informers.run() }
       group.addTask { await recorder.run() }
-      try await informers.waitForSync()
+      try await informers.waitForLeadership()
       group.addTask { await decide(state, wake) }
       try await group.waitForAll()
     }

@@ -81,11 +81,14 @@ import Testing
 
   @Test(.timeLimit(.minutes(1))) func whoHasGotAnotherOwnerStays() async throws {
     let client = Client()
+    let informers = SharedInformers(client: client)
     let collect = GarbageCollector.make(
       ControllerContext(
-        name: "garbagecollector", client: client, informers: SharedInformers(client: client),
+        name: "garbagecollector", client: client, informers: informers,
         recorder: EventRecorder(client: client, component: "test"),
         options: ControllerManager.Options()))
+    let following = Task { await informers.run() }
+    defer { following.cancel() }
     let running = Task { await collect() }
     var patches = client.patches.makeAsyncIterator()
     let owners = await patches.next()?.at("metadata", "ownerReferences")?.arrayValue

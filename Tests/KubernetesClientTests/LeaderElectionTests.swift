@@ -1,3 +1,4 @@
+import JSONDocument
 import Testing
 
 @testable import KubernetesClient
@@ -39,18 +40,42 @@ import Testing
     #expect(election.read(long, now: 11 * Self.second) == .wait)
   }
 
-  @Test func leadingEndsBeforeAnotherMayStart() {
+  @Test func onlyTheHeldTermIsRenewed() {
     var election = LeaderElection(identity: "me", leaseDurationNanoseconds: 3 * Self.second)
-    let mine = LeaseRecord(holder: "me", leaseDurationSeconds: 3, renewTime: "a")
-    #expect(!election.leads(now: 0))
+    var mine = LeaseRecord(holder: "me", leaseDurationSeconds: 3, acquireTime: "a")
+    #expect(election.read(mine, now: 0) == .acquire(mine), "a restart begins a new term")
     election.wrote(mine, began: 0)
-    #expect(election.leads(now: 2 * Self.second - 1))
-    #expect(!election.leads(now: 2 * Self.second))
     #expect(election.read(mine, now: 2 * Self.second) == .renew(mine))
-    election.wrote(mine, began: 2 * Self.second)
-    #expect(election.leads(now: 3 * Self.second))
+    #expect(election.validityNanoseconds == 2 * Self.second)
+    mine.acquireTime = "b"
+    #expect(election.read(mine, now: 2 * Self.second) == .wait, "a namesake has taken over")
     election.lost()
-    #expect(!election.leads(now: 3 * Self.second))
+    #expect(election.read(mine, now: 3 * Self.second) == .wait)
+    #expect(election.read(mine, now: 5 * Self.second) == .acquire(mine))
+  }
+
+  @Test(arguments: [
+    (fencedAt: "t1", dead: "other", age: 0, isTaken: true),
+    (fencedAt: "t0", dead: "other", age: 0, isTaken: false),
+    (fencedAt: "t1", dead: "third", age: 0, isTaken: false),
+    (fencedAt: "t1", dead: "other", age: 2, isTaken: false),
+  ])
+  func aDeadHolderIsReplacedAtOnceOnlyIfFenced(
+    fencedAt: String, dead: String, age: Int, isTaken: Bool
+  ) {
+    var election = LeaderElection(identity: "me", leaseDurationNanoseconds: 3 * Self.second)
+    let record = LeaseRecord(lease: [
+      "metadata": ["annotations": [LeaseRecord.fencedAnnotation: .string(fencedAt)]],
+      "spec": other.spec,
+    ])
+    let action = election.read(record, now: Int64(age) * Self.second, deaths: [dead: 0])
+    #expect(action == (isTaken ? .acquire(record) : .wait))
+  }
+
+  @Test func aSlowReadDoesNotCountTowardExpiry() {
+    var election = LeaderElection(identity: "me", leaseDurationNanoseconds: 3 * Self.second)
+    #expect(election.read(other, now: 5 * Self.second, requestedAt: 0) == .wait)
+    #expect(election.read(other, now: 9 * Self.second, requestedAt: 6 * Self.second) == .wait)
   }
 
   @Test func waitingForATaskHasAnEnd() async {

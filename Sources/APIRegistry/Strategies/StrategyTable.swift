@@ -53,10 +53,7 @@ enum StrategyTable {
     "poddisruptionbudgets.policy": BasicStrategy([.tracksGeneration, .requiresResourceVersion]),
 
     "events.events.k8s.io": EventStrategy(),
-    "leases.coordination.k8s.io": BasicStrategy(
-      [.createsOnUpdate, .requiresResourceVersion],
-      // KEP-4355, coordinated leader election.
-      disabledFields: [["spec", "strategy"], ["spec", "preferredHolder"]]),
+    "leases.coordination.k8s.io": LeaseStrategy(),
     "priorityclasses.scheduling.k8s.io": PriorityClassStrategy(),
     "podgroups.scheduling.k8s.io": BasicStrategy(
       .tracksGeneration,

@@ -141,8 +141,10 @@ extension Registry {
   ///   - takesEvents: deliver `events` where nothing is selected.
   ///   - isPaced: deliver together with the loop's other watches, up to 4 ms later. The watch is
   ///     woken only for its partition, and reports other progress in `deliverProgress`.
+  ///   - skip: Called on the apply thread in place of a delivery without events.
   package func watch(
     from start: WatchStart, loop: any EventLoop, takesEvents: Bool = false, isPaced: Bool = false,
+    skip: (@Sendable (Revision) -> Void)? = nil,
     receive: @escaping @Sendable (WatchDelivery) -> Void
   ) throws(APIStatus) -> Watch {
     let shared = events
@@ -151,7 +153,7 @@ extension Registry {
     let isRejected = LockedValue(false)
     let pump = WatchPump(
       loop: loop, pacer: isPaced ? pacers.pacer(of: loop) : nil,
-      partition: isPaced ? start.partition(in: prefix(start.info, namespace: nil)) : nil
+      partition: isPaced ? start.partition(in: prefix(start.info, namespace: nil)) : nil, skip: skip
     ) { delivery in
       switch delivery {
       case .events(var events, let upTo):
@@ -199,7 +201,8 @@ extension Registry {
   /// - Throws: 410 where the revision is no longer kept.
   package func watch(
     _ info: ResourceInfo, namespace: String?, name: String?, request: WatchRequest,
-    loop: any EventLoop, receive: @escaping @Sendable (WatchDelivery) -> Void
+    loop: any EventLoop, skip: (@Sendable (Revision) -> Void)? = nil,
+    receive: @escaping @Sendable (WatchDelivery) -> Void
   ) async throws(APIStatus) -> Watch {
     let start = try await watchStart(info, namespace: namespace, name: name, request: request)
     let first = try start.objects(from: start.prefix, limit: .max).objects.map {
@@ -209,7 +212,7 @@ extension Registry {
       if !first.isEmpty { receive(.changes(first, upTo: start.after)) }
       if request.sendInitialEvents == true { receive(.initialEventsEnd(start.after)) }
     }
-    return try watch(from: start, loop: loop, receive: receive)
+    return try watch(from: start, loop: loop, skip: first.isEmpty ? skip : nil, receive: receive)
   }
 
   private static func failure(_ error: StoreError) -> APIStatus {

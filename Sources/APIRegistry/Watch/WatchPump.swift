@@ -17,6 +17,8 @@ final class WatchPump: WatchSink {
     var upTo: Revision = 0
     var end: Delivery?
     var isScheduled = false
+    /// Whether `deliver` is running; maintained only with `skip`.
+    var isDelivering = false
     var isCancelled = false
     var handle: (any WatchHandle)?
   }
@@ -30,13 +32,17 @@ final class WatchPump: WatchSink {
   /// Says when to deliver; nil: at once.
   private let pacer: WatchPacer?
   private let deliver: @Sendable (Delivery) -> Void
+  private let skip: (@Sendable (Revision) -> Void)?
 
-  /// - Parameter deliver: called on `loop`, one delivery at a time.
+  /// - Parameters:
+  ///   - skip: Called on the apply thread in place of an empty delivery, if no other is pending.
+  ///   - deliver: called on `loop`, one delivery at a time.
   init(
     loop: any EventLoop, pacer: WatchPacer? = nil, partition: WatchPartition? = nil,
-    deliver: @escaping @Sendable (Delivery) -> Void
+    skip: (@Sendable (Revision) -> Void)? = nil, deliver: @escaping @Sendable (Delivery) -> Void
   ) {
     self.partition = partition
+    self.skip = skip
     self.loop = loop
     self.pacer = pacer
     self.deliver = deliver
@@ -62,6 +68,11 @@ final class WatchPump: WatchSink {
   }
 
   func receive(_ events: [Event], upTo revision: Revision) {
+    if let skip, events.isEmpty,
+      state.withLock({ !$0.isScheduled && !$0.isDelivering && !$0.isCancelled && $0.end == nil })
+    {
+      return skip(revision)
+    }
     enqueue { state in
       if state.events.count + events.count > Self.maximumQueuedEvents {
         state.end = .overflow
@@ -101,11 +112,13 @@ final class WatchPump: WatchSink {
     let (events, upTo, end) = state.withLock { state in
       state.isScheduled = false
       if state.isCancelled { return ([Event](), Revision(0), Delivery?.none) }
+      state.isDelivering = skip != nil
       let events = state.events
       state.events = []
       return (events, state.upTo, state.end)
     }
     if upTo > 0 { deliver(.events(events, upTo: upTo)) }
+    if skip != nil { state.withLock { $0.isDelivering = false } }
     if let end {
       deliver(end)
       cancel()

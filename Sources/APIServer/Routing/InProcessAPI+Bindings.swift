@@ -16,6 +16,10 @@ extension InProcessAPI {
       context = request.context
     }
     guard let context else { return }
-    try await registry.bindAtomically(bindings, namespace: namespace, context: context)
+    do throws(APIStatus) {
+      try await registry.bindAtomically(bindings, namespace: namespace, context: context)
+    } catch {
+      throw reported(error)
+    }
   }
 }

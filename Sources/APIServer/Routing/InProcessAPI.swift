@@ -31,6 +31,23 @@ public struct InProcessAPI: Sendable {
   /// Receives each denial by the filter chain, with the request's verb and resource.
   public typealias DenialHandler = @Sendable (_ denial: APIStatus, _ request: String) -> Void
 
+  /// The leadership under which a component writes.
+  public struct Fencing: Sendable {
+    var fence: @Sendable () async throws(APIStatus) -> LeaderFence
+    var onRejection: @Sendable () -> Void
+
+    /// - Parameters:
+    ///   - fence: Returns the fence for a write, or throws if the component does not lead.
+    ///   - onRejection: Called when the store has rejected that fence.
+    public init(
+      fence: @escaping @Sendable () async throws(APIStatus) -> LeaderFence,
+      onRejection: @escaping @Sendable () -> Void
+    ) {
+      self.fence = fence
+      self.onRejection = onRejection
+    }
+  }
+
   enum Destination {
     case local(ResourceEndpoint, ResourceRequest)
     case aggregated(AggregatedService)
@@ -48,6 +65,8 @@ public struct InProcessAPI: Sendable {
   /// Returns the timer or runtime event that the current write reacts to, in words.
   let reason: @Sendable () -> String
   let onDenial: DenialHandler
+  /// Fences every write; nil for a component that runs on all servers.
+  public var fencing: Fencing?
 
   public func get(_ target: Target) async throws(APIStatus) -> JSONValue {
     try await perform("get", .get(resourceVersion: ""), target)
@@ -72,29 +91,38 @@ public struct InProcessAPI: Sendable {
     _ = try await perform("delete", .delete(options), target)
   }
 
-  public func list(_ target: Target, labelSelector: String, fieldSelector: String) async throws
-    -> (items: [JSONValue], resourceVersion: String)
-  {
+  /// - Parameter transform: Applied to each object as it is parsed.
+  public func list(
+    _ target: Target, labelSelector: String, fieldSelector: String,
+    transform: @Sendable (JSONValue) -> JSONValue = { $0 }
+  ) async throws -> (items: [JSONValue], resourceVersion: String) {
     switch try await route("list", target) {
     case .aggregated(let api):
       let query = [("labelSelector", labelSelector), ("fieldSelector", fieldSelector)]
       let list = try await dispatcher.handlers.aggregation.send(
         .GET, target.path(query: query), to: api, as: user)
-      return (list["items"]?.arrayValue ?? [], list.meta.resourceVersion)
+      return ((list["items"]?.arrayValue ?? []).map(transform), list.meta.resourceVersion)
     case .local(let endpoint, let request):
       let selection = try Self.selection(labelSelector, fieldSelector, request.resource)
       let result = try await dispatcher.handlers.resources.perform(
         .list(selection), endpoint, request)
       guard case .list(let list) = result else { throw APIStatus.methodNotAllowed }
-      return (try list.objects.map { try $0.value() }, String(list.revision))
+      var items: [JSONValue] = []
+      for object in list.objects {
+        items.append(transform(try object.value()))
+        if items.count.isMultiple(of: 256) { await Task.yield() }
+      }
+      return (items, String(list.revision))
     }
   }
 
   /// Watches until the task is cancelled, and calls `receive` with each batch in order.
   ///
+  /// - Parameter progress: Called with each store revision through which `receive` has returned.
   /// - Throws: The reason why the watch ended; 410 if the caller must relist.
   public func watch(
     _ target: Target, after resourceVersion: String, labelSelector: String, fieldSelector: String,
+    progress: @escaping @Sendable (Revision) -> Void = { _ in },
     receive: @escaping @Sendable ([ObjectChange]) -> Void
   ) async throws {
     guard case .local(_, let request) = try await route("watch", target) else {
@@ -105,7 +133,7 @@ public struct InProcessAPI: Sendable {
     selection.resourceVersion = resourceVersion
     try await registry.watch(
       request.resource, namespace: target.namespace, request: WatchRequest(selection: selection),
-      receive: receive)
+      progress: progress, receive: receive)
   }
 
   /// Gets the JSON document at any path, such as discovery or metrics.
@@ -154,12 +182,18 @@ public struct InProcessAPI: Sendable {
     async throws(APIStatus) -> Destination
   {
     let filtered = try await filter(target.info(verb: verb))
+    let isRead = verb == "get" || verb == "list" || verb == "watch"
+    var fence: LeaderFence?
+    if !isRead, let fencing { fence = try await fencing.fence() }
     switch try dispatcher.routes.route(for: filtered.info) {
-    case .aggregated(let api): return .aggregated(api)
+    case .aggregated(let api):
+      if let fence { try await registry.check(fence) }
+      return .aggregated(api)
     case .resource(let resource):
       var context = RequestContext(
         user: filtered.user, agent: agent, cause: cause(), fieldManager: fieldManager)
       context.reason = reason()
+      context.fence = fence
       return .local(
         try ResourceEndpoint(filtered.info, of: resource),
         ResourceRequest(
@@ -172,6 +206,22 @@ public struct InProcessAPI: Sendable {
   /// - Returns: The resulting object; null for a deletion.
   private func perform(
     _ verb: String, _ operation: ResourceOperation, _ target: Target, fieldManager: String = ""
+  ) async throws(APIStatus) -> JSONValue {
+    do throws(APIStatus) {
+      return try await dispatch(verb, operation, target, fieldManager: fieldManager)
+    } catch {
+      throw reported(error)
+    }
+  }
+
+  /// Reports a fenced write to the component, and returns the error unchanged.
+  func reported(_ error: APIStatus) -> APIStatus {
+    if error.message == LeaderFence.rejection.message { fencing?.onRejection() }
+    return error
+  }
+
+  private func dispatch(
+    _ verb: String, _ operation: ResourceOperation, _ target: Target, fieldManager: String
   ) async throws(APIStatus) -> JSONValue {
     switch try await route(verb, target, fieldManager: fieldManager) {
     case .aggregated(let api):

@@ -25,19 +25,14 @@ struct ClusterInfoSigner: Sendable {
     let key = ObjectKey(namespace: ClusterInfo.namespace, name: ClusterInfo.name)
     for informer in [information, tokens] {
       informer.addHandler { delta in queue.add(key, cause: delta.revision) }
+      context.informers.include(informer)
     }
   }
 
   private func run() async {
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { await information.run() }
-      group.addTask { await tokens.run() }
-      group.addTask {
-        // With half of the tokens the signatures of the others would go.
-        guard (try? await tokens.waitForSync()) != nil else { return }
-        await context.run(queue, workers: 1, reconcile: reconcile)
-      }
-    }
+    // With half of the tokens the signatures of the others would go.
+    guard (try? await tokens.waitForSync()) != nil else { return }
+    await context.run(queue, workers: 1, reconcile: reconcile)
   }
 
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {

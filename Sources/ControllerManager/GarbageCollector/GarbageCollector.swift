@@ -39,8 +39,12 @@ struct GarbageCollector: Sendable {
   private init(_ context: ControllerContext) {
     self.context = context
     let (graph, queue) = (graph, queue)
-    informers = Self.resources.map {
-      Self.informer(of: $0.gvr, context, graph: graph, queue: queue)
+    informers = Self.resources.map { resource in
+      let shared = context.informers.existing(resource.gvr)
+      let informer = shared ?? Self.metadataInformer(of: resource.gvr, context)
+      if shared == nil { context.informers.include(informer) }
+      Self.follow(informer, graph: graph, queue: queue)
+      return informer
     }
     let lostNodes = lostNodes
     informers.first { $0.resource == .nodes }?.addHandler { delta in
@@ -56,12 +60,11 @@ struct GarbageCollector: Sendable {
     continuation.yield()
   }
 
-  private static func informer(
-    of resource: GroupVersionResource, _ context: ControllerContext,
-    graph: NIOLockedValueBox<OwnershipGraph>, queue: WorkQueue<String>
+  private static func metadataInformer(
+    of resource: GroupVersionResource, _ context: ControllerContext
   ) -> Informer {
     // Metadata only: the graph needs no more.
-    let informer = Informer(client: context.client, resource: resource) { object in
+    Informer(client: context.client, resource: resource) { object in
       var metadata: JSONValue = [:]
       for key in [
         "namespace", "name", "uid", "resourceVersion", "ownerReferences", "finalizers",
@@ -71,6 +74,12 @@ struct GarbageCollector: Sendable {
       }
       return ["metadata": metadata]
     }
+  }
+
+  private static func follow(
+    _ informer: Informer, graph: NIOLockedValueBox<OwnershipGraph>, queue: WorkQueue<String>
+  ) {
+    let resource = informer.resource
     informer.addHandler { delta in
       let affected = graph.withLockedValue { graph in
         guard let new = delta.new else { return graph.remove(delta.object.meta.uid) }
@@ -78,7 +87,6 @@ struct GarbageCollector: Sendable {
       }
       for uid in affected { queue.add(uid, cause: delta.revision) }
     }
-    return informer
   }
 
   /// Follows the objects of definitions and of other servers as long as they are served.
@@ -95,7 +103,8 @@ struct GarbageCollector: Sendable {
         }
       }
       for resource in present where followed[resource] == nil {
-        let informer = Self.informer(of: resource, context, graph: graph, queue: queue)
+        let informer = Self.metadataInformer(of: resource, context)
+        Self.follow(informer, graph: graph, queue: queue)
         followed[resource] = Task { await informer.run() }
       }
       for (resource, task) in followed where !present.contains(resource) {
@@ -117,7 +126,6 @@ struct GarbageCollector: Sendable {
 
   private func run() async {
     await withTaskGroup(of: Void.self) { group in
-      for informer in informers { group.addTask { await informer.run() } }
       group.addTask { await followServed() }
       group.addTask { await lookForServed() }
       group.addTask {

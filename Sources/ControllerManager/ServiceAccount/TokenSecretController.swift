@@ -70,6 +70,7 @@ struct TokenSecretController: Sendable {
       client: context.client, resource: .secrets,
       options: ListOptions(fieldSelector: "type=\(TokenSecret.type)"))
     self.secrets = secrets
+    context.informers.include(secrets)
     let queue = queue
     secrets.addHandler { delta in
       if delta.new != nil { queue.add(delta.key, cause: delta.revision) }
@@ -86,10 +87,8 @@ struct TokenSecretController: Sendable {
   }
 
   private func run() async {
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { await secrets.run() }
-      group.addTask { await context.run(queue, workers: 1, reconcile: reconcile) }
-    }
+    guard (try? await secrets.waitForSync()) != nil else { return }
+    await context.run(queue, workers: 1, reconcile: reconcile)
   }
 
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {

@@ -30,6 +30,9 @@ final class PeerLink: @unchecked Sendable {
   private let dialer: PeerDialer
   private let logger: Logger
   private let changed: @Sendable (ReplicaID, _ isConnected: Bool) -> Void
+  private let died: (@Sendable (ReplicaID) -> Void)?
+  /// When the last connection closed, until the next attempt to connect has ended.
+  private var lostAt: NIODeadline?
   private var state = State.idle
   private var host: String
   private var port: Int
@@ -39,8 +42,10 @@ final class PeerLink: @unchecked Sendable {
 
   init(
     peer: ReplicaConfiguration.Peer, eventLoop: any EventLoop, dialer: PeerDialer, logger: Logger,
+    died: (@Sendable (ReplicaID) -> Void)? = nil,
     changed: @escaping @Sendable (ReplicaID, _ isConnected: Bool) -> Void
   ) {
+    self.died = died
     self.peer = peer.id
     host = peer.host
     port = peer.port
@@ -96,6 +101,7 @@ final class PeerLink: @unchecked Sendable {
       return
     }
     state = .ready(channel)
+    lostAt = nil
     delayMilliseconds = Self.firstDelayMilliseconds
     logger.info("connected to a peer", metadata: ["peer": "\(peer)"])
     changed(peer, true)
@@ -105,6 +111,7 @@ final class PeerLink: @unchecked Sendable {
       self.logger.info("lost the connection to a peer", metadata: ["peer": "\(self.peer)"])
       self.backlog = []
       self.backlogBytes = 0
+      self.lostAt = .now()
       self.changed(self.peer, false)
       self.retry()
     }
@@ -119,7 +126,9 @@ final class PeerLink: @unchecked Sendable {
       delayMilliseconds = Self.refusedDelayMilliseconds
     } else {
       logger.debug("cannot reach a peer", metadata: ["peer": "\(peer)", "error": "\(error)"])
+      if let lostAt, NIODeadline.now() - lostAt < .seconds(1) { died?(peer) }
     }
+    lostAt = nil
     retry()
   }
 

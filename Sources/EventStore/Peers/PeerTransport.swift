@@ -55,8 +55,10 @@ final class PeerTransport: @unchecked Sendable {
   }
 
   private func makeLink(_ peer: ReplicaConfiguration.Peer) -> PeerLink {
-    PeerLink(peer: peer, eventLoop: eventLoop, dialer: dialer, logger: logger) {
-      [connections, report] peer, isConnected in
+    PeerLink(
+      peer: peer, eventLoop: eventLoop, dialer: dialer, logger: logger,
+      died: configuration.onPeerDeath
+    ) { [connections, report] peer, isConnected in
       connections.set(peer, isConnected)
       if !isConnected { report(.connectionLost(peer)) }
     }

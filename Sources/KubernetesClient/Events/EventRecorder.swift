@@ -68,6 +68,15 @@ public final class EventRecorder: Sendable {
     waiter?.resume()
   }
 
+  /// Drops the events that were recorded more than `seconds` ago, e.g. on standby.
+  public func discard(olderThanSeconds seconds: Int64) {
+    let oldest = WallClock.now.seconds - seconds
+    state.withLockedValue { state in
+      state.pending.removeAll { $0.time.seconds < oldest }
+      state.dropped = 0
+    }
+  }
+
   /// Writes what is recorded until the task is cancelled. Once at a time.
   public func run() async {
     while !Task.isCancelled {

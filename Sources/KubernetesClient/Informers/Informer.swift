@@ -16,11 +16,23 @@ public final class Informer: Sendable {
     var store = ObjectStore()
     var handlers: [Handler] = []
     var hasStarted = false
-    var isSynced = false
     var version: String?
-    var waiters: [UInt64: CheckedContinuation<Void, any Error>] = [:]
-    var nextWaiter: UInt64 = 0
+    /// The informers that mirror this one.
+    var mirrors: [Informer] = []
+    /// A mirror's last change per key while it replays its source's objects; nil at other times.
+    var deferred: [ObjectKey: InformerDelta]?
   }
+
+  private struct Progress: Sendable {
+    var isSynced: Bool = false
+    /// The store revision through which the handlers have run. A mirror uses that of its source.
+    var observed: UInt64 = 0
+    /// The revision that `waitForSync` waits for.
+    var required: UInt64 = 0
+  }
+
+  /// How many objects of a list are handled before other tasks get the thread.
+  private static let chunkSize: Int = 256
 
   public let resource: GroupVersionResource
   private let client: any KubernetesClient
@@ -29,6 +41,8 @@ public final class Informer: Sendable {
   private let transform: @Sendable (JSONValue) -> JSONValue
   private let logger: Logger
   private let state = NIOLockedValueBox(State())
+  private let progress: AwaitableState<Progress> = AwaitableState(Progress())
+  private let source: Informer?
 
   /// `transform` changes objects before they are kept; by default `metadata.managedFields` is
   /// dropped, which no reconciler reads and which is a third of an object.
@@ -43,6 +57,18 @@ public final class Informer: Sendable {
     self.options = options
     self.transform = transform
     logger = Logger(label: "taffrail.informer")
+    source = nil
+  }
+
+  /// Creates a mirror: it has its own handlers and indexes, and shares the objects of `source`.
+  init(mirroring source: Informer) {
+    client = source.client
+    resource = source.resource
+    namespace = source.namespace
+    options = source.options
+    transform = source.transform
+    logger = source.logger
+    self.source = source
   }
 
   public static let withoutManagedFields: @Sendable (JSONValue) -> JSONValue = { object in
@@ -87,29 +113,31 @@ public final class Informer: Sendable {
     }
   }
 
-  public var isSynced: Bool { state.withLockedValue { $0.isSynced } }
+  public var isSynced: Bool { progress.value.isSynced }
 
-  /// Returns once the first list was kept and handled. Throws when the task is cancelled.
-  public func waitForSync() async throws {
-    let id = state.withLockedValue { state in
-      state.nextWaiter += 1
-      return state.nextWaiter
-    }
-    try await withTaskCancellationHandler {
-      try await withCheckedThrowingContinuation { continuation in
-        let outcome: Result<Void, any Error>? = state.withLockedValue { state in
-          if state.isSynced { return .success(()) }
-          if Task.isCancelled { return .failure(CancellationError()) }
-          state.waiters[id] = continuation
-          return nil
-        }
-        if let outcome { continuation.resume(with: outcome) }
-      }
-    } onCancel: {
-      state.withLockedValue { $0.waiters.removeValue(forKey: id) }?
-        .resume(throwing: CancellationError())
-    }
+  /// The store revision through which the handlers have run; 0 before the first list.
+  ///
+  /// With a `ReplicaClient` every write to any resource advances it, otherwise only a list.
+  public var observedRevision: UInt64 {
+    let own = progress.value
+    return own.isSynced ? source?.observedRevision ?? own.observed : 0
   }
+
+  /// Returns once the first list was kept and handled and, after a takeover, every write of the
+  /// previous leader. Throws when the task is cancelled.
+  public func waitForSync() async throws { try await wait(for: progress.value.required) }
+
+  /// Returns once `observedRevision` has reached `revision`. Throws when the task is cancelled.
+  public func wait(for revision: UInt64) async throws {
+    let own = source == nil ? revision : 0
+    guard await progress.wait(until: { $0.isSynced && $0.observed >= own }) != nil else {
+      throw CancellationError()
+    }
+    try await source?.wait(for: revision)
+  }
+
+  /// Makes later calls of `waitForSync` also wait for `revision`.
+  func require(revision: UInt64) { progress.update { $0.required = revision } }
 
   /// Follows the resource until the task is cancelled. Once only.
   public func run() async {
@@ -117,6 +145,7 @@ public final class Informer: Sendable {
       precondition(!state.hasStarted, "an informer runs once")
       state.hasStarted = true
     }
+    if let source { return await mirror(source) }
     // The first tries come fast: after a server's death the next one answers within moments.
     var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 5_000)
     while !Task.isCancelled {
@@ -142,36 +171,49 @@ public final class Informer: Sendable {
   private func follow() async throws {
     if state.withLockedValue({ $0.version == nil }) { try await relist() }
     guard let version = state.withLockedValue({ $0.version }) else { return }
-    try await client.watch(resource, namespace: namespace, after: version, options: options) {
-      self.apply($0)
+    guard let replica = client as? any ReplicaClient else {
+      return try await client.watch(
+        resource, namespace: namespace, after: version, options: options
+      ) { self.apply($0) }
     }
+    try await replica.watch(
+      resource, namespace: namespace, after: version, options: options,
+      receive: { self.apply($0) },
+      progress: { revision in self.progress.update { $0.observed = max($0.observed, revision) } })
   }
 
   private func relist() async throws {
-    let list = try await client.list(resource, namespace: namespace, options: options)
-    let items = list.items.map(transform)
-    let (deltas, handlers) = state.withLockedValue { state in
-      let revision = UInt64(list.resourceVersion) ?? 0
-      let deltas = state.store.replace(with: items, listRevision: revision)
+    var list: ObjectList
+    if let replica = client as? any ReplicaClient {
+      list = try await replica.list(
+        resource, namespace: namespace, options: options, transform: transform)
+    } else {
+      list = try await client.list(resource, namespace: namespace, options: options)
+      list.items = list.items.map(transform)
+    }
+    let revision = UInt64(list.resourceVersion) ?? 0
+    let (deltas, handlers, mirrors) = state.withLockedValue { state in
+      let deltas = state.store.replace(with: list.items, listRevision: revision)
       state.version = list.resourceVersion
-      return (deltas, state.handlers)
+      return (deltas, state.handlers, state.mirrors)
     }
-    for delta in deltas {
+    // Mirrors take the difference as a whole, so that they never hold a mix of two lists.
+    for mirror in mirrors { mirror.receive(deltas) }
+    for (position, delta) in deltas.enumerated() {
       for handler in handlers { handler(delta) }
+      if (position + 1).isMultiple(of: Self.chunkSize) { await Task.yield() }
     }
-    let waiters = state.withLockedValue { state in
-      state.isSynced = true
-      defer { state.waiters = [:] }
-      return Array(state.waiters.values)
+    progress.update { progress in
+      progress.isSynced = true
+      progress.observed = max(progress.observed, revision)
     }
-    for waiter in waiters { waiter.resume() }
   }
 
   private func apply(_ events: [WatchEvent]) {
     let kept = events.map { event in
       WatchEvent(kind: event.kind, object: transform(event.object))
     }
-    let (deltas, handlers) = state.withLockedValue { state in
+    let (deltas, handlers, mirrors) = state.withLockedValue { state in
       var deltas: [InformerDelta] = []
       deltas.reserveCapacity(kept.count)
       for event in kept {
@@ -180,7 +222,70 @@ public final class Informer: Sendable {
           state.version = version
         }
       }
-      return (deltas, state.handlers)
+      return (deltas, state.handlers, state.mirrors)
+    }
+    for delta in deltas {
+      for handler in handlers { handler(delta) }
+    }
+    for mirror in mirrors { mirror.receive(deltas) }
+  }
+
+  // MARK: Mirrors
+
+  /// Replays the source's objects, then receives its changes until the task is cancelled.
+  private func mirror(_ source: Informer) async {
+    guard (try? await source.waitForSync()) != nil else { return }
+    state.withLockedValue { $0.deferred = [:] }
+    defer { source.state.withLockedValue { $0.mirrors.removeAll { $0 === self } } }
+    await replay(source.attach(self))
+    while !Task.isCancelled {
+      let changes: [InformerDelta] = state.withLockedValue { state in
+        let changes = Array((state.deferred ?? [:]).values)
+        state.deferred = changes.isEmpty ? nil : [:]
+        return changes
+      }
+      if changes.isEmpty { break }
+      await replay(changes.sorted { $0.revision < $1.revision })
+    }
+    if Task.isCancelled { return }
+    progress.update { $0.isSynced = true }
+    await progress.wait { _ in false }
+  }
+
+  /// Registers a mirror and returns the objects that precede the first change it will receive.
+  private func attach(_ mirror: Informer) -> [InformerDelta] {
+    let objects = state.withLockedValue { state in
+      state.mirrors.append(mirror)
+      return state.store.objects
+    }
+    return objects.map {
+      InformerDelta(key: $0, old: nil, new: $1, revision: ObjectStore.revision(of: $1))
+    }
+  }
+
+  private func replay(_ changes: [InformerDelta]) async {
+    for start in stride(from: 0, to: changes.count, by: Self.chunkSize) {
+      if Task.isCancelled { return }
+      let (deltas, handlers) = state.withLockedValue { state in
+        let chunk = changes[start...].prefix(Self.chunkSize)
+        return (chunk.flatMap { state.store.skip(to: $0) }, state.handlers)
+      }
+      for delta in deltas {
+        for handler in handlers { handler(delta) }
+      }
+      await Task.yield()
+    }
+  }
+
+  /// Takes changes of the source, on the thread that received them.
+  private func receive(_ deltas: [InformerDelta]) {
+    let handlers: [Handler] = state.withLockedValue { state in
+      guard state.deferred == nil else {
+        for delta in deltas { state.deferred?[delta.key] = delta }
+        return []
+      }
+      for delta in deltas { state.store.set(delta.key, delta.new) }
+      return state.handlers
     }
     for delta in deltas {
       for handler in handlers { handler(delta) }

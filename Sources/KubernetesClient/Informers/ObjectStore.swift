@@ -6,6 +6,14 @@ struct ObjectStore {
   private struct Index {
     var values: IndexFunction
     var keys: [String: Set<ObjectKey>] = [:]
+
+    mutating func move(_ key: ObjectKey, from before: [String], to after: [String]) {
+      for value in before {
+        keys[value]?.remove(key)
+        if keys[value]?.isEmpty == true { keys[value] = nil }
+      }
+      for value in after { keys[value, default: []].insert(key) }
+    }
   }
 
   private(set) var objects: [ObjectKey: JSONValue] = [:]
@@ -22,20 +30,34 @@ struct ObjectStore {
   /// Sets or (with nil) removes; returns what was there.
   @discardableResult
   mutating func set(_ key: ObjectKey, _ object: JSONValue?) -> JSONValue? {
-    let old = objects[key]
-    objects[key] = object
-    for name in indexes.keys {
-      if let old, let values = indexes[name]?.values(old) {
-        for value in values {
-          indexes[name]?.keys[value]?.remove(key)
-          if indexes[name]?.keys[value]?.isEmpty == true { indexes[name]?.keys[value] = nil }
-        }
+    let old =
+      if let object { objects.updateValue(object, forKey: key) } else {
+        objects.removeValue(forKey: key)
       }
-      if let object, let values = indexes[name]?.values(object) {
-        for value in values { indexes[name]?.keys[value, default: []].insert(key) }
-      }
+    var position = indexes.startIndex
+    while position != indexes.endIndex {
+      let values = indexes.values[position].values
+      let (before, after) = (old.map(values) ?? [], object.map(values) ?? [])
+      if before != after { indexes.values[position].move(key, from: before, to: after) }
+      indexes.formIndex(after: &position)
     }
     return old
+  }
+
+  /// Applies the last of several changes to one key, and returns the deltas from the stored object.
+  mutating func skip(to change: InformerDelta) -> [InformerDelta] {
+    var change = change
+    guard let old = set(change.key, change.new) else {
+      change.old = nil
+      return change.new == nil ? [] : [change]
+    }
+    if Self.uid(of: old) == Self.uid(of: change.object) {
+      if change.new != nil { change.old = old }
+      return [change]
+    }
+    change.old = nil
+    let deletion = InformerDelta(key: change.key, old: old, new: nil, revision: change.revision)
+    return change.new == nil ? [deletion] : [deletion, change]
   }
 
   func find(index name: String, value: String) -> [JSONValue] {

@@ -1,27 +1,58 @@
 import KubernetesCore
 import NIOConcurrencyHelpers
 
-/// One informer for each resource, shared by every reconciler of a process.
+/// One informer for each resource, shared by every reconciler of a component.
 ///
 /// Reconcilers ask for their informers and add handlers first; then `run` follows all of them.
 public final class SharedInformers: Sendable {
-  private let client: any KubernetesClient
-  private let informers = NIOLockedValueBox<[GroupVersionResource: Informer]>([:])
+  private struct State {
+    var shared: [GroupVersionResource: Informer] = [:]
+    var included: [Informer] = []
 
-  public init(client: any KubernetesClient) { self.client = client }
+    var all: [Informer] { shared.values + included }
+  }
+
+  private let client: any KubernetesClient
+  private let cache: InformerCache?
+  private let term: LeaderTerm?
+  private let state: NIOLockedValueBox<State> = NIOLockedValueBox(State())
+
+  /// - Parameters:
+  ///   - client: Must be a `ReplicaClient` if there is a term, as must those of included informers.
+  ///   - cache: The cache that the informers mirror; nil if they list and watch themselves.
+  ///   - term: The term that `waitForLeadership` competes for; nil if the component always leads.
+  public init(client: any KubernetesClient, cache: InformerCache? = nil, term: LeaderTerm? = nil) {
+    self.client = client
+    self.cache = cache
+    self.term = term
+  }
 
   public func informer(_ resource: GroupVersionResource) -> Informer {
-    informers.withLockedValue { informers in
-      if let informer = informers[resource] { return informer }
-      let informer = Informer(client: client, resource: resource)
-      informers[resource] = informer
+    state.withLockedValue { state in
+      if let informer = state.shared[resource] { return informer }
+      let informer =
+        cache.map { Informer(mirroring: $0.source(resource, client: client)) }
+        ?? Informer(client: client, resource: resource)
+      state.shared[resource] = informer
       return informer
     }
   }
 
+  /// Returns the informer of a resource if a reconciler has already asked for it.
+  public func existing(_ resource: GroupVersionResource) -> Informer? {
+    state.withLockedValue { $0.shared[resource] }
+  }
+
+  /// Has `run` also run a reconciler's private informer, so that it is warm on standby.
+  ///
+  /// Only that reconciler waits for it, with `Informer.waitForSync()`.
+  public func include(_ informer: Informer) {
+    state.withLockedValue { $0.included.append(informer) }
+  }
+
   /// Follows all resources asked for so far, until the task is cancelled.
   public func run() async {
-    let all = informers.withLockedValue { Array($0.values) }
+    let all = state.withLockedValue { $0.all }
     await withTaskGroup(of: Void.self) { group in
       for informer in all { group.addTask { await informer.run() } }
     }
@@ -29,8 +60,41 @@ public final class SharedInformers: Sendable {
 
   /// Returns once every informer asked for so far has its first list.
   public func waitForSync() async throws {
-    for informer in informers.withLockedValue({ Array($0.values) }) {
+    for informer in state.withLockedValue({ Array($0.shared.values) }) {
       try await informer.waitForSync()
+    }
+  }
+
+  /// Waits for the caches to fill, for the Lease, and for the handlers to see every write of the
+  /// previous leader.
+  public func waitForLeadership() async throws {
+    try await waitForSync()
+    guard let term else { return }
+    let revision = try await term.acquire()
+    for informer in state.withLockedValue({ $0.all }) { informer.require(revision: revision) }
+    try await waitForSync()
+  }
+
+  /// Restarts the component on standby once more objects were deleted than exist.
+  ///
+  /// Without workers, queues keep the keys of deleted objects. A restart replays the cache into new
+  /// queues, which bounds them at an amortized constant cost per deletion. Call this after all
+  /// informers were requested and before `run`.
+  public func boundStandbyState(minimumDeletions: Int = 10_000) {
+    guard let term else { return }
+    let counts = NIOLockedValueBox((live: 0, deleted: 0))
+    // Standbys see the same events, and must not all restart at the same one.
+    let slack = Double.random(in: 1...2)
+    for informer in state.withLockedValue({ $0.all }) {
+      informer.addHandler { delta in
+        guard delta.old == nil || delta.new == nil else { return }
+        let isOverLimit = counts.withLockedValue { counts in
+          counts.live += delta.new == nil ? -1 : 1
+          if delta.new == nil { counts.deleted += 1 }
+          return Double(counts.deleted) > slack * Double(max(minimumDeletions, counts.live))
+        }
+        if isOverLimit { term.withdraw() }
+      }
     }
   }
 }

@@ -9,6 +9,12 @@ public struct LeaseRecord: Sendable, Hashable {
   public var renewTime: String
   public var transitions: Int64
   public var resourceVersion: String
+  /// Whether the holder fences its writes, so that it can be replaced before the Lease expires.
+  public var isFenced: Bool = false
+
+  /// Repeats `spec.renewTime` if the holder is fenced. Other holders keep the annotation but change
+  /// the time.
+  public static let fencedAnnotation: String = "taffrail.dev/fenced-renewal"
 
   public init(
     holder: String, leaseDurationSeconds: Int64, acquireTime: String = "", renewTime: String = "",
@@ -31,6 +37,7 @@ public struct LeaseRecord: Sendable, Hashable {
       renewTime: spec?["renewTime"]?.stringValue ?? "",
       transitions: spec?["leaseTransitions"]?.intValue ?? 0,
       resourceVersion: lease.at("metadata", "resourceVersion")?.stringValue ?? "")
+    isFenced = lease.at("metadata", "annotations", Self.fencedAnnotation)?.stringValue == renewTime
   }
 
   public var spec: JSONValue {
@@ -61,7 +68,18 @@ public struct LeaderElection: Sendable {
   private var observed: LeaseRecord?
   private var observedAt: Int64 = 0
   /// When the last write of ours began that succeeded.
-  private var renewedAt: Int64?
+  private(set) var renewedAt: Int64?
+  /// The `acquireTime` of the term that this process holds.
+  private var heldSince: String?
+  /// Whether another process with the same identity has taken the Lease from this one.
+  private var hasNamesake: Bool = false
+
+  /// The time for which a report of a process's death is acted on. A restart takes longer to
+  /// acquire the Lease.
+  static let deathReportNanoseconds: Int64 = 1_000_000_000
+
+  /// The time after a renewal in which writes may start: two thirds of the lease.
+  var validityNanoseconds: Int64 { leaseDurationNanoseconds / 3 * 2 }
 
   public init(identity: String, leaseDurationNanoseconds: Int64) {
     precondition(!identity.isEmpty && leaseDurationNanoseconds > 0)
@@ -70,7 +88,14 @@ public struct LeaderElection: Sendable {
   }
 
   /// The Lease was read (nil: there is none).
-  public mutating func read(_ record: LeaseRecord?, now: Int64) -> Action {
+  ///
+  /// - Parameters:
+  ///   - requestedAt: When the read began. A slow read must not count toward the Lease's expiry.
+  ///   - deaths: When each process was last reported dead, by identity.
+  public mutating func read(
+    _ record: LeaseRecord?, now: Int64, requestedAt: Int64? = nil, deaths: [String: Int64] = [:]
+  ) -> Action {
+    let requestedAt = requestedAt ?? now
     guard let record else {
       observed = nil
       return .create
@@ -79,13 +104,23 @@ public struct LeaderElection: Sendable {
       observed = record
       observedAt = now
     }
-    if record.holder == identity { return .renew(record) }
+    if record.holder == identity {
+      if record.acquireTime == heldSince { return .renew(record) }
+      if heldSince != nil { hasNamesake = true }
+      // The Lease is left from before a restart. Namesakes would take it from each other forever.
+      if !hasNamesake { return .acquire(record) }
+    }
     if record.holder.isEmpty { return .acquire(record) }
+    if record.isFenced, let died = deaths[record.holder],
+      requestedAt &- died < Self.deathReportNanoseconds
+    {
+      return .acquire(record)
+    }
     // The holder's own duration counts, since that is how long it believes to lead.
     let (held, overflow) = record.leaseDurationSeconds.multipliedReportingOverflow(
       by: 1_000_000_000)
     let duration = overflow || held <= 0 ? leaseDurationNanoseconds : held
-    return now &- observedAt >= duration ? .acquire(record) : .wait
+    return requestedAt &- observedAt >= duration ? .acquire(record) : .wait
   }
 
   /// A write that began at `began` made the Lease ours.
@@ -93,15 +128,12 @@ public struct LeaderElection: Sendable {
     observed = record
     observedAt = began
     renewedAt = began
+    heldSince = record.acquireTime
   }
 
   /// Somebody else was first, or leads.
-  public mutating func lost() { renewedAt = nil }
-
-  /// Whether leading is still safe: two thirds of the lease have not passed without a renewal, so
-  /// that what runs has time to stop before another may start.
-  public func leads(now: Int64) -> Bool {
-    guard let renewedAt else { return false }
-    return now &- renewedAt < leaseDurationNanoseconds / 3 * 2
+  public mutating func lost() {
+    renewedAt = nil
+    heldSince = nil
   }
 }

@@ -1,23 +1,47 @@
 import JSONDocument
 import KubernetesCore
 import Logging
-import NIOConcurrencyHelpers
 
-/// Runs something on one of several processes at a time, by a Lease.
-public struct LeaderElector: Sendable {
+/// Runs a component on several processes, of which the holder of a Lease leads.
+///
+/// The election runs on a `DedicatedExecutor`, so the component's load cannot delay a renewal.
+public final class LeaderElector: Sendable {
   public struct Options: Sendable {
     public var leaseDurationSeconds: Int64
-    /// Between renewals of the leader, and between looks of the others.
+    /// The interval of the leader's renewals and of the other candidates' reads.
     public var renewMilliseconds: Int64
-    /// How long giving the Lease back may keep a process that stops.
-    public var releaseMilliseconds = 1_000
+    /// The time without a renewal after which the leader ends its term, even if it has no
+    /// successor. Its view of the cluster, such as the age of heartbeats, is stale by then.
+    public var renewDeadlineMilliseconds: Int64 = 10_000
+    /// The longest time for which releasing the Lease delays a shutdown.
+    public var releaseMilliseconds: Int = 1_000
 
-    /// A third of client-go's defaults and less: a server's death is noticed within seconds.
     public init(leaseDurationSeconds: Int64 = 3, renewMilliseconds: Int64 = 1_000) {
       precondition(leaseDurationSeconds > 0 && renewMilliseconds > 0)
       self.leaseDurationSeconds = leaseDurationSeconds
       self.renewMilliseconds = renewMilliseconds
     }
+  }
+
+  /// The inputs of the election loop.
+  private struct Signals: Sendable {
+    var term: LeaderTerm?
+    var isStopping: Bool = false
+    /// The time at which each process was last reported dead.
+    var deaths: [String: Int64] = [:]
+    /// Incremented to start the next round early.
+    var wakeCount: UInt64 = 0
+    /// The last round whose timer has fired.
+    var expiredRound: UInt64 = 0
+  }
+
+  /// The state of the election loop.
+  private struct Candidate {
+    var election: LeaderElection
+    /// The term for which this process acquired the Lease.
+    var term: LeaderTerm?
+    /// The Lease as last written, which saves a read per renewal.
+    var written: JSONValue?
   }
 
   private let client: any KubernetesClient
@@ -26,7 +50,11 @@ public struct LeaderElector: Sendable {
   private let identity: String
   private let options: Options
   private let logger: Logger
+  private let executor: DedicatedExecutor
+  private let signals: AwaitableState<Signals> = AwaitableState(Signals())
 
+  /// - Parameter identity: Unique among the candidates. The component must fence its writes with
+  ///   `LeaderTerm.fence()`, because the Lease announces that it does.
   public init(
     client: any KubernetesClient, name: String, namespace: String = "kube-system",
     identity: String, options: Options = Options()
@@ -37,99 +65,160 @@ public struct LeaderElector: Sendable {
     self.identity = identity
     self.options = options
     logger = Logger(label: "taffrail.leader.\(name)")
+    executor = DedicatedExecutor(label: "taffrail.leader.\(name)")
   }
 
-  /// Until the task is cancelled: runs `lead` whenever this process leads, and cancels it when
-  /// leadership is lost. `lead` is over before another try is made, and before the Lease is given
-  /// back on cancellation. Where `lead` returns or throws by itself, the Lease is given back and
-  /// its error thrown.
-  public func run(lead: @escaping @Sendable () async throws -> Void) async throws {
-    let election = NIOLockedValueBox(
-      LeaderElection(
-        identity: identity, leaseDurationNanoseconds: options.leaseDurationSeconds * 1_000_000_000
-      ))
-    while !Task.isCancelled {
-      await tryOnce(election)
-      if !election.withLockedValue({ $0.leads(now: MonotonicClock.nowNanoseconds) }) {
-        try? await pause()
-        continue
-      }
-      logger.info("\(identity) became the leader")
-      let result = await whileLeading(election, lead: lead)
-      logger.info("\(identity) is no longer the leader")
-      if election.withLockedValue({ $0.leads(now: MonotonicClock.nowNanoseconds) }) {
-        // Cancelled tasks cannot call the API, and giving the Lease back saves others the wait.
-        // Where no majority is left the write would wait in vain, and a stop with it.
-        await Task { await release() }.ended(withinMilliseconds: options.releaseMilliseconds)
-        election.withLockedValue { $0.lost() }
-      }
-      if let result { try result.get() }
-      if result != nil { return }
+  /// Reads the Lease now instead of at the next interval.
+  public func wake() { signals.update { $0.wakeCount += 1 } }
+
+  /// Reports that a candidate's process has died. If it leads, its Lease is taken at once.
+  ///
+  /// A false report is safe, because the deposed leader is fenced.
+  public func reportDeath(of identity: String) {
+    let now = MonotonicClock.nowNanoseconds
+    signals.update { signals in
+      signals.deaths[identity] = now
+      signals.wakeCount += 1
     }
   }
 
-  /// Nil: leadership was lost, or the task was cancelled.
-  private func whileLeading(
-    _ election: NIOLockedValueBox<LeaderElection>, lead: @escaping @Sendable () async throws -> Void
-  ) async -> Result<Void, any Error>? {
-    await withTaskGroup(of: Result<Void, any Error>?.self) { group in
+  /// Runs `component` once per term until the task is cancelled, then releases the Lease.
+  ///
+  /// The component prepares, calls `LeaderTerm.acquire()`, and leads. It is cancelled when its term
+  /// ends, and has returned before it runs again. If it throws by itself, it is restarted after a
+  /// second. Call this method once.
+  public func run(_ component: @escaping @Sendable (LeaderTerm) async throws -> Void) async {
+    let electing = Task(executorPreference: executor) { await self.elect() }
+    await withTaskCancellationHandler {
+      while !Task.isCancelled { await runTerm(component) }
+    } onCancel: {
+      signals.update { signals in
+        signals.isStopping = true
+        signals.wakeCount += 1
+      }
+    }
+    // Without a quorum the release would block the shutdown.
+    await electing.ended(withinMilliseconds: options.releaseMilliseconds)
+  }
+
+  private func runTerm(_ component: @escaping @Sendable (LeaderTerm) async throws -> Void) async {
+    let term = LeaderTerm { [weak self] in self?.wake() }
+    signals.update { $0.term = term }
+    let hasFailed = await withTaskGroup(of: Bool.self) { group in
       group.addTask {
+        defer { term.end() }
         do {
-          try await lead()
-          return Task.isCancelled ? nil : .success(())
+          try await component(term)
         } catch {
-          return Task.isCancelled ? nil : .failure(error)
+          if Task.isCancelled || term.phase == .ended { return false }
+          self.logger.error("\(self.name) exited: \(error); restarting it")
         }
+        return !Task.isCancelled
       }
-      group.addTask {
-        while (try? await pause()) != nil {
-          await tryOnce(election)
-          guard election.withLockedValue({ $0.leads(now: MonotonicClock.nowNanoseconds) }) else {
-            break
-          }
-        }
-        return nil
-      }
-      let first = await group.next() ?? nil
+      await term.waitForEnd()
       group.cancelAll()
-      await group.waitForAll()
-      return first
+      return await group.next() ?? false
+    }
+    if hasFailed { try? await Task.sleep(for: .seconds(1)) }
+  }
+
+  // MARK: Election loop
+
+  private func elect() async {
+    var candidate = Candidate(
+      election: LeaderElection(
+        identity: identity, leaseDurationNanoseconds: options.leaseDurationSeconds * 1_000_000_000))
+    var conflicts = 0
+    for round in UInt64(1)... {
+      let seen = signals.value
+      let began = MonotonicClock.nowNanoseconds
+      if seen.isStopping { seen.term?.end() }
+      if candidate.term?.phase == .ended { await release(&candidate) }
+      if seen.isStopping { return }
+      if let term = seen.term, term.phase != .preparing, term.phase != .ended {
+        do {
+          try await acquireOrRenew(&candidate, for: term)
+        } catch let status as APIStatus where status.code == 409 {
+          // Another process wrote first; the next read shows which.
+          conflicts += 1
+          if conflicts <= 3 { continue }
+        } catch {
+          logger.warning("cannot acquire or renew lease \(name): \(error)")
+        }
+      }
+      conflicts = 0
+      endTermIfOverdue(candidate)
+      let elapsed = (MonotonicClock.nowNanoseconds - began) / 1_000_000
+      let pause = max(options.renewMilliseconds - elapsed, options.renewMilliseconds / 20)
+      executor.schedule(afterMilliseconds: pause) { [signals] in
+        signals.update { $0.expiredRound = max($0.expiredRound, round) }
+      }
+      await signals.wait { $0.wakeCount != seen.wakeCount || $0.expiredRound == round }
     }
   }
 
-  private func pause() async throws {
-    try await Task.sleep(for: .milliseconds(options.renewMilliseconds))
+  private func acquireOrRenew(_ candidate: inout Candidate, for term: LeaderTerm) async throws {
+    // The previous term may have ended since the round began.
+    if let held = candidate.term, held !== term { return }
+    let began = MonotonicClock.nowNanoseconds
+    var found = candidate.written
+    candidate.written = nil
+    if found == nil { found = try await read() }
+    let action = candidate.election.read(
+      found.map { LeaseRecord(lease: $0) }, now: MonotonicClock.nowNanoseconds, requestedAt: began,
+      deaths: signals.value.deaths)
+    let time = WallClock.now.microTime
+    var record = LeaseRecord(
+      holder: identity, leaseDurationSeconds: options.leaseDurationSeconds, acquireTime: time,
+      renewTime: time)
+    switch (action, isLeading: candidate.term != nil) {
+    case (.renew(let old), _):
+      record.transitions = old.transitions
+      record.acquireTime = old.acquireTime
+    case (_, isLeading: true): return term.end()
+    case (.wait, _): return
+    case (.create, _): break
+    case (.acquire(let old), _):
+      record.transitions = old.holder == identity ? old.transitions : old.transitions &+ 1
+    }
+    let lease = try await write(record, over: found)
+    endTermIfOverdue(candidate)
+    let written = LeaseRecord(lease: lease)
+    candidate.election.wrote(written, began: began)
+    term.confirm(
+      revision: UInt64(written.resourceVersion) ?? 0,
+      validUntil: began + candidate.election.validityNanoseconds)
+    if candidate.term == nil { logger.info("\(identity) became the leader") }
+    candidate.term = term
+    candidate.written = lease
   }
 
-  /// One look at the Lease, and one write where it is ours to write.
-  private func tryOnce(_ election: NIOLockedValueBox<LeaderElection>) async {
-    let began = MonotonicClock.nowNanoseconds
+  private func endTermIfOverdue(_ candidate: Candidate) {
+    guard let renewedAt = candidate.election.renewedAt,
+      MonotonicClock.nowNanoseconds - renewedAt > options.renewDeadlineMilliseconds * 1_000_000
+    else { return }
+    candidate.term?.end()
+  }
+
+  /// Clears the holder if it is still this process, which also fences the term's pending writes.
+  private func release(_ candidate: inout Candidate) async {
+    logger.info("\(identity) is no longer the leader")
+    defer {
+      candidate.election.lost()
+      candidate.term = nil
+      candidate.written = nil
+    }
     do {
-      let found = try await read()
-      let record = found.map { LeaseRecord(lease: $0) }
-      let action = election.withLockedValue { $0.read(record, now: began) }
-      let time = WallClock.now.microTime
-      var mine = LeaseRecord(
-        holder: identity, leaseDurationSeconds: options.leaseDurationSeconds, acquireTime: time,
-        renewTime: time)
-      switch action {
-      case .wait:
-        election.withLockedValue { $0.lost() }
-        return
-      case .create: break
-      case .acquire(let old): mine.transitions = old.transitions &+ 1
-      case .renew(let old):
-        mine.transitions = old.transitions
-        mine.acquireTime = old.acquireTime
-      }
-      let written = try await write(mine, over: found)
-      let kept = LeaseRecord(lease: written)
-      election.withLockedValue { $0.wrote(kept, began: began) }
-    } catch let status as APIStatus where status.code == 409 {
-      // Somebody else wrote; the next look tells who.
-      logger.debug("\(status)")
+      let lease = try await read()
+      guard
+        case .renew(var record) = candidate.election.read(
+          lease.map { LeaseRecord(lease: $0) }, now: MonotonicClock.nowNanoseconds)
+      else { return }
+      record.holder = ""
+      record.leaseDurationSeconds = 1
+      _ = try await write(record, over: lease)
     } catch {
-      if !Task.isCancelled { logger.warning("cannot acquire or renew lease \(name): \(error)") }
+      logger.warning("cannot release lease \(name): \(error)")
     }
   }
 
@@ -142,29 +231,15 @@ public struct LeaderElector: Sendable {
   }
 
   private func write(_ record: LeaseRecord, over found: JSONValue?) async throws -> JSONValue {
-    guard var lease = found else {
-      let lease: JSONValue = [
+    var lease: JSONValue =
+      found ?? [
         "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
         "metadata": ["name": .string(name), "namespace": .string(namespace)],
-        "spec": record.spec,
       ]
-      return try await client.create(.leases, namespace: namespace, object: lease)
-    }
     lease["spec"] = record.spec
+    lease.set(
+      .string(record.renewTime), at: "metadata", "annotations", LeaseRecord.fencedAnnotation)
+    if found == nil { return try await client.create(.leases, namespace: namespace, object: lease) }
     return try await client.update(.leases, namespace: namespace, name: name, object: lease)
-  }
-
-  private func release() async {
-    do {
-      guard var lease = try await read() else { return }
-      var record = LeaseRecord(lease: lease)
-      guard record.holder == identity else { return }
-      record.holder = ""
-      record.leaseDurationSeconds = 1
-      lease["spec"] = record.spec
-      _ = try await client.update(.leases, namespace: namespace, name: name, object: lease)
-    } catch {
-      logger.warning("cannot release lease \(name): \(error)")
-    }
   }
 }

@@ -11,15 +11,26 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
     /// When the timer that is set goes off.
     var timerDeadline: Int64?
     var isShutDown = false
+    /// Keys from the time on standby; see `StandbyQueues`.
+    var backlog: Backlog<Key>?
+    var hasWorkers = false
   }
 
   private let state = NIOLockedValueBox(State())
 
-  public init() {}
+  public init() {
+    if StandbyQueues.isEnabled { state.withLockedValue { $0.backlog = Backlog() } }
+  }
 
   /// `cause`: the revision of the event that asks for the key.
   public func add(_ key: Key, cause: UInt64) {
-    change { $0.add(key, cause: cause) }
+    changeState { state in
+      guard state.hasWorkers || state.backlog == nil else {
+        state.backlog?.add(key, cause: cause)
+        return
+      }
+      state.core.add(key, cause: max(cause, state.backlog?.remove(key) ?? 0))
+    }
   }
 
   /// The key comes after a day at the latest: whoever waits for longer looks at the clock again.
@@ -44,15 +55,19 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
 
   public var readyCount: Int { state.withLockedValue { $0.core.readyCount } }
   /// Nothing is queued, delayed or worked on.
-  public var isIdle: Bool { state.withLockedValue { $0.core.isIdle } }
+  public var isIdle: Bool { state.withLockedValue { $0.core.isIdle && $0.backlog?.count ?? 0 == 0 } }
 
   /// The next key, as soon as there is one; nil once the queue is shut down or the task is
   /// cancelled. The caller must call `done`.
   public func next() async -> Item? {
+    var beginsBacklog = false
     let taken: (item: Item?, isOver: Bool, id: UInt64) = state.withLockedValue { state in
+      beginsBacklog = !state.hasWorkers && state.backlog != nil
+      state.hasWorkers = true
       state.nextWaiter += 1
       return (state.core.take(), state.isShutDown, state.nextWaiter)
     }
+    if beginsBacklog { releaseBacklog(round: 0) }
     if let item = taken.item { return item }
     if taken.isOver { return nil }
     let id = taken.id
@@ -85,10 +100,32 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
     for waiter in waiters { waiter.continuation.resume(returning: nil) }
   }
 
+  /// Moves a batch from the backlog to the ready keys, and schedules the next round.
+  private func releaseBacklog(round: Int) {
+    var hasMore = false
+    changeState { state in
+      for _ in 0..<StandbyQueues.batchSize(round: round, readyCount: state.core.readyCount) {
+        guard let (key, cause) = state.backlog?.popNewest() else { break }
+        state.core.add(key, cause: cause)
+      }
+      if state.backlog?.count == 0 { state.backlog = nil }
+      hasMore = state.backlog != nil && !state.isShutDown
+    }
+    guard hasMore else { return }
+    Task.detached { [weak self] in
+      try? await Task.sleep(for: StandbyQueues.releaseInterval)
+      self?.releaseBacklog(round: round + 1)
+    }
+  }
+
   private func change(_ body: (inout WorkQueueState<Key>) -> Void) {
+    changeState { body(&$0.core) }
+  }
+
+  private func changeState(_ body: (inout State) -> Void) {
     var woken: [(CheckedContinuation<Item?, Never>, Item)] = []
     let timer: Int64? = state.withLockedValue { state in
-      body(&state.core)
+      body(&state)
       while !state.waiters.isEmpty, let item = state.core.take() {
         woken.append((state.waiters.removeFirst().continuation, item))
       }
