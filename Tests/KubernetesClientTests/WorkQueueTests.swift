@@ -5,6 +5,14 @@ import Testing
 @Suite struct WorkQueueTests {
   typealias Item = WorkQueueState<String>.Item
 
+  @Test func aFallbackIsTheCauseOnlyWithoutAnother() {
+    var queue = WorkQueueState<String>()
+    queue.add("event", cause: 5)
+    queue.addAfterFailure("retry", cause: 6, now: 0)
+    for key in ["event", "retry", "none"] { queue.add(key, cause: 0, fallback: 9) }
+    #expect((0..<3).map { _ in queue.take()?.cause } == [5, 6, 9])
+  }
+
   @Test func keysAreQueuedOnceWithTheirNewestCause() {
     var queue = WorkQueueState<String>()
     queue.add("a", cause: 3)

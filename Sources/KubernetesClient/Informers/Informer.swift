@@ -21,6 +21,8 @@ public final class Informer: Sendable {
     var mirrors: [Informer] = []
     /// A mirror's last change per key while it replays its source's objects; nil at other times.
     var deferred: [ObjectKey: InformerDelta]?
+    /// The number of batches of changes in the store.
+    var storedBatches: UInt64 = 0
   }
 
   private struct Progress: Sendable {
@@ -29,6 +31,8 @@ public final class Informer: Sendable {
     var observed: UInt64 = 0
     /// The revision that `waitForSync` waits for.
     var required: UInt64 = 0
+    /// The number of stored batches whose handlers have run.
+    var handledBatches: UInt64 = 0
   }
 
   /// How many objects of a list are handled before other tasks get the thread.
@@ -136,6 +140,13 @@ public final class Informer: Sendable {
     try await source?.wait(for: revision)
   }
 
+  /// Returns once the handlers have run for every change that the store held at the call, or the
+  /// task is cancelled. State that handlers keep is then as new as objects read before the call.
+  public func waitForHandlers() async {
+    let stored = state.withLockedValue { $0.storedBatches }
+    await progress.wait { $0.handledBatches >= stored }
+  }
+
   /// Makes later calls of `waitForSync` also wait for `revision`.
   func require(revision: UInt64) { progress.update { $0.required = revision } }
 
@@ -195,6 +206,7 @@ public final class Informer: Sendable {
     let (deltas, handlers, mirrors) = state.withLockedValue { state in
       let deltas = state.store.replace(with: list.items, listRevision: revision)
       state.version = list.resourceVersion
+      state.storedBatches += 1
       return (deltas, state.handlers, state.mirrors)
     }
     // Mirrors take the difference as a whole, so that they never hold a mix of two lists.
@@ -205,6 +217,7 @@ public final class Informer: Sendable {
     }
     progress.update { progress in
       progress.isSynced = true
+      progress.handledBatches += 1
       progress.observed = max(progress.observed, revision)
     }
   }
@@ -222,11 +235,13 @@ public final class Informer: Sendable {
           state.version = version
         }
       }
+      state.storedBatches += 1
       return (deltas, state.handlers, state.mirrors)
     }
     for delta in deltas {
       for handler in handlers { handler(delta) }
     }
+    progress.update { $0.handledBatches += 1 }
     for mirror in mirrors { mirror.receive(deltas) }
   }
 
@@ -279,7 +294,9 @@ public final class Informer: Sendable {
 
   /// Takes changes of the source, on the thread that received them.
   private func receive(_ deltas: [InformerDelta]) {
+    defer { progress.update { $0.handledBatches += 1 } }
     let handlers: [Handler] = state.withLockedValue { state in
+      state.storedBatches += 1
       guard state.deferred == nil else {
         for delta in deltas { state.deferred?[delta.key] = delta }
         return []

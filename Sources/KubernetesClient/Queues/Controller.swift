@@ -11,7 +11,7 @@ public enum Requeue: Sendable, Hashable {
 /// Workers that reconcile the keys of a queue.
 ///
 /// One key is never reconciled twice at once. Each call runs with `WriteContext.cause` set to
-/// the newest revision that asked for the key. A call that throws is repeated, ever later.
+/// the cause of its key in the queue. A call that throws is repeated, ever later.
 public struct Controller<Key: Hashable & Sendable>: Sendable {
   public let name: String
   public let queue: WorkQueue<Key>

@@ -23,13 +23,19 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   }
 
   /// `cause`: the revision of the event that asks for the key.
-  public func add(_ key: Key, cause: UInt64) {
+  public func add(_ key: Key, cause: UInt64) { add(key, cause: cause, fallback: 0) }
+
+  /// Queues a key for an event that rarely makes a write necessary, such as the controller's own
+  /// write. The event becomes the cause only if the key has no other.
+  public func wake(_ key: Key, by revision: UInt64) { add(key, cause: 0, fallback: revision) }
+
+  private func add(_ key: Key, cause: UInt64, fallback: UInt64) {
     changeState { state in
       guard state.hasWorkers || state.backlog == nil else {
         state.backlog?.add(key, cause: cause)
         return
       }
-      state.core.add(key, cause: max(cause, state.backlog?.remove(key) ?? 0))
+      state.core.add(key, cause: max(cause, state.backlog?.remove(key) ?? 0), fallback: fallback)
     }
   }
 

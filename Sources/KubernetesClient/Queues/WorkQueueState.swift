@@ -4,7 +4,8 @@ import HeapModule
 ///
 /// Each key is worked on by one worker at a time, and queued at most once: what is added while
 /// it is worked on makes it go around once more. So the queue is bounded by the number of keys.
-/// With each key goes its cause, the newest revision that asked for it.
+/// With each key goes its cause: the newest revision that asked for it, else the cause of its
+/// pending retry or timer, else the newest fallback.
 public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   public struct Item: Sendable, Hashable {
     public var key: Key
@@ -13,6 +14,7 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   private struct Entry {
     var cause: UInt64
+    var fallback: UInt64
     var isQueued: Bool
     var isProcessing: Bool
   }
@@ -51,13 +53,14 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   public var nextDeadline: Int64? { deadlines.min?.deadline }
   public var isIdle: Bool { entries.isEmpty && delayed.isEmpty }
 
-  public mutating func add(_ key: Key, cause: UInt64) {
+  public mutating func add(_ key: Key, cause: UInt64, fallback: UInt64 = 0) {
     guard var entry = entries[key] else {
-      entries[key] = Entry(cause: cause, isQueued: true, isProcessing: false)
+      entries[key] = Entry(cause: cause, fallback: fallback, isQueued: true, isProcessing: false)
       ready.append(key)
       return
     }
     entry.cause = max(entry.cause, cause)
+    entry.fallback = max(entry.fallback, fallback)
     if !entry.isQueued {
       entry.isQueued = true
       if !entry.isProcessing { ready.append(key) }
@@ -106,10 +109,11 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
     }
     guard var entry = entries[key] else { preconditionFailure("a queued key has no entry") }
     precondition(entry.isQueued && !entry.isProcessing)
-    let item = Item(key: key, cause: entry.cause)
+    let cause = entry.cause != 0 ? entry.cause : delayed[key]?.cause ?? 0
+    let item = Item(key: key, cause: cause != 0 ? cause : entry.fallback)
     entry.isQueued = false
     entry.isProcessing = true
-    entry.cause = 0
+    (entry.cause, entry.fallback) = (0, 0)
     entries[key] = entry
     return item
   }
