@@ -26,16 +26,20 @@ public enum ClusterLocation: Sendable, Hashable {
     public var environment: [String: String]
     /// In order of precedence; they need not exist.
     public var installed: [Installed]
+    /// A plugin must use the cluster that kubectl uses, whatever is in the working directory.
+    public var isKubectlPlugin: Bool
 
     public init(
       config: String? = nil, kubeconfig: String? = nil, context: String? = nil,
-      environment: [String: String] = [:], installed: [Installed] = []
+      environment: [String: String] = [:], installed: [Installed] = [],
+      isKubectlPlugin: Bool = false
     ) {
       self.config = config
       self.kubeconfig = kubeconfig
       self.context = context
       self.environment = environment
       self.installed = installed
+      self.isKubectlPlugin = isKubectlPlugin
     }
   }
 
@@ -52,7 +56,7 @@ public enum ClusterLocation: Sendable, Hashable {
       self = .configuration(path: config)
     } else if let kubeconfig = hints.kubeconfig {
       self = .kubeconfig(paths: [kubeconfig])
-    } else if hints.context != nil {
+    } else if hints.context != nil || hints.isKubectlPlugin {
       let paths =
         listed.isEmpty ? [personal ?? installed.first?.kubeconfig].compactMap { $0 } : listed
       guard !paths.isEmpty else { return nil }

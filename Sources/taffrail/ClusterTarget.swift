@@ -35,7 +35,8 @@ struct ClusterTarget: ParsableArguments {
   func resolve() throws -> Resolved {
     let hints = ClusterLocation.Hints(
       config: options.config, kubeconfig: kubeconfig, context: context,
-      environment: ProcessInfo.processInfo.environment, installed: options.installed)
+      environment: ProcessInfo.processInfo.environment, installed: options.installed,
+      isKubectlPlugin: KubectlPlugin.isRunning)
     switch ClusterLocation(hints, exists: FileManager.default.fileExists(atPath:)) {
     case .configuration(let path):
       let (configuration, home) = try options.loadLocal(path: path)

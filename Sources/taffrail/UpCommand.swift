@@ -32,12 +32,15 @@ struct UpCommand: AsyncParsableCommand {
     let state = isHollow ? "is running, but its hollow nodes start no containers" : "is ready"
     let program = ClusterPlan.ownExecutable()
     let config = options.config.map { " --config \($0)" } ?? ""
+    let plugin = KubectlPlugin.missingPathEntry(executable: program).map {
+      "\n  export PATH=\"$PATH:\($0)\"    # for kubectl taffrail"
+    }
     progress.note(
       """
 
       The cluster \(configuration.name) \(state). Next:
 
-        export KUBECONFIG=\(home.kubeconfig)
+        export KUBECONFIG=\(home.kubeconfig)\(plugin ?? "")
         kubectl get nodes -o wide
         \(program) cluster status\(config)
         \(program) down\(config)    # --wipe also removes \(home.path)

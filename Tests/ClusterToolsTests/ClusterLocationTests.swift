@@ -7,12 +7,12 @@ struct ClusterLocationTests {
 
   private static func locate(
     config: String? = nil, kubeconfig: String? = nil, context: String? = nil,
-    variable: String = "", files: [String]
+    variable: String = "", isPlugin: Bool = false, files: [String]
   ) -> ClusterLocation? {
     let hints = ClusterLocation.Hints(
       config: config, kubeconfig: kubeconfig, context: context,
       environment: ["HOME": "/u", "KUBECONFIG": variable],
-      installed: [.init(configuration: host[0], kubeconfig: host[1])])
+      installed: [.init(configuration: host[0], kubeconfig: host[1])], isKubectlPlugin: isPlugin)
     return ClusterLocation(hints, exists: files.contains)
   }
 
@@ -25,6 +25,8 @@ struct ClusterLocationTests {
     (locate(variable: "a", files: host), .kubeconfig(paths: ["a"])),
     (locate(variable: "/h/kubeconfig", files: host), .configuration(path: "/h/host.json")),
     (locate(files: host + ["/u/.kube/config"]), .configuration(path: "/h/host.json")),
+    (locate(variable: "a", isPlugin: true, files: everything), .kubeconfig(paths: ["a"])),
+    (locate(isPlugin: true, files: everything), .kubeconfig(paths: ["/u/.kube/config"])),
     // A worker has no administrator's kubeconfig.
     (locate(files: ["/h/host.json", "/u/.kube/config"]), .kubeconfig(paths: ["/u/.kube/config"])),
     (locate(files: []), nil),

@@ -22,7 +22,7 @@ struct InstallTests {
     contents.expect(
       "./usr/bin/taffrail", "./usr/lib/systemd/system/taffrail.service",
       "./usr/share/man/man1/taffrail.1.gz", "./usr/share/bash-completion/completions/taffrail",
-      "./usr/share/zsh/vendor-completions/_taffrail")
+      "./usr/share/zsh/vendor-completions/_taffrail", "./usr/bin/kubectl-taffrail -> taffrail")
     #expect(!contents.output.contains("./var") && !contents.output.contains("./etc"))
     Shell().run(["dpkg-deb", "--field", file, "Depends"])
       .expect("containerd | containerd.io", "runc | containerd.io")
