@@ -12,6 +12,8 @@ import ServiceProxy
 public final class Kubelet: Sendable {
   private let configuration: KubeletConfiguration
   private let client: HTTPSClient
+  /// For the Lease and the node status, which must not wait behind the requests of pods.
+  private let heartbeatClient: HTTPSClient
   private let runtime: ContainerRuntimeClient
   private let cgroups: NodeCgroups
   private let logger: Logger
@@ -24,6 +26,9 @@ public final class Kubelet: Sendable {
     client = try HTTPSClient(
       configuration: try KubeConfiguration.load(path: configuration.kubeconfig),
       options: HTTPSClient.Options(userAgent: "kubelet/\(configuration.nodeName)"))
+    heartbeatClient = try HTTPSClient(
+      configuration: client.configuration,
+      options: HTTPSClient.Options(userAgent: client.options.userAgent, maximumConnections: 2))
     runtime = try ContainerRuntimeClient(endpoint: configuration.runtimeEndpoint)
     cgroups = NodeCgroups(root: configuration.cgroupRoot)
     policies = NetworkPolicies(client: client, nodeName: configuration.nodeName)
@@ -71,7 +76,7 @@ public final class Kubelet: Sendable {
     var reported = configuration
     reported.servesDNS = dns != nil
     let reporter = NodeReporter(
-      configuration: reported, client: client, runtime: runtime, facts: facts,
+      configuration: reported, client: heartbeatClient, runtime: runtime, facts: facts,
       sandboxCheck: SandboxCheck(runtime: runtime, cgroups: cgroups), pressure: pressure,
       knownNode: { [configuration] in node.get(name: configuration.nodeName) }, logger: logger)
     await withTaskGroup(of: Void.self) { group in

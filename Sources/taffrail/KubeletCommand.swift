@@ -100,9 +100,8 @@ struct KubeletCommand: AsyncParsableCommand {
   func run() async throws {
     logFormat.apply()
     if let hollow {
-      let client = try HTTPSClient(configuration: try KubeConfiguration.load(path: kubeconfig))
-      let nodes = HollowNodes(
-        client: client,
+      let nodes = try HollowNodes(
+        kubeconfig: KubeConfiguration.load(path: kubeconfig),
         configuration: .init(count: hollow, namePrefix: namePrefix, address: address))
       try await Signals.untilStopped { await nodes.run() }
       return

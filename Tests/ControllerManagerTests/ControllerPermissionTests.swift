@@ -63,6 +63,7 @@ import Testing
     "garbagecollector": ["get,list,watch,patch,delete widgets.example.com", events],
     "nodelifecycle": [
       "patch nodes", "update nodes/status", "update,patch pods/status", "delete pods", events,
+      "get leases.coordination.k8s.io",
     ],
     "nodeipam": ["patch nodes", events], "loadbalancer": ["update services/status", events],
     "ttl": ["patch nodes"],

@@ -304,6 +304,7 @@ enum BootstrapRoles {
     delete deletecollection read | * | *
     role node-controller
     delete patch read update | core | nodes
+    get | coordination.k8s.io | leases
     patch update | core | nodes/status
     patch update | core | pods/status
     delete read | core | pods

@@ -32,6 +32,11 @@ extension RequestLimiter.Kind {
       self = info.access == .probe ? .system : .reading
     } else if Self.isHeartbeat(info), Self.isComponent(user) {
       self = .system
+    } else if info.resource == "leases", info.namespace == "kube-node-lease", info.isMutating,
+      user.groups.contains("system:masters")
+    {
+      // Hollow nodes authenticate as an administrator.
+      self = .system
     } else {
       self = info.isMutating ? .mutating : .reading
     }

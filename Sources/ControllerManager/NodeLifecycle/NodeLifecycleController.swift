@@ -14,7 +14,10 @@ struct NodeLifecycleController: Sendable {
   /// Evictions are reported under a name of their own.
   private let evictions: EventRecorder
   private let planned = NIOLockedValueBox(PlannedEvictions())
+  private let causes: NIOLockedValueBox<EvictionCauses> = NIOLockedValueBox(EvictionCauses())
+  private let clock: NIOLockedValueBox<MonitorClock>
   private static let nodeIndex = "node"
+  private static let leaseNamespace: String = "kube-node-lease"
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     let controller = NodeLifecycleController(context)
@@ -29,10 +32,15 @@ struct NodeLifecycleController: Sendable {
     planner = NIOLockedValueBox(
       NodeLifecyclePlanner(
         gracePeriodMilliseconds: context.options.nodeGracePeriodSeconds * 1_000))
+    clock = NIOLockedValueBox(
+      MonitorClock(periodMilliseconds: context.options.nodeMonitorMilliseconds))
     evictions = EventRecorder(client: context.client, component: "taint-eviction-controller")
     pods.addIndex(Self.nodeIndex, StandardIndex.nodeName)
-    let (queue, planner, nodes) = (queue, planner, nodes)
+    let (queue, planner, nodes, causes) = (queue, planner, nodes, causes)
     nodes.addHandler { delta in
+      causes.withLockedValue {
+        $0.observe(delta.new, named: delta.key.name, revision: delta.revision)
+      }
       if delta.new == nil { planner.withLockedValue { $0.forget(delta.key.name) } }
       if delta.new == nil || delta.old == nil {
         let isNew = delta.new != nil
@@ -50,9 +58,10 @@ struct NodeLifecycleController: Sendable {
       if delta.new == nil, planned.withLockedValue({ $0.isCalledOff(delta.object, .stays) }) {
         Self.reportCalledOff(delta.object, evictions)
       }
-      // A pod that comes to a tainted node is looked at too.
+      // On a tainted node, these fields decide about the pod's eviction.
       guard let pod = delta.new, !CoreV1.Pod(pod).spec.nodeName.isEmpty,
-        CoreV1.Pod(pod).spec.nodeName != delta.old.map({ CoreV1.Pod($0).spec.nodeName }),
+        CoreV1.Pod(pod).spec.nodeName != delta.old.map({ CoreV1.Pod($0).spec.nodeName })
+          || pod.at("spec", "tolerations") != delta.old?.at("spec", "tolerations"),
         let node = nodes.get(name: CoreV1.Pod(pod).spec.nodeName),
         node.at("spec", "taints")?.arrayValue?.isEmpty == false
       else { return }
@@ -79,31 +88,58 @@ struct NodeLifecycleController: Sendable {
     }
   }
 
+  /// Advances the clock and returns the nodes that are silent or not ready. The others are
+  /// reconciled only on events.
   @discardableResult private func lookAtAll() -> [JSONValue] {
-    let all = nodes.list()
-    for node in all { _ = isSilent(node) }
-    return all
+    clock.withLockedValue {
+      $0.tick(monotonicMilliseconds: MonotonicClock.nowNanoseconds / 1_000_000)
+    }
+    return nodes.list().filter { isSilent($0) || !Conditions.isTrue("Ready", in: $0["status"]) }
   }
 
-  private func isSilent(_ node: JSONValue) -> Bool {
-    let lease = leases.get(namespace: "kube-node-lease", name: node.meta.name)
-    return planner.withLockedValue {
-      $0.isSilent(node, lease: lease, now: MonotonicClock.nowNanoseconds / 1_000_000)
+  /// - Parameter lease: Used instead of the informer's.
+  private func isSilent(_ node: JSONValue, lease: JSONValue? = nil) -> Bool {
+    let lease = lease ?? leases.get(namespace: Self.leaseNamespace, name: node.meta.name)
+    let now = clock.withLockedValue { $0.now }
+    return planner.withLockedValue { $0.isSilent(node, lease: lease, now: now) }
+  }
+
+  /// Checks the Lease with a linearizable read, because the informer may lag.
+  private func isConfirmedSilent(_ node: JSONValue) async throws -> Bool {
+    let lease = try await ignoringNotFound {
+      try await context.client.get(.leases, namespace: Self.leaseNamespace, name: node.meta.name)
     }
+    return isSilent(node, lease: lease)
   }
 
   @Sendable private func reconcile(_ name: String) async throws -> Requeue? {
     guard var node = nodes.get(name: name) else { return nil }
-    let isSilent = isSilent(node)
-    let known = node
-    let disruption = planner.withLockedValue { $0.disruption(of: known) }
     let now = Timestamp.now
-    if isSilent, let status = NodeLifecyclePlanner.silentStatus(node, now: now.rfc3339()) {
-      node = try await context.updateStatus(.nodes, of: node, to: status)
-      context.recorder.record(
-        about: ObjectReference(apiVersion: "v1", kind: "Node", object: node),
-        reason: "NodeNotReady", message: "Node \(name) status is now: NodeNotReady")
+    if isSilent(node), let status = NodeLifecyclePlanner.silentStatus(node, now: now.rfc3339()),
+      try await isConfirmedSilent(node)
+    {
+      let silent = node
+      let cause = WriteCause(reason: "no heartbeat for \(context.options.nodeGracePeriodSeconds) s")
+      node = try await WriteContext.with(cause) {
+        try await context.updateStatus(.nodes, of: silent, to: status)
+      }
+      await WriteContext.with(WriteCause(versionOf: node)) {
+        context.recorder.record(
+          about: ObjectReference(apiVersion: "v1", kind: "Node", object: silent),
+          reason: "NodeNotReady", message: "Node \(name) status is now: NodeNotReady")
+      }
     }
+    let current = node
+    return try await WriteContext.with(WriteCause(versionOf: current)) {
+      try await enforceConditions(of: current, now: now)
+    }
+  }
+
+  /// Updates the node's taints and labels, then its pods.
+  private func enforceConditions(of known: JSONValue, now: Timestamp) async throws -> Requeue? {
+    var node = known
+    let name = node.meta.name
+    let disruption = planner.withLockedValue { $0.disruption(of: known) }
     var patch: JSONValue = [:]
     if let taints = NodeLifecyclePlanner.taints(
       node, disruption: disruption, now: now.rfc3339())
@@ -163,12 +199,15 @@ struct NodeLifecycleController: Sendable {
       case .stays: break
       case .later(let milliseconds): next = min(next ?? milliseconds, milliseconds)
       case .now:
-        evictions.record(
-          about: ObjectReference(apiVersion: "v1", kind: "Pod", object: pod),
-          reason: "TaintManagerEviction", message: "Marking for deletion Pod \(pod.key)")
-        try await context.remove(
-          pod, reason: "DeletionByTaintManager",
-          message: "Taint manager: deleting due to NoExecute taint", now: now)
+        let cause = causes.withLockedValue { $0.cause(of: pod, on: node, taints: taints, now: now) }
+        try await WriteContext.with(cause) {
+          evictions.record(
+            about: ObjectReference(apiVersion: "v1", kind: "Pod", object: pod),
+            reason: "TaintManagerEviction", message: "Marking for deletion Pod \(pod.key)")
+          try await context.remove(
+            pod, reason: "DeletionByTaintManager",
+            message: "Taint manager: deleting due to NoExecute taint", now: now)
+        }
       }
     }
     // Some are tolerated for longer than clocks count.

@@ -9,6 +9,8 @@ struct NodeLifecyclePlanner {
     var renewTime: String
     var heartbeat: String
     var changedAt: Int64
+    /// Of the newest Lease seen, which may be newer than the informer's.
+    var leaseRevision: UInt64
   }
 
   let gracePeriodMilliseconds: Int64
@@ -32,12 +34,18 @@ struct NodeLifecyclePlanner {
 
   private mutating func hasFallenSilent(_ node: JSONValue, lease: JSONValue?, now: Int64) -> Bool {
     let name = node.meta.name
-    let renewTime = lease?.at("spec", "renewTime")?.stringValue ?? ""
-    let heartbeat =
-      Conditions.find("Ready", in: node["status"])?["lastHeartbeatTime"]?.stringValue ?? ""
-    guard let known = health[name], known.renewTime == renewTime, known.heartbeat == heartbeat
-    else {
-      health[name] = Health(renewTime: renewTime, heartbeat: heartbeat, changedAt: now)
+    let known = health[name]
+    var new = Health(
+      renewTime: lease?.at("spec", "renewTime")?.stringValue ?? "",
+      heartbeat: Conditions.find("Ready", in: node["status"])?["lastHeartbeatTime"]?.stringValue
+        ?? "",
+      changedAt: now, leaseRevision: lease.flatMap { UInt64($0.meta.resourceVersion) } ?? 0)
+    // An older or missing Lease is not a heartbeat.
+    if let known, new.leaseRevision < known.leaseRevision {
+      (new.renewTime, new.leaseRevision) = (known.renewTime, known.leaseRevision)
+    }
+    guard let known, known.renewTime == new.renewTime, known.heartbeat == new.heartbeat else {
+      health[name] = new
       return false
     }
     return now &- known.changedAt > gracePeriodMilliseconds

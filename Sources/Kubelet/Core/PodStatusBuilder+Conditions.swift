@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 extension PodStatusBuilder {
   private struct Condition {
@@ -88,10 +89,12 @@ extension PodStatusBuilder {
   }
 
   /// Of each readiness gate that is not open why so.
-  private var closedGates: [String] {
-    (pod.view.json.at("spec", "readinessGates")?.arrayValue ?? []).compactMap { gate in
+  private var closedGates: [String] { Self.closedGates(of: pod.view) }
+
+  static func closedGates(of pod: CoreV1.Pod) -> [String] {
+    (pod.json.at("spec", "readinessGates")?.arrayValue ?? []).compactMap { gate in
       let type = gate["conditionType"]?.stringValue ?? ""
-      guard let condition = pod.view.status.conditions.map(\.json).first(where: { $0["type"]?.stringValue == type })
+      guard let condition = pod.status.conditions.map(\.json).first(where: { $0["type"]?.stringValue == type })
       else { return "corresponding condition of pod readiness gate \"\(type)\" does not exist." }
       let status = condition["status"]?.stringValue ?? ""
       return status == "True"

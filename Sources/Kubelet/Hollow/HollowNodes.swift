@@ -1,7 +1,6 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
-import Logging
 import Synchronization
 
 /// Nodes that report Ready and play pods through their phases without running them: for tests
@@ -28,7 +27,7 @@ public final class HollowNodes: Sendable {
   private let nodes: Set<String>
   /// How many addresses each node has given out.
   private let addresses = Addresses()
-  private let logger = Logger(label: "taffrail.hollow")
+  private let heartbeats: HollowHeartbeats
 
   private final class Addresses: Sendable {
     private let next = Mutex(0)
@@ -44,10 +43,19 @@ public final class HollowNodes: Sendable {
     }
   }
 
-  public init(client: any KubernetesClient, configuration: Configuration) {
+  /// The number of pods whose status is reported concurrently.
+  private static let podWorkers: Int = 64
+
+  public init(kubeconfig: KubeConfiguration, configuration: Configuration) throws {
     self.configuration = configuration
-    self.client = client
-    nodes = Set((1...configuration.count).map { "\(configuration.namePrefix)\($0)" })
+    client = try HTTPSClient(
+      configuration: kubeconfig, options: .init(maximumConnections: Self.podWorkers))
+    let names = (1...configuration.count).map { "\(configuration.namePrefix)\($0)" }
+    nodes = Set(names)
+    heartbeats = HollowHeartbeats(
+      names: names, address: configuration.address,
+      client: try HTTPSClient(
+        configuration: kubeconfig, options: .init(maximumConnections: HollowHeartbeats.lanes)))
     pods = Informer(client: client, resource: .pods)
     pods.addHandler { [queue, nodes] delta in
       guard let new = delta.new, nodes.contains(CoreV1.Pod(new).spec.nodeName) else { return }
@@ -58,10 +66,10 @@ public final class HollowNodes: Sendable {
   /// Runs until cancelled.
   public func run() async {
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { await self.heartbeat() }
+      group.addTask { await self.heartbeats.run() }
       group.addTask { await self.pods.run() }
       group.addTask {
-        await Controller(name: "hollow-pods", queue: self.queue, workers: 16) { key in
+        await Controller(name: "hollow-pods", queue: self.queue, workers: Self.podWorkers) { key in
           try await self.reconcile(key)
         }.run()
       }
@@ -79,11 +87,12 @@ public final class HollowNodes: Sendable {
     case .nothing: return nil
     case .wait(let milliseconds): return .after(milliseconds: milliseconds)
     case .report(let status):
+      // The patch replaces the list of conditions. After a conflict, the newer version's event follows.
+      let metadata: JSONValue = ["resourceVersion": .string(pod.metadata.resourceVersion)]
       do {
         _ = try await client.patch(
           .pods, namespace: key.namespace, name: key.name,
-          patch: ["metadata": ["uid": .string(pod.metadata.uid)], "status": status], type: .merge,
-          subresource: "status")
+          patch: ["metadata": metadata, "status": status], type: .merge, subresource: "status")
       } catch let failure as APIStatus where failure.code == 404 || failure.code == 409 {
         return nil
       }
@@ -98,77 +107,6 @@ public final class HollowNodes: Sendable {
         return nil
       }
       return nil
-    }
-  }
-
-  // MARK: Nodes
-
-  /// Registers all nodes, then renews their Leases, spread over the interval.
-  private func heartbeat() async {
-    let names = nodes.sorted()
-    await each(of: names) { await self.register($0) }
-    logger.info("registered \(names.count) hollow nodes")
-    let pause = Duration.milliseconds(max(1, NodeLease.renewSeconds * 1_000 / Int64(names.count)))
-    var heard: [String: ContinuousClock.Instant] = [:]
-    while !Task.isCancelled {
-      for name in names {
-        let begun = ContinuousClock.now
-        // Who was silent for long is held to be lost, and says anew how it is.
-        if let last = heard[name], begun - last > .seconds(3 * NodeLease.renewSeconds) {
-          await register(name)
-          heard[name] = begun
-        } else if await renew(name) {
-          heard[name] = begun
-        }
-        try? await Task.sleep(until: begun + pause, clock: .continuous)
-        if Task.isCancelled { return }
-      }
-    }
-  }
-
-  private func each(of names: [String], _ body: @escaping @Sendable (String) async -> Void) async {
-    await withTaskGroup(of: Void.self) { group in
-      var rest = names[...]
-      for _ in 0..<16 {
-        guard let name = rest.popFirst() else { break }
-        group.addTask { await body(name) }
-      }
-      while await group.next() != nil {
-        guard let name = rest.popFirst() else { continue }
-        group.addTask { await body(name) }
-      }
-    }
-  }
-
-  private func register(_ name: String) async {
-    var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 2_000)
-    while !Task.isCancelled {
-      do {
-        do {
-          _ = try await client.create(
-            .nodes, namespace: nil, object: HollowNode.object(name, address: configuration.address))
-        } catch let failure as APIStatus where failure.reason == "AlreadyExists" {}
-        let node = try await client.patch(
-          .nodes, namespace: nil, name: name,
-          patch: ["status": HollowNode.status(name, address: configuration.address, now: .now)],
-          type: .merge, subresource: "status")
-        await renew(name, nodeUID: node.meta.uid)
-        return
-      } catch {
-        logger.debug("\(name): \(error)")
-        try? await Task.sleep(for: .milliseconds(backoff.next(jitter: .random(in: 0..<1))))
-      }
-    }
-  }
-
-  /// - Returns: whether the lease was renewed.
-  @discardableResult private func renew(_ name: String, nodeUID: String? = nil) async -> Bool {
-    do {
-      try await NodeLease(nodeName: name, client: client).renew(nodeUID: nodeUID)
-      return true
-    } catch {
-      logger.debug("cannot renew the lease of \(name): \(error)")
-      return false
     }
   }
 }
