@@ -18,8 +18,12 @@ public struct BenchReport: Sendable {
   static let serverPart = "one server"
   static let etcdPart = "etcd"
   static let kubeAPIServerPart = "kube-apiserver"
+  static let clusterPart: String = "cluster"
+  static let kubernetesPart: String = "Kubernetes"
   /// The part whose figures stand beside those of another.
-  private static let peers = [storePart: etcdPart, serverPart: kubeAPIServerPart]
+  private static let peers = [
+    storePart: etcdPart, serverPart: kubeAPIServerPart, clusterPart: kubernetesPart,
+  ]
 
   public private(set) var rows: [Row] = []
   /// Names of the store's measurements, by those of etcd that they stand against, where they

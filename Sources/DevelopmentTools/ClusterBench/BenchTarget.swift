@@ -1,0 +1,24 @@
+import ClusterTools
+
+/// A result of one run and the bound that it should meet.
+public struct BenchTarget: Sendable {
+  public enum Bound: Sendable {
+    case atLeast(Double)
+    case atMost(Double)
+  }
+
+  public static let header: [String] = ["RESULT", "VALUE", "TARGET", "MET"]
+
+  public var name: String
+  public var value: Double
+  public var bound: Bound
+
+  public var cells: [String] {
+    let (text, isMet) =
+      switch bound {
+      case .atLeast(let limit): ("at least \(figure(limit))", value >= limit)
+      case .atMost(let limit): ("at most \(figure(limit))", value <= limit)
+      }
+    return [name, figure(value), text, isMet ? "yes" : "NO"]
+  }
+}

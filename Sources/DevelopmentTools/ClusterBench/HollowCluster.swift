@@ -1,0 +1,149 @@
+import ChildProcesses
+import ClusterConfiguration
+import Foundation
+import KubernetesClient
+
+/// A temporary control plane with controllers, a scheduler and hollow nodes, on loopback.
+final class HollowCluster {
+  enum ControlPlane: Sendable {
+    case standalone
+    /// Three servers behind an endpoint.
+    case replicated
+    /// kube-apiserver, etcd, kube-controller-manager and kube-scheduler from PATH.
+    case upstream
+  }
+
+  struct Failure: Error, CustomStringConvertible {
+    var description: String
+  }
+
+  private let binary: String
+  private let directory: String
+  private var children: [(name: String, process: ChildProcess)] = []
+  private var upstream: KubeAPIServer?
+  private(set) var kubeconfigPath: String = ""
+  /// The process IDs of the control plane, without the hollow nodes.
+  private(set) var controlPlaneProcesses: [Int32] = []
+
+  /// Runs `body` with a cluster whose nodes are all schedulable. Afterwards, also after a failure,
+  /// kills its processes and removes `directory`.
+  static func run<Result>(
+    _ controlPlane: ControlPlane, nodes: Int, binary: String, directory: String,
+    _ body: (HollowCluster, HTTPSClient, NodeReadiness) async throws -> Result
+  ) async throws -> Result {
+    let cluster = HollowCluster(binary: binary, directory: directory)
+    defer { cluster.stop() }
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    try await cluster.start(controlPlane)
+    let client = try HTTPSClient(
+      configuration: KubeConfiguration.load(path: cluster.kubeconfigPath),
+      options: .init(userAgent: "taffrail-bench", requestTimeoutSeconds: 120))
+    defer { client.shutDown() }
+    try await cluster.wait(for: "the API server") {
+      (try? await client.raw(method: "GET", path: "/readyz").status) == 200
+    }
+    try cluster.spawn(
+      "hollow-nodes",
+      [binary, "kubelet", "--hollow", String(nodes), "--kubeconfig", cluster.kubeconfigPath])
+    let readiness = NodeReadiness(client: client)
+    let watching = Task { await readiness.run() }
+    defer { watching.cancel() }
+    try await cluster.wait(for: "\(nodes) nodes", seconds: 600) {
+      readiness.isSettled(nodes: nodes)
+    }
+    return try await body(cluster, client, readiness)
+  }
+
+  private init(binary: String, directory: String) {
+    self.binary = binary
+    self.directory = directory
+  }
+
+  /// Polls `condition` until it holds. Throws if a process exits or the time runs out.
+  func wait(for goal: String, seconds: Int = 120, until condition: () async throws -> Bool)
+    async throws
+  {
+    let deadline = ContinuousClock.now + .seconds(seconds)
+    while try await !condition() {
+      try checkProcesses()
+      guard ContinuousClock.now < deadline else {
+        throw Failure(description: "timed out after \(seconds) s waiting for \(goal)")
+      }
+      try await Task.sleep(for: .milliseconds(50))
+    }
+  }
+
+  /// Throws with the end of its log if a process has exited.
+  func checkProcesses() throws {
+    guard let (name, process) = children.first(where: { !$0.process.isRunning }) else { return }
+    let log = FileManager.default.contents(atPath: "\(directory)/\(name).log") ?? Data()
+    throw Failure(
+      description: "\(name) \(process.wait()):\n"
+        + String(decoding: log.suffix(2_000), as: UTF8.self)
+    )
+  }
+
+  private func start(_ controlPlane: ControlPlane) async throws {
+    kubeconfigPath = directory + "/kubeconfig"
+    switch controlPlane {
+    case .standalone:
+      try spawn("server", [binary, "server", "--standalone", "--data", directory])
+      try await wait(for: "the server") { FileManager.default.fileExists(atPath: kubeconfigPath) }
+    case .replicated: try startReplicas()
+    case .upstream: try await startUpstream()
+    }
+    controlPlaneProcesses = children.map(\.process.pid) + (upstream?.processes ?? [])
+  }
+
+  private func startReplicas() throws {
+    let addresses = try EtcdCluster.freePorts(7).map { "\"127.0.0.1:\($0)\"" }
+    let servers = (1...3).map {
+      "  - {id: \($0), peerAddress: \(addresses[$0]), apiAddress: \(addresses[$0 + 3])}"
+    }
+    let file = directory + "/cluster.conf"
+    try """
+    name: bench
+    servers:
+    \(servers.joined(separator: "\n"))
+    endpointAddress: \(addresses[0])
+    podRange: 10.246.0.0/16
+    serviceRange: 10.98.0.0/16
+    nodeNetwork: 172.29.68.0/24
+    nodes: []
+
+    """.write(toFile: file, atomically: true, encoding: .utf8)
+    let home = TaffrailHome(path: directory + "/home")
+    try home.prepare()
+    try ClusterPKI.ensure(configuration: ClusterConfiguration.load(path: file), home: home)
+    kubeconfigPath = home.kubeconfig
+    for id in 1...3 {
+      try spawn("server-\(id)", [binary, "server", "--config", file, "--id", String(id)])
+    }
+    try spawn("endpoint", [binary, "endpoint", "--config", file])
+  }
+
+  private func startUpstream() async throws {
+    upstream = try await KubeAPIServer.start(folder: directory)
+    for name in ["kube-controller-manager", "kube-scheduler"] {
+      try spawn(
+        name,
+        [
+          name, "--kubeconfig", kubeconfigPath, "--leader-elect=false", "--secure-port=0",
+          "--kube-api-qps=10000", "--kube-api-burst=10000",
+        ])
+    }
+  }
+
+  private func spawn(_ name: String, _ command: [String]) throws {
+    let options = ChildProcess.Options(
+      output: .appended(toFile: "\(directory)/\(name).log"),
+      environment: ["TAFFRAIL_HOME": directory + "/home"])
+    children.append((name, try ChildProcess.start(command, options)))
+  }
+
+  private func stop() {
+    for child in children.reversed() { child.process.killAndWait() }
+    upstream?.stop()
+    try? FileManager.default.removeItem(atPath: directory)
+  }
+}

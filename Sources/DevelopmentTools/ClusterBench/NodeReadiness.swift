@@ -1,0 +1,46 @@
+import JSONDocument
+import KubernetesClient
+import KubernetesCore
+import Synchronization
+
+/// Watches the nodes and counts those that stop being Ready.
+final class NodeReadiness: Sendable {
+  private struct State {
+    var schedulable: Set<String> = []
+    var turnedNotReady: Set<String> = []
+    var lastEvent: ContinuousClock.Instant = .now
+  }
+
+  private let nodes: Informer
+  private let state: Mutex<State> = Mutex(State())
+
+  init(client: any KubernetesClient) {
+    nodes = Informer(client: client, resource: .nodes)
+    nodes.addHandler { [weak self] in self?.observe($0) }
+  }
+
+  /// Runs until cancelled.
+  func run() async { await nodes.run() }
+
+  var turnedNotReady: Int { state.withLock { $0.turnedNotReady.count } }
+
+  /// Whether all nodes are Ready and untainted, and controllers have stopped editing them.
+  func isSettled(nodes: Int) -> Bool {
+    state.withLock { $0.schedulable.count >= nodes && .now - $0.lastEvent > .seconds(1) }
+  }
+
+  private func observe(_ delta: InformerDelta) {
+    let isReady = Conditions.isTrue("Ready", in: delta.new?["status"])
+    state.withLock { state in
+      state.lastEvent = .now
+      if !isReady, Conditions.isTrue("Ready", in: delta.old?["status"]) {
+        state.turnedNotReady.insert(delta.key.name)
+      }
+      if isReady, delta.object.at("spec", "taints")?.arrayValue?.isEmpty ?? true {
+        state.schedulable.insert(delta.key.name)
+      } else {
+        state.schedulable.remove(delta.key.name)
+      }
+    }
+  }
+}
