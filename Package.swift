@@ -122,6 +122,8 @@ let package = Package(
         heap, "KubernetesCore", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging,
         nioLocks, nioTLS, "TLSCredentials",
       ]),
+    // Queries on the history of any store, and the wire format of the history API.
+    .target(name: "LogHistory", dependencies: ["KubernetesCore", "JSONDocument", "Keyspace"]),
     .target(
       name: "APIRegistry",
       dependencies: [
@@ -137,6 +139,7 @@ let package = Package(
     .target(
       name: "APIServer",
       dependencies: [
+        "LogHistory",
         "Admission", "APIRegistry", "HTTPRelay", "HTTPServing", "KubernetesCore", "KubernetesRules",
         "KubernetesSchema", "JSONDocument", "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix,
         nioSSL, nioHTTP1, nioWebSocket, x509, asn1, crypto, cryptoExtras, yams, logging,
@@ -150,6 +153,11 @@ let package = Package(
         "ChildProcesses", "ClusterConfiguration", "JSONDocument", "Keyspace", crypto, cryptoExtras,
         logging,
       ]),
+
+    // The history in a replica's projection, with Secrets decrypted.
+    .target(
+      name: "ProjectionHistory",
+      dependencies: ["LogHistory", "SecretEncryption", "EventStore", "Keyspace"]),
 
     // Reconcilers.
     .target(
@@ -204,6 +212,7 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
+        "ProjectionHistory",
         "KubernetesCore", "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies",
         "EventStore", "APIServer", "ControllerManager", "Scheduler", "KubernetesClient",
         "ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesRules", "Raft",
@@ -226,8 +235,8 @@ let package = Package(
     .target(
       name: "LogTools",
       dependencies: [
-        "SecretEncryption", "EventStore", "EventLog", "Keyspace", "KubernetesRules",
-        "KubernetesSchema", "KubernetesCore", "JSONDocument",
+        "LogHistory", "ProjectionHistory", "EventStore", "EventLog", "Keyspace", "KubernetesClient",
+        "KubernetesRules", "KubernetesSchema", "KubernetesCore", "JSONDocument",
       ]),
     .target(
       name: "ClusterTools",
@@ -353,7 +362,12 @@ let package = Package(
       ]),
     .testTarget(
       name: "HostAgentTests", dependencies: ["HostAgent", "HostEnrollment", "ClusterConfiguration"]),
-    .testTarget(name: "LogToolsTests", dependencies: ["LogTools", "Keyspace", "JSONDocument"]),
+    .testTarget(
+      name: "LogToolsTests",
+      dependencies: [
+        "LogTools", "LogHistory", "EventStore", "Keyspace", "KubernetesCore", "JSONDocument",
+        logging,
+      ]),
     .testTarget(name: "DocumentationTests"),
     // These two run the built executable. A dependency on its target would give the test bundle
     // the executable's linker settings.

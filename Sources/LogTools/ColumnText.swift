@@ -1,7 +1,7 @@
 /// Rows as kubectl prints them: columns as wide as their widest cell, three spaces between.
 public enum ColumnText {
   public static func render(header: [String]?, rows: [[String]]) -> String {
-    let all = (header.map { [$0] } ?? []) + rows
+    let all = ((header.map { [$0] } ?? []) + rows).map { $0.map(TerminalText.escaped) }
     let columns = all.map(\.count).max() ?? 0
     var widths = [Int](repeating: 0, count: columns)
     for row in all {
@@ -16,7 +16,7 @@ public enum ColumnText {
     var text = ""
     var length = 0
     var nextColumn = 0
-    for (column, cell) in cells.enumerated() {
+    for (column, cell) in cells.map(TerminalText.escaped).enumerated() {
       text += cell
       length += cell.count
       nextColumn += (column < widths.count ? widths[column] : 0) + 3

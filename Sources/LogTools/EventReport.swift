@@ -1,20 +1,20 @@
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import LogHistory
 
 /// One event in full: who, when, why, and what it made different.
 public enum EventReport {
   /// - Parameter whole: print the object too, not only how it differs.
-  public static func text(
-    _ line: EventLine, previous: LoggedEvent?, whole: Bool, color: Bool
-  ) -> String {
-    let event = line.event
+  public static func text(_ change: Change, whole: Bool, color: Bool) -> String {
+    let (event, previous) = (change.event, change.previous)
     let time = Timestamp(milliseconds: Int64(clamping: event.timeMilliseconds)).rfc3339Milli()
     var output = ""
     func field(_ name: String, _ value: String) {
       guard !value.isEmpty else { return }
       let label = name + ":"
-      output += label + String(repeating: " ", count: max(1, 11 - label.count)) + value + "\n"
+      output += label + String(repeating: " ", count: max(1, 11 - label.count))
+      output += TerminalText.escaped(value) + "\n"
     }
     field("Revision", String(event.revision))
     field("Time", time)
@@ -22,10 +22,11 @@ public enum EventReport {
     field("Impersonated by", event.provenance.impersonator)
     field("Agent", event.provenance.agent)
     field("Verb", event.verb)
-    field("Object", ObjectReference(key: event.key)?.description ?? event.key.description)
+    field("Object", event.objectName)
     field("Before", event.previousRevision == 0 ? "absent" : "revision \(event.previousRevision)")
     field("Cause", event.provenance.cause == 0 ? "none" : "revision \(event.provenance.cause)")
-    field("Change", line.summary)
+    field("Reason", event.provenance.reason)
+    field("Change", change.summary)
     output += "\n"
     let before = yamlLines(previous)
     let after = yamlLines(event)
@@ -50,26 +51,5 @@ public enum EventReport {
     object.set(nil, at: "metadata", "managedFields")
     return YAMLText.render(object).split(separator: "\n", omittingEmptySubsequences: false)
       .dropLast().map(String.init)
-  }
-}
-
-/// A chain of causes, the newest first, each line further back indented below its effect.
-public enum CauseText {
-  public static func render(_ lines: [EventLine], lostCause: Revision?) -> String {
-    var output = ""
-    for (depth, line) in lines.enumerated() {
-      let event = line.event
-      let margin = depth == 0 ? "" : String(repeating: "   ", count: depth - 1) + "└─ "
-      let object = ObjectReference(key: event.key)?.description ?? event.key.description
-      let time = EventLine.clock(
-        Timestamp(milliseconds: Int64(clamping: event.timeMilliseconds)))
-      output += "\(margin)\(event.revision)  \(time)  \(event.who)  \(event.verb)  \(object)"
-      output += line.summary.isEmpty ? "\n" : ": \(line.summary)\n"
-    }
-    if let lostCause {
-      output += String(repeating: "   ", count: max(0, lines.count - 1))
-      output += "└─ \(lostCause)  (older than this log's history)\n"
-    }
-    return output
   }
 }

@@ -1,4 +1,5 @@
 import EventLog
+import LogHistory
 
 /// Checks a replica's log, and says what it found.
 public enum FolderVerification {

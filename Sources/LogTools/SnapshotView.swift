@@ -2,6 +2,7 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import KubernetesRules
+import LogHistory
 
 /// `get` on the cluster as it was at a revision, printed as kubectl would.
 public struct SnapshotView {
@@ -13,22 +14,27 @@ public struct SnapshotView {
     public var message: String?
     /// Whether an object asked for by name was not there.
     public var isMissing = false
+    /// Whether the values of a Secret were redacted.
+    public var isRedacted: Bool = false
   }
 
   public var source: any LogSource
-  public var revision: Revision
+  public var moment: LogMoment
   /// nil: all namespaces.
   public var namespace: String? = "default"
   public var selector: String?
   public var format: Format = .table
 
-  public init(source: any LogSource, revision: Revision) {
+  public init(source: any LogSource, moment: LogMoment) {
     self.source = source
-    self.revision = revision
+    self.moment = moment
   }
 
+  private var revision: Revision { moment.revision }
+
   /// `resources` are one or several with commas, or `RESOURCE/NAME`.
-  public func get(resources: String, names: [String]) throws -> Result {
+  public func get(resources: String, names: [String]) async throws -> Result {
+    let resolver = ResourceNames(source: source, revision: revision)
     var infos: [(ResourceInfo, [String])] = []
     if resources.contains("/") {
       for part in [resources] + names {
@@ -36,18 +42,19 @@ public struct SnapshotView {
         guard pieces.count == 2 else {
           throw LogToolError("\"\(part)\" has no name; use RESOURCE/NAME for every argument or for none")
         }
-        infos.append((try ResourceNames.find(pieces[0]), [pieces[1]]))
+        infos.append((try await resolver.resource(pieces[0]), [pieces[1]]))
       }
     } else {
-      for part in resources.split(separator: ",") {
-        infos.append((try ResourceNames.find(String(part)), names))
-      }
+      infos = try await resolver.resources(resources).map { ($0, names) }
     }
     var result = Result(output: "")
     var all: [JSONValue] = []
     var missing: [String] = []
+    var withheld: [String] = []
     for (info, names) in infos {
-      var objects = try self.objects(of: info)
+      let versions = try await self.versions(of: info, names: names, withheld: &withheld)
+      if versions.contains(where: \.isRedacted) { result.isRedacted = true }
+      var objects = versions.compactMap(\.object)
       if !names.isEmpty {
         let found = Dictionary(
           objects.map { ($0.at("metadata", "name")?.stringValue ?? "", $0) },
@@ -72,7 +79,7 @@ public struct SnapshotView {
         let kind = object["kind"]?.stringValue?.lowercased() ?? ""
         let group = (object["apiVersion"]?.stringValue ?? "").split(separator: "/")
         let suffix = group.count == 2 ? ".\(group[0])" : ""
-        return "\(kind)\(suffix)/\(object.at("metadata", "name")?.stringValue ?? "")\n"
+        return TerminalText.escaped("\(kind)\(suffix)/\(object.meta.name)") + "\n"
       }.joined()
     case .yaml, .json:
       let isSingle = all.count == 1 && infos.count == 1 && infos[0].1.count == 1
@@ -85,7 +92,11 @@ public struct SnapshotView {
         ])
       result.output = format == .yaml ? YAMLText.render(value) : PrettyJSON.render(value) + "\n"
     }
-    result.isMissing = !missing.isEmpty
+    result.isMissing = !missing.isEmpty || !withheld.isEmpty
+    if !withheld.isEmpty {
+      let scope = namespace.map { "namespace \($0)" } ?? "all namespaces"
+      missing.append("you may not list \(withheld.joined(separator: ", ")) in \(scope)")
+    }
     if !missing.isEmpty {
       result.message = missing.joined(separator: "\n")
     } else if all.isEmpty {
@@ -95,7 +106,7 @@ public struct SnapshotView {
     }
     let unreadable = all.compactMap { object in
       Self.unreadableReason(of: object).map {
-        "secrets/\(object.at("metadata", "name")?.stringValue ?? "") is unreadable: \($0)"
+        TerminalText.escaped("secrets/\(object.meta.name) is unreadable: \($0)")
       }
     }
     if !unreadable.isEmpty {
@@ -109,24 +120,29 @@ public struct SnapshotView {
     return object[SecretRedaction.unreadableMember]?.stringValue
   }
 
-  private func objects(of info: ResourceInfo) throws -> [JSONValue] {
-    let reference = ObjectReference(
-      resource: ResourceNames.storageName(of: info), namespace: info.namespaced ? namespace : nil,
-      name: nil)
+  private func versions(of info: ResourceInfo, names: [String], withheld: inout [String])
+    async throws -> [LoggedEvent]
+  {
+    let resource = ResourceNames.storageName(of: info)
+    let namespace = info.namespaced ? namespace : nil
     let labels = try selector.map { try LabelSelector(parsing: $0) }
-    return try source.entries(prefix: reference.prefix, at: revision).compactMap { entry in
-      guard let object = try? JSONValue(parsing: entry.value) else { return nil }
-      // Its labels are unknown, so it may match.
-      if Self.unreadableReason(of: object) != nil { return object }
-      if let labels, !labels.matches(object.at("metadata", "labels")?.objectValue) { return nil }
-      return object
+    guard !names.isEmpty, labels == nil, namespace != nil || !info.namespaced else {
+      let page = try await source.allObjects(
+        ObjectQuery(revision: revision, resource: resource, namespace: namespace, labels: labels))
+      withheld += page.withheldResources
+      return page.objects
     }
+    var objects: [LoggedEvent?] = []
+    for name in names {
+      let key = ObjectReference(resource: resource, namespace: namespace, name: name).prefix
+      objects.append(try await source.lastChange(of: key, notAfter: revision)?.event)
+    }
+    return objects.compactMap(\.self)
   }
 
   /// Ages are counted to the moment of the revision, not to now.
   private func table(_ objects: [JSONValue], info: ResourceInfo, prefixed: Bool) -> String {
-    let moment = (try? source.events(at: revision).first?.timeMilliseconds) ?? 0
-    let now = Timestamp(milliseconds: Int64(clamping: moment))
+    let now = Timestamp(milliseconds: Int64(clamping: moment.timeMilliseconds ?? 0))
     let columns = TablePrinter.columns(for: info)
     let shown = columns.indices.filter { format == .wide || columns[$0].priority == 0 }
     let withNamespace = info.namespaced && namespace == nil
@@ -138,7 +154,9 @@ public struct SnapshotView {
         let cell = column < cells.count ? cells[column] : .null
         return cell.stringValue ?? (cell.isNull ? "<none>" : cell.text)
       }
-      if prefixed, let first = row.first { row[0] = "\(info.singular)/\(first)" }
+      if prefixed, let first = row.first {
+        row[0] = "\(info.singular)\(info.group.isEmpty ? "" : ".")\(info.group)/\(first)"
+      }
       if withNamespace { row.insert(object.at("metadata", "namespace")?.stringValue ?? "", at: 0) }
       return row
     }
@@ -160,7 +178,7 @@ public enum PrettyJSON {
     case .object(let object) where !object.isEmpty:
       output += "{\n"
       for (position, key) in object.keys.sorted().enumerated() {
-        output += "\(margin)    \(JSONValue.string(key).text): "
+        output += "\(margin)    \(TerminalText.escaped(JSONValue.string(key).text)): "
         write(object[key] ?? .null, indent: indent + 1, into: &output)
         output += position < object.count - 1 ? ",\n" : "\n"
       }
@@ -173,7 +191,7 @@ public enum PrettyJSON {
         output += position < array.count - 1 ? ",\n" : "\n"
       }
       output += margin + "]"
-    default: output += value.text
+    default: output += TerminalText.escaped(value.text)
     }
   }
 }

@@ -55,7 +55,7 @@ public enum YAMLText {
     }
   }
 
-  private static func text(of value: JSONValue, indent: Int) -> String {
+  static func text(of value: JSONValue, indent: Int) -> String {
     switch value {
     case .string(let string): scalar(string, blockIndent: indent)
     case .array: "[]"
@@ -66,7 +66,7 @@ public enum YAMLText {
 
   /// Quoted only where a plain scalar would be read as something else; several lines become a
   /// literal block, where one is allowed (`blockIndent`).
-  private static func scalar(_ string: String, blockIndent: Int?) -> String {
+  static func scalar(_ string: String, blockIndent: Int?) -> String {
     if string.isEmpty { return "\"\"" }
     if let blockIndent, string.contains("\n"), isBlockSafe(string) {
       let margin = String(repeating: " ", count: blockIndent)
@@ -77,12 +77,12 @@ public enum YAMLText {
       return (endsWithNewline ? "|\n" : "|-\n") + body
     }
     if isPlain(string) { return string }
-    return JSONValue.string(string).text
+    return TerminalText.escaped(JSONValue.string(string).text)
   }
 
   private static func isBlockSafe(_ string: String) -> Bool {
     !string.hasPrefix(" ") && !string.hasPrefix("\n") && !string.hasSuffix("\n\n")
-      && !string.unicodeScalars.contains { ($0.value < 0x20 && $0 != "\n") || $0.value == 0x7F }
+      && !string.unicodeScalars.contains { TerminalText.isUnsafe($0) && $0 != "\n" }
   }
 
   private static let reserved: Set<String> = [
@@ -110,6 +110,6 @@ public enum YAMLText {
       if numeric { return false }
     }
     if string.contains(": ") || string.contains(" #") { return false }
-    return !string.unicodeScalars.contains { $0.value < 0x20 || $0.value == 0x7F }
+    return !string.unicodeScalars.contains(where: TerminalText.isUnsafe)
   }
 }

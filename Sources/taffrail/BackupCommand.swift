@@ -56,9 +56,9 @@ struct BackupCommand: AsyncParsableCommand {
 
     /// Returns the backup and the newest revision that existed when it began.
     private func make(passphrase: [UInt8]?) async throws -> (made: Backup.Made, newest: UInt64) {
-      let source: FolderLogSource
+      let source: DirectoryHistory
       if let data {
-        source = try FolderLogSource(folder: data)
+        source = try DirectoryHistory(directory: data)
       } else {
         switch try cluster.resolve() {
         case .local(let configuration, let home):
@@ -72,8 +72,8 @@ struct BackupCommand: AsyncParsableCommand {
           return (made, UInt64(clamping: newest ?? 0))
         }
       }
-      let newest = source.revisions.upperBound
-      let backup = ClusterBackup(dataDirectory: source.folder, passphrase: passphrase)
+      let newest = max(1, source.session.newestRevision)
+      let backup = ClusterBackup(dataDirectory: source.directory, passphrase: passphrase)
       return (try backup.make(to: target, since: since), newest)
     }
 

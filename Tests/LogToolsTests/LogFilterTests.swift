@@ -22,7 +22,7 @@ struct LogFilterTests {
   }
 
   @Test func timesAreMillisecondsInRFC3339() {
-    let line = EventLine(event: event("pods/default/a"), previous: nil)
+    let line = EventLine(Change(event: event("pods/default/a"), previous: nil))
     #expect(line.json(includeObject: false)["time"] == "2024-02-29T12:34:56.089Z")
     #expect(line.cells(wide: true)[1] == "2024-02-29T12:34:56.089Z")
     #expect(line.cells(wide: false)[1] == "12:34:56.089")

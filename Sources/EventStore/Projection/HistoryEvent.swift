@@ -19,6 +19,8 @@ public struct HistoryEvent: Sendable, Hashable {
   /// False only in the folder of a stopped replica, for what its log holds beyond the last entry
   /// that it knew to be committed: its peers may have it, or may have replaced it.
   public var isCommitted: Bool
+  /// The size of a value that `HistoryFilter.omitsValues` left out.
+  public var omittedBytes: Int = 0
 
   var entry: Entry {
     Entry(key: key, value: value, createRevision: createRevision, modRevision: revision)
@@ -40,6 +42,9 @@ public struct HistoryFilter: Sendable, Hashable {
   public var verb: String?
   public var cause: Revision?
   public var newestFirst: Bool
+  /// Selects the events whose cause is this revision or a later one.
+  public var minimumCause: Revision?
+  public var omitsValues: Bool = false
 
   public init(
     fromRevision: Revision? = nil, throughRevision: Revision? = nil,

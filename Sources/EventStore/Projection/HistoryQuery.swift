@@ -23,7 +23,7 @@ struct HistoryQuery {
     try source.forEachEvent(
       in: range, newestFirst: filter.newestFirst
     ) { (block, row) throws(ProjectionError) in
-      if isWanted(block, row) { found.append(source.event(block, row)) }
+      if isWanted(block, row) { found.append(event(block, row, source)) }
       return limit <= 0 || found.count < limit
     }
     return found
@@ -44,13 +44,24 @@ struct HistoryQuery {
       while end < places.count, places[end].revision == places[end - 1].revision { end += 1 }
       var part: [HistoryEvent] = []
       try source.find(Array(places[next..<end])) { _, block, row in
-        if isWanted(block, row) { part.append(source.event(block, row)) }
+        if isWanted(block, row) { part.append(event(block, row, source)) }
       }
       part.sort { ($0.revision, $0.position) < ($1.revision, $1.position) }
       found += isNewestFirst ? part.reversed() : part
       next = end
     }
     return limit > 0 ? Array(found.prefix(limit)) : found
+  }
+
+  private func event(_ block: HistoryBlock, _ row: HistoryBlock.Row, _ source: HistorySource)
+    -> HistoryEvent
+  {
+    guard filter.omitsValues else { return source.event(block, row) }
+    var header = row
+    header.value = 0..<0
+    var event = source.event(block, header)
+    event.omittedBytes = row.value.count
+    return event
   }
 
   /// Among which ids the events are; `nil`: there are none. What was kept from before the compacted
@@ -83,6 +94,7 @@ struct HistoryQuery {
     if let since = filter.sinceMilliseconds, row.timeMilliseconds < since { return false }
     if let until = filter.untilMilliseconds, row.timeMilliseconds > until { return false }
     if let cause = filter.cause, row.cause != cause { return false }
+    if let cause = filter.minimumCause, row.cause < cause { return false }
     if let user = filter.user, block.writers[row.writer].user != user { return false }
     if let verb = filter.verb, block.writers[row.writer].verb != verb { return false }
     if filter.key == nil, filter.prefixes.isEmpty { return true }
@@ -109,7 +121,8 @@ struct HistoryQuery {
       while let version = versions.first?.version {
         if let end, version.key >= end { break }
         seen += 1
-        if seen > Self.fewEvents { return nil }
+        // A scan for a single key could read the whole history.
+        if seen > Self.fewEvents, filter.key == nil { return nil }
         if range.contains(version.id) {
           places.append((version.key, ProjectionSchema.revision(ofID: version.id)))
         }

@@ -3,31 +3,7 @@ import Testing
 
 @testable import LogTools
 
-struct CauseChainTests {
-  func event(_ revision: Revision, cause: Revision) -> LoggedEvent {
-    LoggedEvent(
-      revision: revision, kind: .put, key: Key("pods/default/a"), value: [], previousRevision: 0,
-      provenance: Provenance(user: "u", verb: "create", cause: cause), timeMilliseconds: 0)
-  }
-
-  @Test func followsCausesToTheBeginning() {
-    let events = [5: event(5, cause: 3), 3: event(3, cause: 1), 1: event(1, cause: 0)]
-    let chain = CauseChain(of: event(9, cause: 5)) { events[Int($0)] }
-    #expect(chain.links.map(\.revision) == [9, 5, 3, 1])
-    #expect(chain.lostCause == nil)
-  }
-
-  @Test func saysWhereHistoryEnds() {
-    let chain = CauseChain(of: event(9, cause: 5)) { _ in nil }
-    #expect(chain.links.map(\.revision) == [9])
-    #expect(chain.lostCause == 5)
-  }
-
-  @Test func neverLoops() {
-    let chain = CauseChain(of: event(5, cause: 9)) { _ in event(9, cause: 5) }
-    #expect(chain.links.map(\.revision) == [5])
-  }
-
+struct ObjectReferenceTests {
   @Test(arguments: [
     ("deployments.apps/default/web", "deployments/default/web"),
     ("nodes//worker-1", "nodes/worker-1"),

@@ -10,17 +10,25 @@ public struct LoggedEvent: Sendable, Hashable {
   public var value: [UInt8]
   /// 0 where the key was absent before.
   public var previousRevision: Revision
+  /// The revision that created this incarnation of the key; 0 if unknown.
+  public var createRevision: Revision
+  /// The size of the stored value, also if `value` was left out.
+  public var storedBytes: Int
   public var provenance: Provenance
   public var timeMilliseconds: UInt64
   /// Set if the value is a placeholder for a Secret that cannot be decrypted.
   public var unreadableReason: String?
+  /// Whether this is a Secret whose values were replaced by `SecretRedaction.marker`.
+  public var isRedacted: Bool = false
   /// The values that redaction removed, by path. Compared, never printed.
   var redactedValues: [[String]: JSONValue] = [:]
 
   public init(
     revision: Revision, kind: Event.Kind, key: Key, value: [UInt8], previousRevision: Revision,
-    provenance: Provenance, timeMilliseconds: UInt64
+    provenance: Provenance, timeMilliseconds: UInt64, createRevision: Revision = 0
   ) {
+    self.createRevision = createRevision
+    storedBytes = value.count
     self.revision = revision
     self.kind = kind
     self.key = key
@@ -33,9 +41,17 @@ public struct LoggedEvent: Sendable, Hashable {
   /// Whether the key is one that the servers keep for themselves and no object of the API: which
   /// addresses and ports Services have (`allocations/`), which servers are there (`apiservers/`),
   /// feature reports and the IDs of encryption keys (`cluster/`).
-  public var isInternal: Bool {
-    Self.internalPrefixes.contains { key.hasPrefix($0) }
+  public var isInternal: Bool { Self.isInternal(key) }
+
+  public static func isInternal(_ key: Key) -> Bool {
+    internalPrefixes.contains { key.hasPrefix($0) }
   }
+
+  var isSecret: Bool { key.hasPrefix(Self.secretPrefix) }
+  var isLeaseUpdate: Bool { kind == .put && previousRevision > 0 && key.hasPrefix(Self.leasePrefix) }
+
+  private static let secretPrefix: Key = Key("secrets/")
+  private static let leasePrefix: Key = Key("leases.coordination.k8s.io/")
 
   private static let internalPrefixes = [
     Key("allocations/"), Key("apiservers/"), Key("namespaceguards/"), Lease.prefix, Compaction.key,
@@ -47,6 +63,9 @@ public struct LoggedEvent: Sendable, Hashable {
     guard kind == .put, !value.isEmpty else { return nil }
     return try? JSONValue(parsing: value)
   }
+
+  /// The object as the log commands name it, such as `deployments/default/web`.
+  public var objectName: String { ObjectReference(key: key)?.description ?? key.description }
 
   /// What happened, in the API's words: the verb, unless the event itself says more.
   public var verb: String {

@@ -1,6 +1,5 @@
 import JSONDocument
 import Keyspace
-import SecretEncryption
 
 /// Removes Secret values from the objects that log commands print.
 public enum SecretRedaction {
@@ -8,7 +7,7 @@ public enum SecretRedaction {
   /// Replaces `marker` in the earlier of two versions if the value changed, so diffs show it.
   public static let changedMarker: String = "(redacted old value)"
   /// The member that replaces the content of a Secret that cannot be decrypted.
-  static let unreadableMember: String = "unreadable"
+  public static let unreadableMember: String = "unreadable"
 
   private static let lastApplied: [String] = [
     "metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration",
@@ -31,24 +30,13 @@ public enum SecretRedaction {
 }
 
 extension LoggedEvent {
-  /// Decrypts a Secret and, unless `showsSecrets`, redacts it. Other events are unchanged.
-  ///
-  /// - Parameter destroyedKeys: Distinguishes destroyed keys from missing ones in the marker.
-  public func decoded(keyring: Keyring, destroyedKeys: Set<KeyID>, showsSecrets: Bool)
-    -> LoggedEvent
-  {
-    guard kind == .put, key.hasPrefix(SecretCipher.prefix) else { return self }
+  /// Redacts a Secret unless `showsValues`, and replaces an unreadable one by a placeholder.
+  func presentingSecret(showsValues: Bool) -> LoggedEvent {
+    guard kind == .put else { return self }
     var event = self
-    do {
-      event.value = try SecretCipher.decrypt(value, key: key, revision: revision, keyring: keyring)
-    } catch {
-      let keyID = SecretCipher.keyID(of: value) ?? ""
-      let reason =
-        switch error.cause {
-        case .corrupt: "authentication failed with encryption key \(keyID)"
-        case _ where destroyedKeys.contains(keyID): SecretCipher.destroyed(keyID).message
-        default: "encryption key \(keyID) is not in this directory's \(Keyring.fileName) file"
-        }
+    var parsed = object
+    if parsed == nil {
+      let reason = UnreadableValue(value: value)?.message ?? "the stored value is not JSON"
       let reference = ObjectReference(key: key)
       let placeholder: JSONValue = [
         "kind": "Secret", "apiVersion": "v1",
@@ -61,7 +49,8 @@ extension LoggedEvent {
       event.unreadableReason = reason
       return event
     }
-    guard !showsSecrets, var secret = event.object else { return event }
+    guard !showsValues, var secret = parsed.take() else { return event }
+    event.isRedacted = true
     event.redactedValues = SecretRedaction.redact(&secret)
     event.value = secret.serialized()
     return event

@@ -71,7 +71,8 @@ public enum ObjectDiff {
     }
   }
 
-  private static func identifyingKey(_ old: [JSONValue], _ new: [JSONValue]) -> String? {
+  /// The member by which the elements of both lists can be told apart, if there is one.
+  public static func identifyingKey(_ old: [JSONValue], _ new: [JSONValue]) -> String? {
     for key in ["name", "type", "uid", "ip", "mountPath", "containerPort", "port"] {
       func isIdentified(_ elements: [JSONValue]) -> Bool {
         let names = elements.compactMap { $0[key].map(ChangeSummary.brief) }

@@ -8,6 +8,11 @@ public enum ChangeSummary {
     "status.observedGeneration",
   ]
 
+  /// Whether the field at `path` changes with every write.
+  public static func isBookkeeping(_ path: String) -> Bool {
+    noise.contains { path == $0 || path.hasPrefix($0 + "[") }
+  }
+
   /// At most `limit` changes in full; the rest is counted.
   public static func text(from old: JSONValue?, to new: JSONValue?, limit: Int = 3) -> String {
     switch (old, new) {
@@ -16,8 +21,7 @@ public enum ChangeSummary {
     case (_?, nil): return "removed"
     case (let old?, let new?):
       let changes = ObjectDiff.changes(from: old, to: new).filter { change in
-        !noise.contains { change.path == $0 || change.path.hasPrefix($0 + "[") }
-          && !isTimeOnly(change)
+        !isBookkeeping(change.path) && !isTimeOnly(change)
       }
       if changes.isEmpty { return "touched" }
       // What people ask for stands first: the spec, then the rest, the status last.

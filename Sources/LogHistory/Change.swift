@@ -1,0 +1,76 @@
+import Keyspace
+
+/// An event with the version that it replaced.
+public struct Change: Sendable, Hashable {
+  public var event: LoggedEvent
+  /// Nil if the key was absent, the version is compacted, or values were not requested.
+  public var previous: LoggedEvent?
+  /// The changed fields in a few words. Contains users' text; escape it for terminals.
+  public var summary: String
+
+  public init(event: LoggedEvent, previous: LoggedEvent?) {
+    let previous = previous?.markingValues(changedBy: event)
+    var summary = ChangeSummary.text(from: previous?.object, to: event.object)
+    if let reason = event.unreadableReason {
+      summary = "unreadable: \(reason)"
+    } else if event.kind == .delete {
+      summary = "removed"
+    } else if previous?.unreadableReason != nil {
+      summary = "written; the previous version is unreadable"
+    }
+    self.init(event: event, previous: previous, summary: summary)
+  }
+
+  init(event: LoggedEvent, previous: LoggedEvent?, summary: String) {
+    self.event = event
+    self.previous = previous
+    self.summary = summary
+  }
+
+  var withoutValues: Change {
+    var event = event
+    event.value = []
+    event.redactedValues = [:]
+    return Change(event: event, previous: nil, summary: summary)
+  }
+}
+
+/// A request for the changes in `after + 1...through`.
+public struct ChangeQuery: Sendable {
+  public static let maximumLimit: Int = 1_000
+
+  public var filter: LogFilter
+  /// 0 starts at the oldest retained event.
+  public var after: Revision
+  public var through: Revision
+  public var newestFirst: Bool
+  /// The page size. A page ends with a whole transaction, so it can be slightly larger.
+  public var limit: Int
+  /// Whether changes carry the object and its previous version.
+  public var includesValues: Bool
+
+  public init(
+    _ filter: LogFilter = LogFilter(), after: Revision = 0, through: Revision = .max,
+    newestFirst: Bool = false, limit: Int = 500, includesValues: Bool = false
+  ) {
+    self.filter = filter
+    self.after = after
+    self.through = through
+    self.newestFirst = newestFirst
+    self.limit = limit
+    self.includesValues = includesValues
+  }
+
+  /// Continues at the `next` revision of a page.
+  public mutating func resume(at next: Revision) {
+    if newestFirst { through = next } else { after = max(next, 1) - 1 }
+  }
+}
+
+public struct ChangePage: Sendable {
+  public var changes: [Change]
+  /// The query's upper bound, limited to the newest revision.
+  public var through: Revision
+  /// The first revision of the next page; nil on the last page.
+  public var next: Revision?
+}

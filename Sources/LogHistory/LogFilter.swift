@@ -1,0 +1,62 @@
+import Keyspace
+import KubernetesCore
+
+/// The conditions that a listed change must meet.
+public struct LogFilter: Sendable {
+  public var reference: ObjectReference?
+  /// Matches the objects in a namespace and the Namespace object itself.
+  public var namespace: String?
+  /// A substring of the name of the user or the impersonator.
+  public var user: String?
+  /// Storage names, such as `deployments.apps`.
+  public var resources: Set<String>?
+  public var verb: String?
+  /// Matches if the object has the labels before or after the change.
+  public var labels: LabelSelector?
+  public var untilMilliseconds: UInt64?
+  public var sinceMilliseconds: UInt64?
+  /// Whether to include the servers' own keys, which are not API objects.
+  public var includesInternal: Bool = false
+  /// Whether to include Lease updates that only move `spec.renewTime`.
+  public var includesLeaseRenewals: Bool = true
+
+  public init() {}
+
+  /// Checks the conditions that need no value.
+  public func matches(_ event: LoggedEvent) -> Bool {
+    if let reference, !reference.matches(event.key) { return false }
+    if let namespace, !event.key.belongs(to: namespace) { return false }
+    if let resources, !resources.contains(event.key.resourceName) { return false }
+    if let sinceMilliseconds, event.timeMilliseconds < sinceMilliseconds { return false }
+    if let untilMilliseconds, event.timeMilliseconds > untilMilliseconds { return false }
+    if let verb, event.verb != verb, event.provenance.verb != verb { return false }
+    if let user, !event.provenance.user.contains(user),
+      !event.provenance.impersonator.contains(user)
+    {
+      return false
+    }
+    return includesInternal || !event.isInternal
+  }
+
+  /// Checks the conditions that need the values.
+  func matchesValues(_ event: LoggedEvent, previous: LoggedEvent?) -> Bool {
+    if !includesLeaseRenewals, Self.isRenewal(event, previous: previous) { return false }
+    guard let labels else { return true }
+    return [event, previous].contains { version in
+      version?.object.map { labels.matches($0.at("metadata", "labels")?.objectValue) } ?? false
+    }
+  }
+
+  private static func isRenewal(_ event: LoggedEvent, previous: LoggedEvent?) -> Bool {
+    guard event.isLeaseUpdate, var new = event.object, var old = previous?.object else {
+      return false
+    }
+    for path in [
+      ["spec", "renewTime"], ["metadata", "resourceVersion"], ["metadata", "managedFields"],
+    ] {
+      new.set(nil, path: path[...])
+      old.set(nil, path: path[...])
+    }
+    return new == old
+  }
+}

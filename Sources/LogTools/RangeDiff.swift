@@ -1,0 +1,164 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import LogHistory
+
+/// The net effect of a sequence of changes: the objects created, changed and deleted.
+public struct RangeDiff: Sendable {
+  public enum Outcome: String, Sendable {
+    case created, changed, deleted
+    /// Deleted and created again under the same name.
+    case recreated
+  }
+
+  public struct Field: Sendable {
+    public var change: ObjectChange
+    /// The last write that changed the field.
+    public var author: LoggedEvent
+  }
+
+  public struct Object: Sendable {
+    public var outcome: Outcome
+    /// The write that decided the outcome: the creation, the deletion request or the last change.
+    public var author: LoggedEvent
+    public var fields: [Field]
+  }
+
+  private struct History: Sendable {
+    var first: Change
+    var last: LoggedEvent
+    var creation: LoggedEvent?
+    var deletionRequest: LoggedEvent?
+    var authors: [String: LoggedEvent] = [:]
+    /// Paths at which a redacted value changed.
+    var changedSecrets: Set<String> = []
+  }
+
+  private var histories: [Key: History] = [:]
+
+  public init() {}
+
+  /// Adds the next change, which must carry its values.
+  public mutating func add(_ change: Change) {
+    let event = change.event
+    var header = event
+    header.value = []
+    var history = histories.removeValue(forKey: event.key) ?? History(first: change, last: event)
+    history.last = event
+    if event.previousRevision == 0 {
+      (history.creation, history.deletionRequest) = (header, nil)
+    }
+    if event.kind == .delete || event.provenance.verb.hasPrefix("delete") {
+      history.deletionRequest = history.deletionRequest ?? header
+    }
+    if let old = change.previous?.object, let new = event.object {
+      for field in ObjectDiff.changes(from: old, to: new) {
+        history.authors[field.path] = header
+        if event.isRedacted, field.old?.stringValue == SecretRedaction.changedMarker {
+          history.changedSecrets.insert(field.path)
+        }
+      }
+    }
+    histories[event.key] = history
+  }
+
+  /// The objects that differ, in key order. One that was created and deleted again is left out.
+  public var objects: [Object] {
+    histories.sorted { $0.key < $1.key }.compactMap { _, history in
+      let existed = history.first.event.previousRevision > 0
+      guard history.last.kind == .put else {
+        let author = history.deletionRequest ?? history.last
+        return existed ? Object(outcome: .deleted, author: author, fields: []) : nil
+      }
+      guard existed else {
+        return Object(outcome: .created, author: history.creation ?? history.last, fields: [])
+      }
+      let fields = Self.fields(of: history)
+      if let creation = history.creation {
+        return Object(outcome: .recreated, author: creation, fields: fields)
+      }
+      let isUnreadable = [history.first.previous, history.last].contains {
+        $0?.unreadableReason != nil
+      }
+      guard !fields.isEmpty || isUnreadable else { return nil }
+      let author = fields.map(\.author).max { $0.revision < $1.revision } ?? history.last
+      return Object(outcome: .changed, author: author, fields: fields)
+    }
+  }
+
+  private static func fields(of history: History) -> [Field] {
+    guard let before = history.first.previous, before.unreadableReason == nil,
+      history.last.unreadableReason == nil
+    else { return [] }
+    var changes = ObjectDiff.changes(from: before.object, to: history.last.object)
+    for path in history.changedSecrets.subtracting(changes.map(\.path)).sorted() {
+      changes.append(
+        ObjectChange(
+          path: path, old: .string(SecretRedaction.changedMarker),
+          new: .string(SecretRedaction.marker)))
+    }
+    return changes.filter { !ChangeSummary.isBookkeeping($0.path) }.compactMap { change in
+      let writes = history.authors.filter { overlap($0.key, change.path) }.map(\.value)
+      // A field without an author was changed by a write that the filter left out.
+      return (writes + [history.creation].compactMap(\.self)).max { $0.revision < $1.revision }
+        .map { Field(change: change, author: $0) }
+    }
+  }
+
+  /// Whether two paths are equal or one lies below the other.
+  private static func overlap(_ left: String, _ right: String) -> Bool {
+    let (short, long) = left.utf8.count < right.utf8.count ? (left, right) : (right, left)
+    return long.utf8.starts(with: short.utf8)
+      && long.utf8.dropFirst(short.utf8.count).first.map(".[".utf8.contains) ?? true
+  }
+}
+
+extension RangeDiff.Object {
+  private static let briefCharacters: Int = 120
+
+  /// - Parameter wide: Whether to print long values in full.
+  public func text(wide: Bool) -> String {
+    func value(_ value: JSONValue?) -> String {
+      guard let text = value?.text else { return "<none>" }
+      return wide || text.count <= Self.briefCharacters
+        ? text : text.prefix(Self.briefCharacters) + "…"
+    }
+    func credit(_ event: LoggedEvent) -> String { "[\(event.revision), \(event.who)]" }
+    let lines =
+      ["\(outcome.rawValue) \(author.objectName)  \(credit(author))"]
+      + fields.map {
+        "    \($0.change.path): \(value($0.change.old)) → \(value($0.change.new))  "
+          + credit($0.author)
+      }
+    return lines.map { TerminalText.escaped($0) + "\n" }.joined()
+  }
+
+  public var json: JSONValue {
+    var result = author.authorship
+    result["outcome"] = .string(outcome.rawValue)
+    result["object"] = .string(author.objectName)
+    result["key"] = .string(author.key.description)
+    result["fields"] = .array(
+      fields.map { field in
+        var item = field.author.authorship
+        item["path"] = .string(field.change.path)
+        item["old"] = field.change.old
+        item["new"] = field.change.new
+        return item
+      })
+    return result
+  }
+}
+
+extension LoggedEvent {
+  /// The revision, time and user, as JSON output names them.
+  var authorship: JSONValue {
+    var result: JSONValue = [
+      "revision": .int(Int64(clamping: revision)),
+      "time": .string(Timestamp(milliseconds: Int64(clamping: timeMilliseconds)).rfc3339Milli()),
+      "user": .string(provenance.user),
+    ]
+    if !provenance.impersonator.isEmpty { result["impersonator"] = .string(provenance.impersonator) }
+    return result
+  }
+}

@@ -1,0 +1,94 @@
+import ArgumentParser
+import Foundation
+import Keyspace
+import LogTools
+
+extension LogCommand {
+  struct List: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+      abstract: "List events: revision, time, user, verb, object, change and cause.",
+      discussion: """
+        Lists events of API objects in the whole cluster, unless -n or the context names a \
+        namespace. The text formats leave out Lease renewals unless --leases is given. --internal \
+        and -o wide add the servers' internal keys: allocations/… (Service IPs and ports), \
+        apiservers/… (server leases) and cluster/… (feature reports and encryption key IDs). \
+        Times are UTC; -o wide and -o json print them in RFC 3339 with milliseconds.
+        """)
+
+    @OptionGroup var log: LogOptions
+    @OptionGroup var redaction: RedactionOptions
+    @OptionGroup var filters: LogFilterOptions
+    @Argument(help: "Resources or one object: TYPE[,TYPE], TYPE NAME or TYPE/NAME.")
+    var resources: [String] = []
+    @Option(help: "Start time: 10m, \"10 minutes ago\", 18:04 or a date and time.")
+    var since: String?
+    @Option(help: "End time, in the same formats as --since.")
+    var until: String?
+    @Option(help: "Print only this many of the most recent events.")
+    var tail: Int?
+    @Flag(name: .shortAndLong, help: "Keep printing new events.")
+    var follow: Bool = false
+    @Option(name: .shortAndLong, help: "Output format; json prints one object per line.")
+    var output: EventFormat = .text
+
+    func validate() throws {
+      if let tail, tail < 0 { throw ValidationError("--tail must not be negative") }
+      _ = try times()
+    }
+
+    private func times() throws -> (since: UInt64?, until: UInt64?) {
+      (
+        try since.map { try Position.time($0, option: "--since") },
+        try until.map { try Position.time($0, option: "--until") }
+      )
+    }
+
+    func run() async throws {
+      let opened = try await log.open(
+        showsSecrets: redaction.showSecrets, namespace: filters.namedNamespace(resources))
+      let source = opened.source
+      var filter = try await filters.filter(resources, in: opened)
+      (filter.sinceMilliseconds, filter.untilMilliseconds) = try times()
+      if output == .wide { filter.includesInternal = true }
+      if output == .json {
+        filter.includesLeaseRenewals = true
+      } else {
+        printRow(EventLine.header + (output == .wide ? ["AGENT"] : []))
+      }
+      // A closed pipe ends the program, as it does other filters.
+      signal(SIGPIPE, SIG_DFL)
+      let covered: Revision
+      if let tail {
+        var newest: [Change] = []
+        covered = try await source.forEachPage(
+          ChangeQuery(filter, newestFirst: true, limit: min(tail, ChangeQuery.maximumLimit))
+        ) { changes in
+          newest += changes
+          return newest.count < tail
+        }
+        show(newest.prefix(tail).reversed())
+      } else {
+        covered = try await source.forEachPage(ChangeQuery(filter)) { changes in
+          show(changes)
+          return true
+        }
+      }
+      if follow { try await source.follow(filter, after: covered) { show($0) } }
+    }
+
+    private func show(_ changes: [Change]) {
+      for line in changes.map(EventLine.init) {
+        if output == .json {
+          print(TerminalText.escaped(line.json(includeObject: false).text))
+        } else {
+          printRow(line.cells(wide: output == .wide))
+        }
+      }
+      fflush(nil)
+    }
+
+    private func printRow(_ cells: [String]) {
+      print(ColumnText.line(cells, widths: EventLine.widths(wide: output == .wide)))
+    }
+  }
+}

@@ -1,0 +1,26 @@
+import ArgumentParser
+import LogTools
+
+extension LogCommand {
+  struct Stats: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+      abstract: "Show event counts and sizes by user, resource and verb.",
+      discussion: "Through the history API, counts only the events that you may see.")
+
+    @OptionGroup var log: LogOptions
+    @Option(name: .shortAndLong, help: "Count only the events in this namespace.")
+    var namespace: String?
+
+    func run() async throws {
+      let opened = try await log.open(namespace: namespace)
+      if let directory = opened.directory, namespace == nil {
+        print(try await LogStatistics.text(of: directory), terminator: "")
+        return
+      }
+      var filter = LogFilter()
+      filter.namespace = namespace
+      filter.includesInternal = true
+      print(try await LogStatistics.text(of: opened.source, filter: filter), terminator: "")
+    }
+  }
+}

@@ -1,0 +1,183 @@
+import ArgumentParser
+import ClusterConfiguration
+import ClusterTools
+import Foundation
+import KubernetesClient
+import LogTools
+
+/// A history that is ready for queries.
+struct OpenedLog: Sendable {
+  var source: any LogSource
+  /// Set if the source is a data directory.
+  var directory: DirectoryHistory?
+  /// The credentials for the cluster's API; nil with `--data`.
+  var kubeconfig: KubeConfiguration?
+  /// The only namespace whose history the caller may query; nil if there is no such limit.
+  var restrictedNamespace: String?
+
+  var contextNamespace: String { kubeconfig?.namespace ?? "default" }
+}
+
+/// The flags that select the history of a log command.
+struct LogOptions: ParsableArguments {
+  @OptionGroup var cluster: ClusterTarget
+  @Option(name: .long, help: "A server's data directory. The server need not be running.")
+  var data: String?
+
+  func validate() throws {
+    guard data == nil || !cluster.namesKubeconfig else {
+      throw ValidationError("--data cannot be combined with --kubeconfig or --context")
+    }
+  }
+
+  /// Opens the history. For a running cluster it includes every write committed before the call.
+  ///
+  /// - Parameter namespace: The scope for a caller without cluster-wide permission; by default
+  ///   the context's namespace.
+  func open(showsSecrets: Bool = false, namespace: String? = nil) async throws -> OpenedLog {
+    if let data {
+      let history = try DirectoryHistory(directory: data)
+      return OpenedLog(source: history.source(showsSecrets: showsSecrets), directory: history)
+    }
+    let kubeconfig: KubeConfiguration
+    switch try resolve() {
+    case .remote(let remote): kubeconfig = remote
+    case .local(let configuration, let home):
+      let local = try? KubeConfiguration.load(paths: [home.kubeconfig])
+      // A cluster on an external store has a kubeconfig but no replica.
+      guard let local, !Self.hasReplica(configuration, home) else {
+        let history = try await Self.open(configuration, home)
+        return OpenedLog(
+          source: history.source(showsSecrets: showsSecrets), directory: history, kubeconfig: local)
+      }
+      kubeconfig = local
+    }
+    let source = try await RemoteLogSource.connect(
+      try HTTPSClient(
+        configuration: kubeconfig, options: .init(userAgent: "taffrail-log", requestTimeoutSeconds: 60)),
+      namespace: namespace ?? kubeconfig.namespace, showsSecrets: showsSecrets)
+    return OpenedLog(
+      source: source, kubeconfig: kubeconfig, restrictedNamespace: source.restrictedNamespace)
+  }
+
+  /// As `ClusterTarget.resolve`, except that `KUBECONFIG` takes precedence over `./cluster.conf`
+  /// unless it is that cluster's own kubeconfig.
+  private func resolve() throws -> ClusterTarget.Resolved {
+    guard cluster.options.config == nil, !cluster.namesKubeconfig else {
+      return try cluster.resolve()
+    }
+    let local = try? cluster.options.loadLocal()
+    let listed = (ProcessInfo.processInfo.environment["KUBECONFIG"] ?? "").split(separator: ":")
+      .map { URL(fileURLWithPath: String($0)).standardizedFileURL.path }
+    if let (configuration, home) = local,
+      listed.isEmpty ? home.exists : listed == [home.kubeconfig]
+    {
+      return .local(configuration, home)
+    }
+    return listed.isEmpty ? try cluster.resolve() : .remote(try .load(paths: listed))
+  }
+
+  /// The data directories on this machine.
+  func directories() throws -> [String] {
+    if let data { return [data] }
+    let (configuration, home) = try cluster.options.loadLocal()
+    return Self.localServers(configuration, home).map(home.serverFolder)
+  }
+
+  private static func localServers(_ configuration: ClusterConfiguration, _ home: TaffrailHome)
+    -> [Int]
+  {
+    (configuration.host?.serverID.map { [$0] } ?? configuration.servers.map(\.id)).filter {
+      FileManager.default.fileExists(atPath: home.serverFolder($0))
+    }
+  }
+
+  private static func hasReplica(_ configuration: ClusterConfiguration, _ home: TaffrailHome)
+    -> Bool
+  {
+    localServers(configuration, home).contains {
+      FileManager.default.fileExists(atPath: home.serverFolder($0) + "/log")
+    }
+  }
+
+  /// Opens the most advanced replica on this machine.
+  static func open(_ configuration: ClusterConfiguration, _ home: TaffrailHome) async throws
+    -> DirectoryHistory
+  {
+    let local = localServers(configuration, home)
+    guard !local.isEmpty else {
+      throw LogToolError(
+        "no server data directory in \(home.path); start the cluster with `taffrail up`, or"
+          + " name a directory with --data")
+    }
+    let clients = try? ClusterClients(
+      configuration: configuration, home: home, userAgent: "taffrail-log")
+    let status = await clients?.status()
+    clients?.shutDown()
+    let running = (status?.replicas ?? []).compactMap { replica in
+      replica.number("revision").map { (revision: UInt64(clamping: $0), id: replica.id) }
+    }
+    let furthest = running.filter { local.contains($0.id) }.max { $0.revision < $1.revision }
+    guard let furthest, furthest.revision > 0 else {
+      return try DirectoryHistory.furthest(of: local.map(home.serverFolder))
+    }
+    return try await DirectoryHistory.live(
+      directory: home.serverFolder(furthest.id), revision: running.map(\.revision).max() ?? 0,
+      timeout: .seconds(3))
+  }
+}
+
+/// The flag that turns off the redaction of Secrets.
+struct RedactionOptions: ParsableArguments {
+  @Flag(help: "Print Secret values instead of redacting them.")
+  var showSecrets: Bool = false
+
+  /// Explains on standard error why requested values are still redacted.
+  func report(isRedacted: Bool) {
+    guard showSecrets, isRedacted else { return }
+    LogOutput.note(
+      "Secret values stay redacted: they need the ClusterRole taffrail:history-secret-reader and "
+        + "permission to get and list those Secrets")
+  }
+}
+
+/// kubectl's `-n` and `-A`.
+struct NamespaceOptions: ParsableArguments {
+  @Option(name: .shortAndLong, help: "The namespace (default: the context's).")
+  var namespace: String?
+  @Flag(name: [.customShort("A"), .long], help: "All namespaces.")
+  var allNamespaces: Bool = false
+
+  func validate() throws {
+    if let namespace, namespace.isEmpty || namespace.contains("/") {
+      throw ValidationError("\"\(namespace)\" is not the name of a namespace")
+    }
+  }
+
+  /// The namespace as kubectl chooses it; nil for all that the caller may query.
+  func selected(in log: OpenedLog) -> String? {
+    guard allNamespaces else { return namespace ?? log.contextNamespace }
+    if let only = log.restrictedNamespace {
+      LogOutput.note("You may not read the history of all namespaces; showing namespace \(only).")
+    }
+    return log.restrictedNamespace
+  }
+}
+
+enum EventFormat: String, ExpressibleByArgument, CaseIterable { case text, wide, json }
+
+/// Terminal output of the log commands.
+enum LogOutput {
+  /// Writes a line to standard error.
+  static func note(_ text: String) {
+    fflush(nil)
+    FileHandle.standardError.write(Data((text + "\n").utf8))
+  }
+
+  /// Reports an unknown resource or a malformed object name as a usage error.
+  static func checkingNames<Value>(_ body: () async throws -> Value) async throws -> Value {
+    do { return try await body() } catch let error as ResourceNames.Unknown {
+      throw ValidationError(error.description)
+    }
+  }
+}
