@@ -313,7 +313,7 @@ let package = Package(
       name: "ControllerManagerTests",
       dependencies: [
         "ControllerManager", "Scheduler", "ControlPlane", "KubernetesClient", "KubernetesCore",
-        "JSONDocument", x509, crypto, logging, nioLocks,
+        "JSONDocument", "SeededRuns", x509, crypto, logging, nioLocks,
       ]),
     .testTarget(
       name: "SchedulerTests",

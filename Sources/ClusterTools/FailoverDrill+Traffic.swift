@@ -61,6 +61,10 @@ extension FailoverDrill {
           try? await Task.sleep(for: .milliseconds(2))
         }
       }
+      // After the failover a trickle suffices, and leaves less to clean up.
+      if record.state.withLock({ $0.firstWrite != nil }) {
+        try? await Task.sleep(for: .milliseconds(20))
+      }
     }
   }
 

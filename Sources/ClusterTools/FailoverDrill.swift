@@ -4,12 +4,12 @@ import KubernetesClient
 import Synchronization
 
 /// Kills or stops the leader's process while writers and a watcher run, and proves that nothing was
-/// lost.
+/// lost and that reconciling resumes.
 public struct FailoverDrill: Sendable {
   public enum Fault: Sendable {
     /// SIGKILL: the others' connections to it break.
     case kill
-    /// SIGSTOP: it falls silent, and its connections stay; it goes on after the first write.
+    /// SIGSTOP: it falls silent, and its connections stay; it goes on once reconciling has resumed.
     case silence
 
     var signal: Int32 { self == .kill ? SIGKILL : SIGSTOP }
@@ -22,6 +22,8 @@ public struct FailoverDrill: Sendable {
     /// From the signal to the end of the first write that was begun after it, through any of the
     /// other servers.
     public var failoverMilliseconds: Double = 0
+    /// The pods of the Deployment that was scaled through the fault; nil without controllers.
+    public var pods: (created: Int, bound: Int)?
     public var acknowledgedWrites = 0
     public var watchedEvents = 0
     /// What did not hold; empty when all did.
@@ -67,12 +69,10 @@ public struct FailoverDrill: Sendable {
     do {
       let report = try await drill(
         leader: leader, target: target, namespace: namespace, progress: progress)
-      try? await clients.endpoint.delete(
-        .namespaces, namespace: nil, name: namespace, options: DeleteOptions())
+      await removeNamespace(namespace, progress: progress)
       return report
     } catch {
-      try? await clients.endpoint.delete(
-        .namespaces, namespace: nil, name: namespace, options: DeleteOptions())
+      await removeNamespace(namespace, progress: progress)
       throw error
     }
   }
@@ -82,6 +82,18 @@ public struct FailoverDrill: Sendable {
     progress: @escaping @Sendable (String) -> Void
   ) async throws -> Report {
     let pid = leader.pid ?? 0
+    let survivors = clients.servers.filter { $0.id != leader.id }
+    var probed = survivors.compactMap { server in server.reachableClient.map { (server.id, $0) } }
+    if probed.isEmpty, clients.source == .kubeconfig {
+      progress(
+        "note: no other server is directly reachable, so the times include the outage of "
+          + clients.endpoint.configuration.server)
+      probed = [(0, clients.endpoint)]
+    }
+    let workload = try await startWorkload(
+      leader: leader.id, client: probed.first?.1 ?? clients.endpoint, namespace: namespace,
+      progress: progress)
+    defer { workload?.stop() }
     let record = DrillRecord()
     let start = try await clients.endpoint.list(
       .configMaps, namespace: namespace, options: ListOptions())
@@ -100,14 +112,8 @@ public struct FailoverDrill: Sendable {
     }
     progress("replica \(leader.id) is the leader (pid \(pid)); writing and watching")
 
-    let survivors = clients.servers.filter { $0.id != leader.id }
-    var probed = survivors.compactMap { server in server.reachableClient.map { (server.id, $0) } }
-    if probed.isEmpty, clients.source == .kubeconfig {
-      progress(
-        "note: no other server is directly reachable, so the times include the outage of "
-          + clients.endpoint.configuration.server)
-      probed = [(0, clients.endpoint)]
-    }
+    // The leader is creating and binding these pods when the fault occurs.
+    try await workload?.scale()
     let killed = try await target.inject(fault)
     record.state.withLock { $0.killed = killed }
     defer { if fault == .silence { target.resume() } }
@@ -116,37 +122,57 @@ public struct FailoverDrill: Sendable {
         + Double((moment - killed).components.seconds) * 1e3
     }
     var report = Report()
-    report.timeline.append(("\(fault.done) replica \(leader.id), pid \(pid)", 0))
+    var timeline = CausalTimeline()
+    timeline.add(chain: [("\(fault.done) replica \(leader.id), pid \(pid)", 0)])
+    let resuming = Task { try await workload?.resume() }
+    defer { resuming.cancel() }
     let probes = probed.map { id, client in
       Task { await probe(client, id: id, namespace: namespace, into: record) }
     }
     defer { for probe in probes { probe.cancel() } }
     let observation = Task { await observe(survivors, oldLeader: Int64(leader.id)) }
+    defer { observation.cancel() }
     try await record.wait(timeoutSeconds: timeoutSeconds, for: "a write without the leader") {
       $0.firstWrite != nil
     }
     let seen = await observation.value
+    let resumed = try await withTaskCancellationHandler {
+      try await resuming.value
+    } onCancel: {
+      resuming.cancel()
+    }
+    var chain: [CausalTimeline.Event] = []
     if let noticed = seen.noticed {
-      report.timeline.append(("detected by replica \(noticed.id)", since(noticed.at)))
+      chain.append(("detected by replica \(noticed.id)", since(noticed.at)))
     }
     if let elected = seen.elected {
-      report.timeline.append(
-        ("new leader: replica \(elected.id), term \(elected.term)", since(elected.at)))
+      chain.append(("new leader: replica \(elected.id), term \(elected.term)", since(elected.at)))
     }
-    if let first = record.state.withLock({ $0.firstWrite }) {
-      report.failoverMilliseconds = since(first)
-      report.timeline.append(("first write", since(first)))
+    if let probe = record.state.withLock({ $0.firstWrite }) {
+      report.failoverMilliseconds = since(min(probe, resumed?.scaled ?? probe))
+      chain.append(("first write", report.failoverMilliseconds))
     }
+    if let resumed {
+      chain.append(("reconciling resumed: first new pod created", since(resumed.reconciled)))
+      if let scheduled = resumed.scheduled { chain.append(("scheduling resumed", since(scheduled))) }
+    }
+    timeline.add(chain: chain)
     if fault == .silence { target.resume() }
     if awaitsReturn {
       let back = try await waitForReturn(of: leader, oldPid: pid)
-      report.timeline.append(("\(fault.done) replica back, pid \(back.pid)", since(back.answered)))
-      report.timeline.append(("\(fault.done) replica caught up", since(back.caughtUp)))
+      timeline.add(chain: [
+        ("\(fault.done) replica back, pid \(back.pid)", since(back.answered)),
+        ("\(fault.done) replica caught up", since(back.caughtUp)),
+      ])
     }
-    report.timeline.sort { $0.milliseconds < $1.milliseconds }
+    report.timeline = timeline.sorted
     record.state.withLock { $0.isStopping = true }
     for task in writing { await task.value }
     try await prove(namespace: namespace, record: record, report: &report)
+    if let pods = try await workload?.verify() {
+      report.pods = (pods.created, pods.bound)
+      report.violations += pods.violations
+    }
     return report
   }
 
@@ -177,7 +203,7 @@ public struct FailoverDrill: Sendable {
     report.violations = check.violations
   }
 
-  private func retrying<Value: Sendable>(_ body: () async throws -> Value) async throws -> Value {
+  func retrying<Value: Sendable>(_ body: () async throws -> Value) async throws -> Value {
     let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
     while true {
       do {

@@ -29,7 +29,7 @@ public final class ServerConnection: Sendable {
   }
 
   /// The client for the server's own address, unless only the relay is known to work.
-  var reachableClient: HTTPSClient? {
+  package var reachableClient: HTTPSClient? {
     relay == nil || state.withLock { $0.isDirect } ? direct : nil
   }
 

@@ -45,12 +45,15 @@ struct ClusterCommand: AsyncParsableCommand {
   struct KillLeader: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "kill-leader",
-      abstract: "Kill or pause the leader and verify that no write is lost.",
+      abstract: "Kill or pause the leader and verify that no write is lost and reconciling resumes.",
       discussion: """
-        Kills the leader (SIGKILL) while writers create objects and a watcher follows them. With \
-        --silent, pauses it (SIGSTOP) until a write succeeds without it. Prints a timeline, then \
-        checks that every acknowledged write exists and that the watcher saw every event once and \
-        in order. Exits with status 1 if a check fails.
+        Moves the controller manager's and the scheduler's Leases to the Raft leader, then kills it \
+        (SIGKILL) while writers create objects, a watcher follows them and a Deployment grows from \
+        4 to 12 pods. With --silent, pauses it (SIGSTOP) until reconciling has resumed without it. \
+        Prints a timeline, then checks that every acknowledged write exists, that the watcher saw \
+        every event once and in order, and that no pod was created or bound twice. Exits with \
+        status 1 if a check fails. The pods start no containers, and the drill deletes its \
+        namespace, also when interrupted.
 
         With a cluster.conf, a leader on this machine gets the signal directly. Any other leader is \
         asked through the API, which requires `drills: true` in its configuration; a pause then \
@@ -79,6 +82,23 @@ struct ClusterCommand: AsyncParsableCommand {
     func run() async throws {
       let clients = try await target.connect(userAgent: "taffrail-drill")
       defer { clients.shutDown() }
+      let (times, writers, silent) = (times, writers, silent)
+      let drills = Task { try await Self.run(clients, times: times, writers: writers, silent: silent) }
+      // An interrupted drill still resumes a paused leader and deletes its namespace.
+      Task.detached {
+        await Signals.waitForStop()
+        drills.cancel()
+      }
+      do {
+        try await drills.value
+      } catch _ where drills.isCancelled {
+        throw ExitCode(130)
+      }
+    }
+
+    private static func run(_ clients: ClusterClients, times: Int, writers: Int, silent: Bool)
+      async throws
+    {
       var failovers: [Double] = []
       var failed = false
       for round in 1...times {
@@ -98,6 +118,9 @@ struct ClusterCommand: AsyncParsableCommand {
           print(
             "no acknowledged write was lost (\(report.acknowledgedWrites)); the watcher saw"
               + " every event once and in order (\(report.watchedEvents))")
+          if let pods = report.pods {
+            print("no pod was created or bound twice (\(pods.created) created, \(pods.bound) bound)")
+          }
         } else {
           failed = true
           for violation in report.violations { print("BROKEN: \(violation)") }

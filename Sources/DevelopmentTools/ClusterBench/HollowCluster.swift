@@ -83,6 +83,21 @@ final class HollowCluster {
     )
   }
 
+  /// Signals a server of a replicated control plane. Call `restart` before the next `wait`.
+  func signal(server id: Int, _ signal: Int32) {
+    _ = children.first { $0.name == "server-\(id)" }?.process.signal(signal)
+  }
+
+  /// Waits for a signalled server to exit and starts it again.
+  func restart(server id: Int) throws {
+    let name = "server-\(id)"
+    _ = children.first { $0.name == name }?.process.wait()
+    children.removeAll { $0.name == name }
+    try spawn(
+      name, [binary, "server", "--config", directory + "/cluster.conf", "--id", String(id)])
+    if let pid = children.last?.process.pid { controlPlaneProcesses[id - 1] = pid }
+  }
+
   private func start(_ controlPlane: ControlPlane) async throws {
     kubeconfigPath = directory + "/kubeconfig"
     switch controlPlane {

@@ -69,6 +69,8 @@ public struct LeaderElection: Sendable {
   private var observedAt: Int64 = 0
   /// When the last write of ours began that succeeded.
   private(set) var renewedAt: Int64?
+  /// The time from the last read to the expiry of another holder's Lease; nil without one.
+  private(set) var untilExpiry: Int64?
   /// The `acquireTime` of the term that this process holds.
   private var heldSince: String?
   /// Whether another process with the same identity has taken the Lease from this one.
@@ -96,6 +98,7 @@ public struct LeaderElection: Sendable {
     _ record: LeaseRecord?, now: Int64, requestedAt: Int64? = nil, deaths: [String: Int64] = [:]
   ) -> Action {
     let requestedAt = requestedAt ?? now
+    untilExpiry = nil
     guard let record else {
       observed = nil
       return .create
@@ -120,7 +123,9 @@ public struct LeaderElection: Sendable {
     let (held, overflow) = record.leaseDurationSeconds.multipliedReportingOverflow(
       by: 1_000_000_000)
     let duration = overflow || held <= 0 ? leaseDurationNanoseconds : held
-    return requestedAt &- observedAt >= duration ? .acquire(record) : .wait
+    if requestedAt &- observedAt >= duration { return .acquire(record) }
+    untilExpiry = duration - max(0, now &- observedAt)
+    return .wait
   }
 
   /// A write that began at `began` made the Lease ours.

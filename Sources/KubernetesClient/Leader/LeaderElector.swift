@@ -42,6 +42,8 @@ public final class LeaderElector: Sendable {
     var term: LeaderTerm?
     /// The Lease as last written, which saves a read per renewal.
     var written: JSONValue?
+    /// The last term whose standby was logged.
+    var announced: LeaderTerm?
   }
 
   private let client: any KubernetesClient
@@ -149,7 +151,9 @@ public final class LeaderElector: Sendable {
       conflicts = 0
       endTermIfOverdue(candidate)
       let elapsed = (MonotonicClock.nowNanoseconds - began) / 1_000_000
-      let pause = max(options.renewMilliseconds - elapsed, options.renewMilliseconds / 20)
+      let untilExpiry = (candidate.election.untilExpiry ?? .max) / 1_000_000 + 1
+      let pause = max(
+        min(options.renewMilliseconds - elapsed, untilExpiry), options.renewMilliseconds / 20)
       executor.schedule(afterMilliseconds: pause) { [signals] in
         signals.update { $0.expiredRound = max($0.expiredRound, round) }
       }
@@ -176,7 +180,10 @@ public final class LeaderElector: Sendable {
       record.transitions = old.transitions
       record.acquireTime = old.acquireTime
     case (_, isLeading: true): return term.end()
-    case (.wait, _): return
+    case (.wait, _):
+      if candidate.announced !== term { logger.info("\(identity) is on standby with warm caches") }
+      candidate.announced = term
+      return
     case (.create, _): break
     case (.acquire(let old), _):
       record.transitions = old.holder == identity ? old.transitions : old.transitions &+ 1
