@@ -3,6 +3,7 @@ import HTTPServing
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import LogHistory
 import Logging
 import MetricFamilies
 import NIOCore
@@ -43,7 +44,8 @@ public final class APIServer: Sendable {
     configuration: APIServerConfiguration, store: any EventStore,
     clusterStatus: @escaping @Sendable () async -> JSONValue,
     serverMetrics: @escaping @Sendable () async -> [MetricFamily] = { [] },
-    clusterChange: ClusterChange? = nil, routes: [NonResourceRoute] = [], logger: Logger
+    clusterChange: ClusterChange? = nil, routes: [NonResourceRoute] = [],
+    history: (any HistoryStore)? = nil, logger: Logger
   ) async throws -> APIServer {
     let settings = try RegistryConfiguration(configuration)
     let tls = try ServingTLS.reloading(configuration)
@@ -68,7 +70,7 @@ public final class APIServer: Sendable {
       let handlers = try Handlers(
         configuration: configuration, registry: registry, authorizer: authorizer, tokens: tokens,
         servingTLS: tls, limiter: limiter, flowControl: flowControl, serverMetrics: serverMetrics,
-        logger: logger)
+        history: history, logger: logger)
       let dispatcher = RequestDispatcher(
         filters: FilterChain(
           authenticator: Authenticator(

@@ -1,6 +1,8 @@
 import Keyspace
 
 /// A chain of causes or a tree of effects. The first link is the requested change.
+///
+/// In a tree, a transaction that changed several objects has one link for each.
 public struct CausalTrace: Sendable, Hashable {
   public struct Link: Sendable, Hashable {
     public enum Content: Sendable, Hashable {

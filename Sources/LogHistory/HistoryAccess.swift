@@ -5,7 +5,7 @@ public protocol HistoryAccess: Sendable {
   /// Returns the first revision from which the versions of `key` are visible; nil if none is.
   func firstVisibleRevision(of key: Key) -> Revision?
   /// Whether the values of a visible Secret are returned instead of being redacted.
-  func revealsSecret(_ key: Key) -> Bool
+  func revealsSecret(_ key: Key, at revision: Revision) -> Bool
   /// Whether the names and printer columns of the CRD `name` are visible.
   func revealsDefinition(_ name: String) -> Bool
 }
@@ -23,6 +23,6 @@ public struct UnrestrictedAccess: HistoryAccess {
   public init(showsSecrets: Bool) { self.showsSecrets = showsSecrets }
 
   public func firstVisibleRevision(of key: Key) -> Revision? { 0 }
-  public func revealsSecret(_ key: Key) -> Bool { showsSecrets }
+  public func revealsSecret(_ key: Key, at revision: Revision) -> Bool { showsSecrets }
   public func revealsDefinition(_ name: String) -> Bool { true }
 }

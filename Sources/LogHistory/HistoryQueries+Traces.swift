@@ -22,8 +22,9 @@ extension HistoryQueries {
         break
       }
       steps += 1
-      // The first event of a transaction is the object that the request was about.
-      guard let found = try await session.events(at: cause).first else {
+      // A transaction's first event is the request's object. One that binds a gang has many.
+      let candidates = try await session.events(at: cause)
+      guard let found = candidates.first(where: { $0.key == event.key }) ?? candidates.first else {
         if !isAfterHidden {
           trace.links.append(.init(revision: cause, parent: last.revision, content: .compacted))
         }
@@ -43,7 +44,8 @@ extension HistoryQueries {
   public func effects(of revision: Revision) async throws -> CausalTrace {
     var trace = CausalTrace(links: [], isTruncated: false)
     var bytes = 0
-    for root in try await visibleEvents(at: revision).prefix(1) {
+    for root in try await visibleEvents(at: revision).prefix(limits.links)
+    where trace.links.isEmpty || !root.isInternal {
       try await append(root, parent: 0, to: &trace, bytes: &bytes)
     }
     let end = min(session.newestRevision, revision + limits.effectRevisions)
@@ -57,14 +59,14 @@ extension HistoryQueries {
       var scan = EventScan(revisions: (position + 1)...end, limit: 4_096)
       scan.minimumCause = revision
       let headers = try await session.headers(scan)
-      for header in headers where header.revision > position {
-        position = header.revision
+      position = headers.count < scan.limit ? end : headers.last?.revision ?? end
+      for header in headers {
         let cause = header.provenance.cause
         guard let ancestor = hidden[cause] ?? (shown.contains(cause) ? cause : nil) else {
           continue
         }
-        guard access.permits(header.key, at: header.revision) else {
-          hidden[header.revision] = ancestor
+        guard !header.isInternal, access.permits(header.key, at: header.revision) else {
+          if !shown.contains(header.revision) { hidden[header.revision] = ancestor }
           continue
         }
         guard trace.links.count < limits.links, bytes < limits.traceBytes else {
@@ -78,9 +80,9 @@ extension HistoryQueries {
         for case let event? in try await session.events(of: [version]) {
           try await append(event, parent: cause, to: &trace, bytes: &bytes)
           shown.insert(event.revision)
+          hidden[event.revision] = nil
         }
       }
-      if headers.count < scan.limit { break }
     }
     return trace
   }

@@ -20,13 +20,16 @@ public enum TraceText {
   }
 
   public static func effects(_ trace: CausalTrace) -> String {
-    let children = Dictionary(grouping: trace.links.dropFirst(), by: \.parent)
+    var children = Dictionary(grouping: trace.links, by: \.parent)
     var output = ""
-    var pending = trace.links.prefix(1).map { (link: $0, lead: "", margin: "") }
+    let roots = children.removeValue(forKey: 0) ?? []
+    var pending = roots.reversed().map { (link: $0, lead: "", margin: "") }
     while let (link, lead, margin) = pending.popLast() {
       output += lead + line(link, withReason: true) + "\n"
-      let effects = (children[link.revision] ?? []).filter { $0.revision > link.revision }
-      for (index, effect) in effects.sorted(by: { $0.revision > $1.revision }).enumerated() {
+      let effects = children.removeValue(forKey: link.revision) ?? []
+      for (index, effect) in effects.sorted(by: { $0.revision < $1.revision }).reversed()
+        .enumerated()
+      {
         let (branch, indent) = index == 0 ? ("└─ ", "   ") : ("├─ ", "│  ")
         pending.append((effect, margin + branch, margin + indent))
       }

@@ -12,6 +12,10 @@ enum BootstrapRoles {
     role system:monitoring
     get | paths | /flagz /healthz /healthz/* /livez /livez/* /metrics /metrics/slis /readyz /readyz/* /statusz
     get | core | nodes/metrics
+    role taffrail:history-reader
+    read | history.taffrail.dev | changes changes/causes changes/effects counts definitions moments objects
+    role taffrail:history-secret-reader
+    get | history.taffrail.dev | secretvalues
     role system:basic-user
     create | authorization.k8s.io | selfsubjectaccessreviews selfsubjectrulesreviews
     create | authentication.k8s.io | selfsubjectreviews

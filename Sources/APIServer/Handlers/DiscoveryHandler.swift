@@ -16,10 +16,13 @@ struct DiscoveryHandler: Sendable {
 
   let registry: Registry
   let aggregatedAPIs: AggregatedAPIs
+  let servesHistory: Bool
 
   var paths: [String] {
     let custom = registry.customResources.current().groups
-    let others = aggregatedAPIs.services.map { (group: $0.group, versions: [$0.version]) }
+    let others = (aggregatedAPIs.services + (servesHistory ? [.history] : [])).map {
+      (group: $0.group, versions: [$0.version])
+    }
     let groups = (registry.catalogue.groups.filter { !$0.group.isEmpty } + custom + others)
       .flatMap { group in
         ["/apis/\(group.group)"] + group.versions.map { "/apis/\(group.group)/\($0)" }
@@ -34,6 +37,9 @@ struct DiscoveryHandler: Sendable {
     }
     if let metrics = aggregatedAPIs.ownMetrics {
       aggregated.append(.init(api: metrics, resources: ResourceMetricsAPI.resources))
+    }
+    if servesHistory {
+      aggregated.append(.init(api: .history, resources: HistoryEndpoint.resourceList))
     }
     return Discovery(
       catalogue: registry.catalogue, custom: registry.customResources.current(),
@@ -70,6 +76,9 @@ struct DiscoveryHandler: Sendable {
   func resourceList(_ request: PathRequest) throws(APIStatus) -> HTTPResponse {
     let segments = request.segments
     let (group, version) = segments[0] == "api" ? ("", segments[1]) : (segments[1], segments[2])
+    if servesHistory, "/apis/\(group)/\(version)" == AggregatedService.history.path {
+      return try encode(HistoryEndpoint.resourceList, request, takesRanges: false)
+    }
     if let list = discovery.resourceList(group: group, version: version) {
       return try encode(list, request, takesRanges: false)
     }

@@ -1,4 +1,5 @@
 import HTTPServing
+import LogHistory
 import Logging
 import MetricFamilies
 import TLSCredentials
@@ -9,6 +10,8 @@ final class Handlers: Sendable {
   let resources: ResourceHandler
   let rest: RESTHandler
   let resourceMetrics: ResourceMetricsHandler
+  /// Nil if the store keeps no history.
+  let history: HistoryHandler?
   let aggregation: AggregationHandler
 
   // Non-resource paths.
@@ -25,7 +28,7 @@ final class Handlers: Sendable {
     configuration: APIServerConfiguration, registry: Registry, authorizer: Authorizer,
     tokens: ServiceAccountTokens, servingTLS: Reloading<ServingTLS>, limiter: RequestLimiter,
     flowControl: FlowControl, serverMetrics: @escaping @Sendable () async -> [MetricFamily],
-    logger: Logger
+    history: (any HistoryStore)?, logger: Logger
   ) throws {
     let tlsContexts = TLSContexts()
     let kubelets = try KubeletClient(configuration, contexts: tlsContexts)
@@ -44,13 +47,17 @@ final class Handlers: Sendable {
       connections: ConnectHandler(
         registry: registry, authorizer: authorizer, kubelets: kubelets, tlsContexts: tlsContexts))
     resourceMetrics = ResourceMetricsHandler(registry: registry, kubelets: kubelets)
+    self.history = history.map {
+      HistoryHandler(store: $0, registry: registry, authorizer: authorizer, logger: logger)
+    }
     aggregation = AggregationHandler(
       apis: aggregatedAPIs,
       client: AggregationClient(
         registry: registry, contexts: tlsContexts,
         certificatePath: configuration.frontProxyCertificatePath,
         keyPath: configuration.frontProxyKeyPath))
-    discovery = DiscoveryHandler(registry: registry, aggregatedAPIs: aggregatedAPIs)
+    discovery = DiscoveryHandler(
+      registry: registry, aggregatedAPIs: aggregatedAPIs, servesHistory: history != nil)
     openAPI = OpenAPIHandler(
       registry: registry, aggregatedAPIs: aggregatedAPIs, aggregation: aggregation)
     health = HealthHandler(store: registry.store, servingTLS: servingTLS)

@@ -64,6 +64,7 @@ final class RequestDispatcher: Sendable {
         return try await route.respond(to: PathRequest(http: request, user: filtered.user))
       case .resourceMetrics:
         return try await handlers.resourceMetrics.respond(to: request, filtered.info)
+      case .history(let handler): return try await handler.respond(to: request, filtered)
       case .resource(let resource):
         return try await handlers.rest.respond(to: request, filtered, for: resource)
       case .unknownGroup: return .pageNotFound

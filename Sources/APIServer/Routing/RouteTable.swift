@@ -1,4 +1,5 @@
 import KubernetesCore
+import LogHistory
 import NIOHTTP1
 
 /// The destination of an authorized request.
@@ -9,6 +10,8 @@ enum Route: Sendable {
   case nonResource
   /// The built-in `metrics.k8s.io`.
   case resourceMetrics
+  /// The history API; `HistoryEndpoint` selects the query.
+  case history(HistoryHandler)
   /// A built-in or custom resource; `ResourceEndpoint` selects the handler.
   case resource(ResourceInfo)
   /// A resource outside the built-in groups that does not exist.
@@ -21,6 +24,7 @@ final class RouteTable: Sendable {
   let paths: [PathRoute]
   private let registry: Registry
   private let aggregatedAPIs: AggregatedAPIs
+  private let history: HistoryHandler?
 
   /// - Throws: `APIServerError.configuration` for an extension that is invalid or already routed.
   init(_ handlers: Handlers, extensions: [NonResourceRoute], registry: Registry) throws {
@@ -53,6 +57,7 @@ final class RouteTable: Sendable {
     self.paths = paths
     self.registry = registry
     aggregatedAPIs = handlers.aggregation.apis
+    history = handlers.history
   }
 
   /// - Throws: 404 for an unknown resource of a built-in group.
@@ -61,6 +66,9 @@ final class RouteTable: Sendable {
     guard info.isResource else { return .nonResource }
     if info.group == ResourceMetricsAPI.group, aggregatedAPIs.ownMetrics != nil {
       return .resourceMetrics
+    }
+    if info.group == HistoryAPI.group, info.version == HistoryAPI.version, let history {
+      return .history(history)
     }
     do throws(APIStatus) {
       return .resource(
