@@ -238,6 +238,18 @@ let package = Package(
         "LogHistory", "ProjectionHistory", "EventStore", "EventLog", "Keyspace", "KubernetesClient",
         "KubernetesRules", "KubernetesSchema", "KubernetesCore", "JSONDocument",
       ]),
+    // `log revert` and `log serve`.
+    .target(
+      name: "LogRevert",
+      dependencies: [
+        "LogHistory", "Keyspace", "KubernetesClient", "KubernetesCore", "JSONDocument",
+      ]),
+    .target(
+      name: "PastAPI",
+      dependencies: [
+        "LogHistory", "APIServer", "ClusterConfiguration", "SecretEncryption", "EventStore",
+        "Keyspace", "KubernetesCore", "JSONDocument", logging,
+      ]),
     .target(
       name: "ClusterTools",
       dependencies: [
@@ -262,6 +274,7 @@ let package = Package(
         "LocalCluster", "Kubelet", "EventStore", "EventLog", "StoreSimulation",
         "ClusterConfiguration", "KubernetesClient", "APIServer", "JSONDocument", "Keyspace", "Raft",
         logging,
+        "LogRevert", "PastAPI",
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ],
       linkerSettings: [staticRuntime]),
@@ -368,6 +381,9 @@ let package = Package(
         "LogTools", "LogHistory", "EventStore", "Keyspace", "KubernetesCore", "JSONDocument",
         logging,
       ]),
+    .testTarget(
+      name: "LogRevertTests",
+      dependencies: ["LogRevert", "LogHistory", "KubernetesCore", "JSONDocument"]),
     .testTarget(name: "DocumentationTests"),
     // These two run the built executable. A dependency on its target would give the test bundle
     // the executable's linker settings.

@@ -9,6 +9,8 @@ public struct Kubeconfig: Sendable, Hashable {
   public var authorityPEM: String
   public var certificatePEM: String
   public var keyPEM: String
+  /// The context's default namespace; nil leaves it unset.
+  public var namespace: String?
 
   /// Reads the three files that go inside.
   ///
@@ -48,7 +50,7 @@ public struct Kubeconfig: Sendable, Hashable {
       - name: "\(cluster)"
         context:
           cluster: "\(cluster)"
-          user: "\(user)"
+          user: "\(user)"\(namespace.map { "\n    namespace: \($0.debugDescription)" } ?? "")
       current-context: "\(cluster)"
 
       """

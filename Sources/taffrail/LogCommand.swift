@@ -19,6 +19,8 @@ struct LogCommand: AsyncParsableCommand {
       Blame.self,
       Diff.self,
       At.self,
+      Serve.self,
+      Revert.self,
       Verify.self,
       Stats.self,
     ])

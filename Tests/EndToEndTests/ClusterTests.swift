@@ -40,6 +40,7 @@ struct ClusterTests {
       ("every kubectl there is", Versions.run),
       ("losing the leader", LeaderLoss.run),
       ("reading the log", LogReading.run),
+      ("reverting a deleted namespace", NamespaceRevert.run),
       ("bad requests", BadRequests.run),
       ("removing a namespace", Removal.run),
       ("losing all servers", TotalLoss.run),

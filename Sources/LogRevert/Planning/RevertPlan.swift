@@ -1,0 +1,48 @@
+import JSONDocument
+import LogHistory
+
+/// The writes of a revert in order, and everything that it will not or cannot do.
+public struct RevertPlan: Sendable {
+  public struct Step: Sendable {
+    enum Action: Sendable {
+      /// `managers` replaces the new object's `managedFields`.
+      case create(JSONValue, managers: JSONValue?)
+      /// Makes the change from one manifest to the other, if the object still has this UID.
+      case update(uid: String, from: JSONValue, to: JSONValue)
+      /// Deletes the object if it still has the UID and content of this version.
+      case delete(JSONValue)
+    }
+
+    public let reference: ObjectReference
+    let action: Action
+
+    /// `create`, `update` or `delete`.
+    public var verb: String {
+      switch action {
+      case .create: "create"
+      case .update: "update"
+      case .delete: "delete"
+      }
+    }
+  }
+
+  /// A statement about one object. It never contains a Secret value.
+  public struct Remark: Sendable, Equatable, CustomStringConvertible {
+    public let reference: ObjectReference
+    public let text: String
+
+    public var description: String { "\(reference): \(text)" }
+  }
+
+  public internal(set) var steps: [Step] = []
+  /// Later changes that the revert would overwrite. A plan with conflicts must not be applied.
+  public internal(set) var conflicts: [Remark] = []
+  /// Objects that differ from the target and cannot be restored.
+  public internal(set) var skipped: [Remark] = []
+  /// Limits of the revert, such as lost volume data.
+  public internal(set) var notes: [Remark] = []
+  /// Objects that differ from the target and are left to their controllers.
+  public internal(set) var controlled: [ObjectReference] = []
+  /// Resources that the plan cannot cover, because the caller may not list them.
+  public internal(set) var withheldResources: [String] = []
+}

@@ -1,0 +1,48 @@
+import JSONDocument
+import KubernetesCore
+
+/// The cluster IP and node ports of a Service, which another Service may have taken since.
+enum ServiceAddresses {
+  /// The allocations of `service` in words, such as "cluster IP 10.96.0.7" and "node port 30080".
+  static func held(by service: JSONValue) -> [String] {
+    let spec = CoreV1.Service(service).spec
+    let address = ["", "None"].contains(spec.clusterIP) ? [] : ["cluster IP \(spec.clusterIP)"]
+    let ports = (spec.ports.map(\.nodePort) + [spec.healthCheckNodePort]).map { $0 ?? 0 }
+    return address + Set(ports).subtracting([0]).sorted().map { "node port \($0)" }
+  }
+
+  /// Returns `service` without the allocation that the API server rejected; nil for another error.
+  static func releasing(_ service: JSONValue, after error: APIStatus) -> JSONValue? {
+    var released = CoreV1.Service(service)
+    if error.message.contains("failed to allocate IP") {
+      released.spec.clusterIP = ""
+      released.spec.clusterIPs = []
+    } else if error.message.contains("failed to allocate requested HealthCheck NodePort") {
+      released.spec.healthCheckNodePort = nil
+    } else if error.message.contains("provided port is") {
+      for index in released.spec.ports.indices
+      where error.causes.contains(where: { $0.field == "spec.ports[\(index)].nodePort" }) {
+        released.spec.ports[index].nodePort = nil
+      }
+    }
+    return released.json == service ? nil : released.json
+  }
+
+  /// Returns `service` with the allocations of `existing`, a newer Service with the same name.
+  static func adopting(_ service: JSONValue, from existing: JSONValue) -> JSONValue {
+    var service = CoreV1.Service(service)
+    let spec = CoreV1.Service(existing).spec
+    if ![service.spec.clusterIP, spec.clusterIP].contains(where: { $0.isEmpty || $0 == "None" }) {
+      service.spec.clusterIP = spec.clusterIP
+      service.spec.clusterIPs = spec.clusterIPs
+    }
+    if service.spec.healthCheckNodePort != nil, let port = spec.healthCheckNodePort {
+      service.spec.healthCheckNodePort = port
+    }
+    for (index, port) in service.spec.ports.enumerated() where port.nodePort != nil {
+      let allocated = spec.ports.first { $0.name == port.name }?.nodePort
+      service.spec.ports[index].nodePort = allocated ?? port.nodePort
+    }
+    return service.json
+  }
+}

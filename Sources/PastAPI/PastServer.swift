@@ -1,0 +1,73 @@
+import APIServer
+import ClusterConfiguration
+import Foundation
+import LogHistory
+import Logging
+
+/// The real API server on loopback, read-only, over a past state.
+///
+/// Each run has its own CA and client certificate in a private temporary directory, so the
+/// credential opens nothing else and no other credential opens this server.
+public struct PastServer: Sendable {
+  /// The path of the kubeconfig. `stop` removes it.
+  public let kubeconfig: String
+  public let url: String
+
+  private let api: APIServer
+  private let directory: String
+
+  /// - Parameters:
+  ///   - namespace: The default namespace of the kubeconfig's context.
+  ///   - redactionAdvice: The next step for a client that asks for redacted Secret values.
+  public static func start(
+    _ state: PastState, namespace: String, redactionAdvice: String, logger: Logger
+  ) async throws -> PastServer {
+    let directory = try makePrivateDirectory()
+    var started: APIServer?
+    do {
+      let pki = try StandalonePKI.ensure(directory: "\(directory)/pki", hosts: [])
+      var configuration = APIServerConfiguration(
+        addresses: [.init(host: "127.0.0.1", port: 0)], certificatePath: pki.api.certificate,
+        keyPath: pki.api.key, clientCAPath: pki.authority, serviceAccountKeyPath: "")
+      configuration.readOnly = ReadOnlyMode(
+        label: "revision \(state.revision)", redactedNamespaces: state.redactedNamespaces,
+        redactionAdvice: redactionAdvice)
+      let api = try await APIServer.start(
+        configuration: configuration,
+        store: FrozenStore(entries: state.entries, revision: state.revision),
+        clusterStatus: { [:] }, logger: logger)
+      started = api
+      await api.waitUntilReady()
+      let server = PastServer(
+        kubeconfig: "\(directory)/kubeconfig", url: api.boundAddresses.first?.url ?? "", api: api,
+        directory: directory)
+      var kubeconfig = try pki.kubeconfig(server: server.url)
+      // The name tells a shell prompt apart from the live cluster's.
+      kubeconfig.cluster = "taffrail-past-\(state.revision)"
+      kubeconfig.user = kubeconfig.cluster
+      kubeconfig.namespace = namespace
+      try kubeconfig.write(to: server.kubeconfig)
+      return server
+    } catch {
+      await started?.shutdown()
+      try? FileManager.default.removeItem(atPath: directory)
+      throw error
+    }
+  }
+
+  /// Removes the credentials and stops serving.
+  public func stop() async {
+    try? FileManager.default.removeItem(atPath: directory)
+    await api.shutdown()
+  }
+
+  private static func makePrivateDirectory() throws -> String {
+    let parent = FileManager.default.temporaryDirectory.path
+    var template = Array("\(parent)/taffrail-past-XXXXXX".utf8CString)
+    guard mkdtemp(&template) != nil else {
+      throw LogToolError(
+        "cannot create a directory in \(parent): \(String(cString: strerror(errno))); set TMPDIR")
+    }
+    return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+  }
+}

@@ -1,0 +1,85 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import LogHistory
+
+/// The API objects of one revision, as `log serve` serves them.
+public struct PastState: Sendable {
+  public let revision: Revision
+  /// What is missing from the state, for the user. May contain text from objects.
+  public internal(set) var notes: [String] = []
+  private(set) var entries: [Entry] = []
+  /// The namespaces with Secrets whose values were removed.
+  private(set) var redactedNamespaces: Set<String> = []
+  private var unreadableSecrets: Int = 0
+  private var firstUnreadable: String?
+
+  public var objectCount: Int { entries.count }
+
+  init(revision: Revision) { self.revision = revision }
+
+  /// Reads the objects that `source` shows its caller.
+  ///
+  /// - Parameter namespace: Limits the state to one namespace.
+  public init(reading source: any LogSource, at revision: Revision, namespace: String?) async throws
+  {
+    self.init(revision: revision)
+    let page = try await source.allObjects(ObjectQuery(revision: revision, namespace: namespace))
+    for event in page.objects {
+      if let reason = event.unreadableReason {
+        omit(event.key, reason: reason)
+        continue
+      }
+      let entry = Entry(
+        key: event.key, value: event.value, createRevision: event.createRevision,
+        modRevision: event.revision)
+      add(entry, redacts: event.isRedacted)
+    }
+    // Custom objects are served through their CRDs, of which the caller may see only an outline.
+    let keys = Set(entries.map(\.key))
+    for definition in try await source.allDefinitions(at: revision) where definition.existed {
+      let key = Key(
+        resource: "customresourcedefinitions", group: "apiextensions.k8s.io", namespace: "",
+        name: definition.object.meta.name)
+      guard !keys.contains(key) else { continue }
+      entries.append(
+        Entry(
+          key: key, value: definition.object.serialized(), createRevision: revision,
+          modRevision: revision))
+    }
+    if !page.withheldResources.isEmpty {
+      let (first, count) = (page.withheldResources.prefix(4), page.withheldResources.count)
+      notes.append(
+        "Objects that you may not list are left out: \(first.joined(separator: ", "))"
+          + (count > first.count ? " and \(count - first.count) more resources." : "."))
+    }
+    noteOmittedSecrets()
+  }
+
+  /// - Parameter redacts: Empties the values of a Secret. Its keys remain, for the DATA column.
+  mutating func add(_ entry: Entry, redacts: Bool) {
+    guard redacts else { return entries.append(entry) }
+    guard var secret = try? JSONValue(parsing: entry.value) else { return }
+    let keys = secret["data"]?.objectValue.map { Array($0.keys) } ?? []
+    secret["data"] = .object(JSONObject(keys.map { ($0, "") }))
+    secret["stringData"] = nil
+    secret.meta.annotations["kubectl.kubernetes.io/last-applied-configuration"] = nil
+    var entry = entry
+    entry.value = secret.serialized()
+    entries.append(entry)
+    redactedNamespaces.insert(secret.meta.namespace)
+  }
+
+  /// Leaves out a Secret that cannot be decrypted. Serving it would fail every list of Secrets.
+  mutating func omit(_ key: Key, reason: String) {
+    unreadableSecrets += 1
+    firstUnreadable = firstUnreadable ?? "\(key): \(reason)"
+  }
+
+  mutating func noteOmittedSecrets() {
+    guard let firstUnreadable else { return }
+    notes.append(
+      "Secrets that cannot be decrypted are left out (\(unreadableSecrets)), such as "
+        + "\(firstUnreadable).")
+  }
+}
