@@ -263,8 +263,8 @@ let package = Package(
       dependencies: [
         "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EventLog",
         "EventStore", "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesSchema",
-        "KubernetesCore", "KubernetesClient", "Linearizability", "Raft", "SeededRuns", nio,
-        nioLocks, nioPosix, nioSSL, logging, protobuf,
+        "KubernetesCore", "KubernetesClient", "Linearizability", "Raft", "SeededRuns",
+        "ServiceProxy", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
       ]),
     .executableTarget(
       name: "taffrail",
@@ -347,7 +347,7 @@ let package = Package(
       name: "ServiceProxyTests",
       dependencies: [
         "ChildProcesses", "PodNetwork", "ServiceProxy", "KubernetesClient", "KubernetesCore",
-        "JSONDocument", logging,
+        "JSONDocument", "SeededRuns", logging,
       ]),
     .testTarget(
       name: "ClusterDNSTests",

@@ -1,49 +1,58 @@
-/// The nftables ruleset of one node: services in, text for `nft -f -` out.
+import KubernetesCore
+
+/// The nftables ruleset of one node: Services in, commands for `nft -f -` out.
 ///
-/// Addresses and ports lead through one verdict map to a chain per service port, which draws an
-/// endpoint; a chain per endpoint rewrites the destination. The size of the rules a packet passes
-/// does not grow with the number of services (KEP-3866).
-public struct Ruleset: Sendable, Hashable {
+/// A verdict map leads from an address and port to a chain that selects an endpoint, so the number
+/// of rules that a packet passes does not grow with the number of Services (KEP-3866).
+struct Ruleset: Sendable {
+  struct Settings: Sendable {
+    /// The range of all pods in the cluster, whose source addresses are kept.
+    var podRange: String
+    /// The range of this node's pods.
+    var nodePodRange: String
+    /// Whether ports share chains where they can; see `PortRules`.
+    var sharesChains: Bool = true
+  }
+
   /// Packets with this mark are given the node's own address as source on their way out.
   static let masqueradeMark = "0x4000"
   /// Clears the mark, or the VXLAN packet around a marked one would be masqueraded as well.
   static let masqueradeRule: String =
     "meta mark & \(masqueradeMark) != 0 meta mark set meta mark ^ \(masqueradeMark) masquerade"
 
-  public var tableName: String
-  /// All pods of the cluster, in CIDR notation: their source addresses are kept.
-  public var podRange: String
-  /// Those of the node that the rules are for.
-  public var nodePodRange: String
-  public var table: ServiceTable
+  let tableName: String
+  let settings: Settings
+  private(set) var objects: RuleObjects = RuleObjects()
+  private var services: [ObjectKey: [ServiceTable.Port]] = [:]
 
-  public init(
-    tableName: String = "taffrail", podRange: String, nodePodRange: String, table: ServiceTable
-  ) {
+  init(tableName: String = "taffrail", _ settings: Settings) {
     self.tableName = tableName
-    self.podRange = podRange
-    self.nodePodRange = nodePodRange
-    self.table = table
+    self.settings = settings
   }
 
-  /// Replaces the table in one transaction: a packet sees the old rules or the new ones.
-  public var text: String {
-    "table ip \(tableName)\ndelete table ip \(tableName)\n" + content.text
+  var withoutSharedChains: Ruleset {
+    var settings = settings
+    settings.sharesChains = false
+    var ruleset = Ruleset(tableName: tableName, settings)
+    for (service, ports) in services { ruleset.set(ports, of: service) }
+    return ruleset
   }
 
-  /// The same where `old` is in force: clients stay with their endpoints.
-  public func text(replacing old: Ruleset) -> String {
-    let (new, old) = (content, old.content)
-    var text = "flush table ip \(tableName)\n"
-    for map in VerdictMap.allCases { text += "flush map ip \(tableName) \(map.rawValue)\n" }
-    text += "flush set ip \(tableName) cluster-ips\n"
-    for chain in old.chains.subtracting(new.chains).sorted() {
-      text += "delete chain ip \(tableName) \(chain)\n"
-    }
-    for set in old.clients.subtracting(new.clients).sorted() {
-      text += "delete set ip \(tableName) \(set)\n"
-    }
-    return text + new.text
+  mutating func set(_ ports: [ServiceTable.Port], of service: ObjectKey) {
+    let old = services[service] ?? []
+    guard ports != old else { return }
+    services[service] = ports.isEmpty ? nil : ports
+    let claims = [old, ports].map { $0.flatMap { PortRules($0, settings).claims } }
+    objects.replace(claims[0], with: claims[1])
+  }
+
+  /// Returns the commands for the changes since the last commands. They keep session affinity.
+  mutating func takeUpdate() -> String { objects.takeCommands(table: tableName) }
+
+  /// Returns the commands that replace the table, whatever it holds.
+  mutating func takeReplacement() -> String {
+    objects.assumeEmptyTable()
+    return "table ip \(tableName)\ndelete table ip \(tableName)\n" + fixedRules + takeUpdate()
   }
 
   /// What is done with packets to an address and port, or to a port of the node.
@@ -64,19 +73,13 @@ public struct Ruleset: Sendable, Hashable {
     }
   }
 
-  private var content: Content {
-    var content = Content(podRange: podRange, nodePodRange: nodePodRange)
-    let clusterIPs = Set(table.ports.flatMap(\.clusterIPs)).sorted()
-    for (index, port) in table.ports.enumerated() { content.add(port, as: "service-\(index)") }
-    for (index, port) in table.ports.enumerated() {
-      content.addOutside(port, as: "service-\(index)")
-    }
-    content.text = """
+  private var fixedRules: String {
+    let maps = VerdictMap.allCases.map { "  map \($0.rawValue) { type \($0.key) : verdict; }" }
+    return """
       table ip \(tableName) {
-      \(VerdictMap.allCases.map(content.definition).joined(separator: "\n"))
-        set cluster-ips {
-          type ipv4_addr\(Content.elements(clusterIPs))
-        }
+      \(maps.joined(separator: "\n"))
+        set cluster-ips { type ipv4_addr; }
+        set hairpins { type ipv4_addr . ipv4_addr; }
 
         chain prerouting {
           type nat hook prerouting priority dstnat; policy accept;
@@ -91,6 +94,8 @@ public struct Ruleset: Sendable, Hashable {
         chain postrouting {
           type nat hook postrouting priority srcnat; policy accept;
           \(Self.masqueradeRule)
+          # The reply to a pod that reaches itself through a Service must pass the node.
+          ct status dnat ip saddr . ip daddr @hairpins masquerade
         }
 
         chain arriving {
@@ -135,9 +140,8 @@ public struct Ruleset: Sendable, Hashable {
           ip daddr . meta l4proto . th dport vmap @services
           fib daddr type local meta l4proto . th dport vmap @node-ports
         }
-      \(content.text)}
+      }
 
       """
-    return content
   }
 }

@@ -2,7 +2,9 @@ import ChildProcesses
 import Foundation
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 import Logging
+import Synchronization
 
 /// Keeps a node's nftables rules equal to the cluster's services. Runs inside the node's network
 /// namespace.
@@ -19,6 +21,9 @@ public final class ServiceProxy: Sendable {
   private let changes = Changes()
   private let health: HealthPorts
   private let flushes: FlushDetector
+  /// The Services whose objects changed since the rules were last written.
+  private let changedServices: Mutex<Set<ObjectKey>> = Mutex([])
+  private static let serviceIndex: String = "proxied-service"
 
   /// - Parameters:
   ///   - podRange: of the whole cluster, in CIDR notation.
@@ -36,16 +41,26 @@ public final class ServiceProxy: Sendable {
     flushes = FlushDetector(table: tableName, chain: "prerouting")
     services = Informer(client: client, resource: .services)
     slices = Informer(client: client, resource: .endpointSlices)
-    let changed: Informer.Handler = { [changes, health] _ in
-      health.changed()
-      changes.mark()
+    slices.addIndex(Self.serviceIndex) { [Self.service(of: $0).description] }
+    services.addHandler { [weak self] in self?.changed([$0.key]) }
+    slices.addHandler { [weak self] delta in
+      self?.changed([delta.old, delta.new].compactMap { $0.map(Self.service) })
     }
-    services.addHandler(changed)
-    slices.addHandler(changed)
+  }
+
+  private static func service(of slice: JSONValue) -> ObjectKey {
+    ObjectKey(
+      namespace: slice.meta.namespace, name: slice.meta.label("kubernetes.io/service-name") ?? "")
+  }
+
+  private func changed(_ keys: [ObjectKey]) {
+    changedServices.withLock { $0.formUnion(keys) }
+    health.changed()
+    changes.mark()
   }
 
   public func nodeChanged(from old: JSONValue?, to new: JSONValue?) {
-    if old.flatMap(Self.zone) != new.flatMap(Self.zone) { changes.mark() }
+    if old.flatMap(Self.zone) != new.flatMap(Self.zone) { changed(services.list().map(\.key)) }
   }
 
   private static func zone(of node: JSONValue) -> String? {
@@ -76,38 +91,36 @@ public final class ServiceProxy: Sendable {
     // Rules made from half of what there is would cut services off.
     guard (try? await services.waitForSync()) != nil, (try? await slices.waitForSync()) != nil
     else { return }
-    var applied: Ruleset?
+    var rules = ServiceRules(
+      tableName: tableName, nodeName: nodeName, podRange: podRange, nodePodRange: nodePodRange)
     while !Task.isCancelled {
       await changes.wait()
       if Task.isCancelled { return }
       // What changes together is written together.
       try? await Task.sleep(for: .milliseconds(20))
       changes.clear()
-      let table = ServiceTable(
-        services: services.list(), slices: slices.list(), nodeName: nodeName,
-        zone: node().flatMap(Self.zone))
-      let rules = Ruleset(
-        tableName: tableName, podRange: podRange, nodePodRange: nodePodRange, table: table)
-      if flushes.takeFlush() { applied = nil }
-      if rules == applied {
-        health.updated()
-        await health.serve(table.healthChecks)
-        continue
+      let keys = changedServices.withLock { exchange(&$0, with: []) }
+      let zone = node().flatMap(Self.zone)
+      for key in keys {
+        rules.set(
+          key, service: services[key],
+          slices: slices.list(index: Self.serviceIndex, value: key.description), zone: zone)
       }
+      if flushes.takeFlush() { rules.needsReplacement = true }
+      let (isReplacement, sharedChains) = (rules.needsReplacement, rules.sharesChains)
       do {
-        try await NFT.apply(applied.map { rules.text(replacing: $0) } ?? rules.text)
+        try await rules.write()
         flushes.expectRules(true)
-        if applied == nil { followConnections() }
-        let hasOtherUDP = table.udpPorts != applied?.table.udpPorts ?? []
-        applied = rules
-        if hasOtherUDP { await removeStaleFlows(table) }
+        if isReplacement { followConnections() }
+        if sharedChains, !rules.sharesChains {
+          logger.notice("nft rejected shared chains; upgrade it if changes to Services are slow")
+        }
+        if let table = rules.takeUDPPorts() { await removeStaleFlows(table) }
         health.updated()
-        await health.serve(table.healthChecks)
-        logger.debug("\(table.ports.count) service ports")
+        if let checks = rules.takeHealthChecks() { await health.serve(checks) }
+        logger.debug("updated \(keys.count) services")
       } catch {
         logger.error("cannot apply service rules: \(error)")
-        // Perhaps others are in force than those that were written: then all are made anew.
-        applied = nil
         health.changed()
         changes.mark()
         try? await Task.sleep(for: .seconds(1))

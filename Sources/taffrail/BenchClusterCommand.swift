@@ -12,7 +12,7 @@ struct BenchClusterCommand: AsyncParsableCommand {
     discussion: """
       small, medium and large roll out Deployments on one server. spread and anti-affinity add a \
       placement rule at the medium size. envelope creates, updates and deletes pods on three \
-      servers at the large size.
+      servers at the large size. proxy changes Services in a network namespace and needs root.
       """)
 
   @Option(help: "Comma-separated scenarios to run, or all.")
@@ -31,6 +31,8 @@ struct BenchClusterCommand: AsyncParsableCommand {
   var constrainedWorkload: String = "10x200"
   @Option(help: "Comma-separated pod counts for envelope; the last is compared with the first.")
   var envelopePods: String = "15000,150000"
+  @Option(help: "Comma-separated Service counts for proxy; the last is compared with the first.")
+  var services: String = "500,5000"
   @Option(help: "Also write the results to this file, as JSON.")
   var json: String?
 
@@ -70,6 +72,7 @@ struct BenchClusterCommand: AsyncParsableCommand {
     }
     bench.nodes = (counts[0], counts[1], counts[2])
     bench.envelopePods = try Self.numbers(envelopePods, of: "--envelope-pods", maximum: 1_000_000)
+    bench.services = try Self.numbers(services, of: "--services", maximum: 25_000)
     guard let plain = BenchWorkload(parsing: workload),
       let constrained = BenchWorkload(parsing: constrainedWorkload)
     else {
@@ -107,5 +110,20 @@ struct BenchClusterCommand: AsyncParsableCommand {
       }
       return number
     }
+  }
+}
+
+/// The process that `bench cluster` starts in a network namespace for the proxy scenario.
+struct BenchServiceProxyCommand: AsyncParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "service-proxy", shouldDisplay: false)
+
+  @Argument var services: Int
+
+  func run() async throws {
+    guard (1...25_000).contains(services) else {
+      throw ValidationError("the number of Services must be 1 to 25000")
+    }
+    print(try await ServiceProxyBench.measure(services: services).json.text)
   }
 }

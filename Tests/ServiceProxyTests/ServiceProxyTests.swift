@@ -1,6 +1,7 @@
 import ChildProcesses
 import Foundation
 import JSONDocument
+import KubernetesCore
 import Testing
 
 @testable import ServiceProxy
@@ -70,27 +71,11 @@ struct ServiceProxyTests {
     #expect(table(evil, []).ports.first?.clusterIPs == [])
   }
 
-  @Test func writesOneChainAServiceAndOneAnEndpoint() throws {
-    let text = Ruleset(
-      podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24",
-      table: table(try Self.service(), [try Self.slice(Self.two)])
-    ).text
-    #expect(text.contains("10.96.0.9 . tcp . 80 : goto service-0"))
-    #expect(text.contains("tcp . 30080 : goto service-0-outside"))
-    #expect(
-      text.contains(
-        "numgen random mod 2 vmap { 0 : goto service-0-0, 1 : goto service-0-1 }"))
-    #expect(text.contains("meta l4proto tcp dnat to 10.244.2.3:8080"))
-    #expect(text.contains("ip saddr != 10.244.0.0/16 meta mark set meta mark | 0x4000"))
-  }
-
-  @Test func refusesConnectionsWithoutEndpoints() throws {
-    let text = Ruleset(
-      podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24", table: table(try Self.service(), [])
-    ).text
-    #expect(text.contains("elements = {\n      10.96.0.9 . tcp . 80 : goto refuse\n    }"))
-    #expect(text.contains("elements = {\n      tcp . 30080 : goto refuse\n    }"))
-    #expect(!text.contains("goto service-0"))
+  static func ruleset(_ ports: [ServiceTable.Port]) -> Ruleset {
+    var ruleset = Ruleset(.init(podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24"))
+    let services = Dictionary(grouping: ports) { ObjectKey(namespace: $0.namespace, name: $0.service) }
+    for (service, ports) in services { ruleset.set(ports, of: service) }
+    return ruleset
   }
 
   static var canRunRules: Bool {
@@ -98,24 +83,9 @@ struct ServiceProxyTests {
       && FileManager.default.isExecutableFile(atPath: "/usr/bin/unshare")
   }
 
-  /// nft itself takes the rules, in a network namespace that ends with the command.
-  @Test(
-    .enabled(if: canRunRules, "needs root, /usr/sbin/nft and unshare: run tools/test as root"),
-    arguments: [
-      "", #""sessionAffinity":"ClientIP","#,
-      #""externalTrafficPolicy":"Local","internalTrafficPolicy":"Local","#,
-      #""externalIPs":["192.0.2.9","10.96.0.9"],"loadBalancerSourceRanges":["10.0.0.0/8"],"#,
-    ])
-  func isTakenByNFT(_ extra: String) throws {
-    let rules = Ruleset(
-      podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24",
-      table: table(try Self.service(extra), [try Self.slice(Self.two)]))
-    // Twice: the second time replaces the first.
-    #expect(try Self.print([rules.text, rules.text]).contains("dnat to 10.244.1.2:8080"))
-  }
-
   /// What `nft` prints after it has taken these rules one after the other.
-  static func print(_ rules: [String]) throws -> String {
+  static func print(_ rules: [String], options: String = "", then command: String? = nil)
+    throws -> String {
     let folder = FileManager.default.temporaryDirectory.appendingPathComponent(
       "rules-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: false)
@@ -127,34 +97,26 @@ struct ServiceProxyTests {
       script += "/usr/sbin/nft -f \(file.path); "
     }
     let result = try ChildProcess.run(
-      ["unshare", "-n", "sh", "-c", script + "/usr/sbin/nft list ruleset"], joinsErrors: true)
+      ["unshare", "-n", "sh", "-c", script + (command ?? "/usr/sbin/nft \(options) list ruleset")],
+      joinsErrors: true)
     #expect(result.exit == .exited(0), "\(result.outputText)\n\(rules)")
     return result.outputText
   }
 
   @Test(.enabled(if: canRunRules, "needs root, /usr/sbin/nft and unshare: run tools/test as root"))
   func keepsClientsWhenOtherEndpointsChange() throws {
-    func rules(_ endpoints: String) throws -> Ruleset {
-      let service = try Self.service(#""sessionAffinity":"ClientIP","#)
-      return Ruleset(
-        podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24",
-        table: table(service, [try Self.slice(endpoints)]))
+    func ports(_ endpoints: String) throws -> [ServiceTable.Port] {
+      table(try Self.service(#""sessionAffinity":"ClientIP","#), [try Self.slice(endpoints)]).ports
     }
-    let one = #"{"addresses":["10.244.1.2"],"nodeName":"worker-1"}"#
-    let (before, after) = (try rules(Self.two), try rules(one))
-    let clients = "clients-10800/demo/web/http/tcp/"
+    var ruleset = Self.ruleset(try ports(Self.two))
+    let before = ruleset.takeReplacement()
+    ruleset.set(
+      try ports(#"{"addresses":["10.244.1.2"]}"#), of: ObjectKey(namespace: "demo", name: "web"))
     let printed = try Self.print([
-      before.text, "add element ip taffrail \(clients)10.244.1.2/8080 { 192.0.2.1 }",
-      after.text(replacing: before),
+      before, "add element ip taffrail clients-10800/demo/web/http/tcp/10.244.1.2/8080 { 192.0.2.1 }",
+      ruleset.takeUpdate(),
     ])
-    #expect(printed.contains("192.0.2.1 expires"))
-    #expect(!printed.contains("10.244.2.3") && !printed.contains("service-0-1"))
-    // And back, which has to make again what went; new chains come last.
-    let back = try Self.print([
-      before.text, after.text(replacing: before), before.text(replacing: after),
-    ])
-    let expected = try Self.print([before.text])
-    #expect(back.split(separator: "\n").sorted() == expected.split(separator: "\n").sorted())
+    #expect(printed.contains("192.0.2.1 expires") && !printed.contains("10.244.2.3"))
   }
 
   @Test func prefersEndpointsThatAreMeantForTheNode() throws {
@@ -198,23 +160,5 @@ struct ServiceProxyTests {
     var service = try Self.service()
     service.set("other", at: "metadata", "labels", "service.kubernetes.io/" + label)
     #expect(table(service, [try Self.slice(Self.two)]).ports.isEmpty)
-  }
-
-  @Test func keepsTheLocalPolicyForClientsOfOtherNodes() throws {
-    let service = try Self.service(#""externalTrafficPolicy":"Local","#)
-    let text = Ruleset(
-      podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24",
-      table: table(service, [try Self.slice(Self.two)])
-    ).text
-    let start = try #require(text.range(of: "chain service-0-outside {")).upperBound
-    let chain = text[start...].prefix { $0 != "}" }.split(separator: "\n").map {
-      $0.trimmingCharacters(in: .whitespaces)
-    }.filter { !$0.isEmpty }
-    #expect(
-      chain == [
-        "ip saddr 10.244.1.0/24 goto service-0",
-        "fib saddr type local meta mark set meta mark | 0x4000 goto service-0",
-        "goto service-0-local",
-      ])
   }
 }

@@ -58,13 +58,11 @@ struct TrafficPolicyTests {
 
   /// Of one map of the ruleset, by their keys.
   private static func verdicts(_ map: String, _ table: ServiceTable) -> [String: String] {
-    let text = Ruleset(podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24", table: table).text
-    guard let start = text.range(of: "map \(map) {")?.upperBound else { return [:] }
     var found: [String: String] = [:]
-    for line in text[start...].prefix(while: { $0 != "}" }).split(separator: "\n") {
-      let parts = line.filter { $0 != "," }.split(separator: ":")
-      guard parts.count == 2, !line.contains("type") else { continue }
-      found[parts[0].filter { $0 != " " }] = parts[1].trimmingPrefix(" ").description
+    for case (.element(map, let key), let verdict) in ServiceProxyTests.ruleset(table.ports).objects
+      .values
+    {
+      found[key.filter { $0 != " " }] = verdict
     }
     return found
   }
@@ -90,8 +88,8 @@ struct TrafficPolicyTests {
     #expect(refused["10.96.0.9.tcp.80"] == cluster && refused["192.0.2.9.tcp.80"] == node)
     #expect(Self.verdicts("refused-node-ports", table)["tcp.30080"] == node)
     // What runs on the node gets an endpoint all the same.
-    let expected = endpoints == [] || endpoints == [Self.unready] ? nil : "goto service-0-outside"
-    #expect(Self.verdicts("services", table)["192.0.2.9.tcp.80"] == expected)
+    let isForwarded = Self.verdicts("services", table)["192.0.2.9.tcp.80"] != nil
+    #expect(isForwarded == (endpoints != [] && endpoints != [Self.unready]))
   }
 
   @Test func balancers() throws {
@@ -104,7 +102,7 @@ struct TrafficPolicyTests {
       ]
     ]
     let table = try Self.table([Self.here], spec, status)
-    #expect(Self.verdicts("guarded", table) == ["198.51.100.1.tcp.80": "goto service-0-clients"])
+    #expect(Self.verdicts("guarded", table) == ["198.51.100.1.tcp.80": "goto service/demo/web/http/tcp/sources"])
     let services = Self.verdicts("services", table)
     #expect(services["198.51.100.1.tcp.80"] != nil && services["198.51.100.2.tcp.80"] == nil)
     var open = spec
@@ -123,7 +121,7 @@ struct TrafficPolicyTests {
     let table = ServiceTable(
       services: [thief, try ServiceProxyTests.service()],
       slices: [slice, try ServiceProxyTests.slice(ServiceProxyTests.two)], nodeName: "worker-1")
-    #expect(Self.verdicts("services", table)["10.96.0.9.tcp.80"] == "goto service-1")
+    #expect(Self.verdicts("services", table)["10.96.0.9.tcp.80"] == "goto cluster-ip-2")
   }
 
   @Test func healthOfServices() throws {

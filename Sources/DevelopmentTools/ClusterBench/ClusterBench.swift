@@ -7,6 +7,7 @@ public struct ClusterBench: Sendable {
     case antiAffinity = "anti-affinity"
     case large
     case envelope
+    case proxy
   }
 
   public var scenarios: Set<Scenario> = []
@@ -18,6 +19,8 @@ public struct ClusterBench: Sendable {
   public var constrainedWorkload: BenchWorkload = BenchWorkload(deployments: 10, replicas: 200)
   /// The pod counts of `envelope`; the last is compared with the first.
   public var envelopePods: [Int] = [15_000, 150_000]
+  /// The Service counts of `proxy`; the last is compared with the first.
+  public var services: [Int] = [500, 5_000]
   /// The scenarios that also run on Kubernetes.
   public var upstreamScenarios: Set<Scenario> = []
 
@@ -26,6 +29,8 @@ public struct ClusterBench: Sendable {
   private var upstreamRates: [Scenario: Double] = [:]
   /// Costs per pod by name, for each size of the envelope.
   private var envelopes: [[(name: String, value: Double)]] = []
+  /// The CPU time of a change, for each number of Services.
+  private var proxyCosts: [Double] = []
   private var turnedNotReady: Int?
 
   private let binary: String
@@ -49,13 +54,14 @@ public struct ClusterBench: Sendable {
         description: "\(missing) is not in PATH; install it, or omit --upstream")
     }
     for scenario in Scenario.allCases where scenarios.contains(scenario) {
-      if scenario == .envelope {
-        for pods in envelopePods { try await runEnvelope(pods: pods) }
-        continue
-      }
-      rates[scenario] = try await runRollout(scenario, on: .standalone)
-      if upstreamScenarios.contains(scenario) {
-        upstreamRates[scenario] = try await runRollout(scenario, on: .upstream)
+      switch scenario {
+      case .envelope: for pods in envelopePods { try await runEnvelope(pods: pods) }
+      case .proxy: for count in services { try runProxy(services: count) }
+      case .small, .medium, .spread, .antiAffinity, .large:
+        rates[scenario] = try await runRollout(scenario, on: .standalone)
+        if upstreamScenarios.contains(scenario) {
+          upstreamRates[scenario] = try await runRollout(scenario, on: .upstream)
+        }
       }
     }
   }
@@ -81,6 +87,11 @@ public struct ClusterBench: Sendable {
       for (first, last) in zip(envelopes[0], envelopes[envelopes.count - 1]) {
         add("\(first.name) per pod, \(sizes)", last.value, over: first.value, .atMost(1.5))
       }
+    }
+    if proxyCosts.count > 1 {
+      add(
+        "CPU per change, \(services[proxyCosts.count - 1]) / \(services[0]) Services",
+        proxyCosts.last, over: proxyCosts.first, .atMost(1.5))
     }
     add("nodes turned NotReady", turnedNotReady.map(Double.init), over: 1, .atMost(0))
     return targets
@@ -137,6 +148,13 @@ public struct ClusterBench: Sendable {
     report.add("envelope", "\(name): turned NotReady", Double(notReady), "nodes")
     envelopes.append(
       phases.map { ("\($0) time", $1.seconds * scale) } + [("memory", megabytes * scale)])
+  }
+
+  private mutating func runProxy(services: Int) throws {
+    progress("service proxy: \(services) Services")
+    let rows = try ServiceProxyBench.run(binary: binary, services: services).rows
+    for row in rows { report.add(row.part, row.name, row.value, row.unit) }
+    proxyCosts.append(rows.last?.value ?? 0)
   }
 
   private mutating func drive<Result>(

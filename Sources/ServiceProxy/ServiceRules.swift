@@ -1,0 +1,77 @@
+import JSONDocument
+import KubernetesCore
+
+/// Holds the forwarding state of each Service, and writes its changes to nftables.
+package struct ServiceRules: Sendable {
+  private let nodeName: String
+  private var ruleset: Ruleset
+  private var udpPorts: [ObjectKey: [ServiceTable.Port]] = [:]
+  private var checks: [ObjectKey: ServiceTable.HealthCheck] = [:]
+  private var hasUDPChanges: Bool = false
+  private var hasCheckChanges: Bool = true
+  private var hasWritten: Bool = false
+  /// Whether the next write replaces the whole table.
+  var needsReplacement: Bool = true
+
+  package init(tableName: String, nodeName: String, podRange: String, nodePodRange: String) {
+    self.nodeName = nodeName
+    ruleset = Ruleset(tableName: tableName, .init(podRange: podRange, nodePodRange: nodePodRange))
+  }
+
+  /// False once `nft` has turned out to be too old for shared chains.
+  package var sharesChains: Bool { ruleset.settings.sharesChains }
+
+  /// Sets the state of one Service; nil if it was deleted.
+  package mutating func set(
+    _ key: ObjectKey, service: JSONValue?, slices: [JSONValue], zone: String?
+  ) {
+    let table = ServiceTable(
+      services: service.map { [$0] } ?? [], slices: slices, nodeName: nodeName, zone: zone)
+    ruleset.set(table.ports, of: key)
+    let udp = table.udpPorts
+    if udp != udpPorts[key] ?? [] {
+      udpPorts[key] = udp.isEmpty ? nil : udp
+      hasUDPChanges = true
+    }
+    if table.healthChecks.first != checks[key] {
+      checks[key] = table.healthChecks.first
+      hasCheckChanges = true
+    }
+  }
+
+  /// Applies the changes since the last write in one transaction. After a failure, the next write
+  /// replaces the table.
+  package mutating func write() async throws {
+    guard needsReplacement else {
+      let commands = ruleset.takeUpdate()
+      needsReplacement = true
+      if !commands.isEmpty { try await NFT.apply(commands) }
+      needsReplacement = false
+      return
+    }
+    do {
+      try await NFT.apply(ruleset.takeReplacement())
+    } catch  where !hasWritten {
+      // Older versions of nft reject the key type of the shared maps.
+      var fallback = ruleset.withoutSharedChains
+      try await NFT.apply(fallback.takeReplacement())
+      ruleset = fallback
+    }
+    (needsReplacement, hasWritten) = (false, true)
+    if !udpPorts.isEmpty { hasUDPChanges = true }
+  }
+
+  /// Returns all UDP ports if any changed since the last call.
+  mutating func takeUDPPorts() -> ServiceTable? {
+    guard exchange(&hasUDPChanges, with: false) else { return nil }
+    var table = ServiceTable(services: [], slices: [], nodeName: nodeName)
+    table.ports = udpPorts.values.flatMap { $0 }
+    return table
+  }
+
+  /// Returns all health checks on the first call, and if any changed since the last one.
+  mutating func takeHealthChecks() -> [ServiceTable.HealthCheck]? {
+    guard exchange(&hasCheckChanges, with: false) else { return nil }
+    return checks.values.sorted { ($0.namespace, $0.service) < ($1.namespace, $1.service) }
+  }
+}
