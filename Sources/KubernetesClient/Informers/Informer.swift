@@ -117,6 +117,16 @@ public final class Informer: Sendable {
     }
   }
 
+  /// The number of objects that `list(index:value:)` returns, in constant time.
+  public func count(index: String, value: String) -> Int {
+    state.withLockedValue { $0.store.entries(of: index)[value]?.count ?? 0 }
+  }
+
+  /// The values of `index` that at least one object has, in no order.
+  public func values(index: String) -> [String] {
+    state.withLockedValue { Array($0.store.entries(of: index).keys) }
+  }
+
   public var isSynced: Bool { progress.value.isSynced }
 
   /// The store revision through which the handlers have run; 0 before the first list.

@@ -60,11 +60,15 @@ struct ObjectStore {
     return change.new == nil ? [deletion] : [deletion, change]
   }
 
-  func find(index name: String, value: String) -> [JSONValue] {
+  func entries(of name: String) -> [String: Set<ObjectKey>] {
     guard let index = indexes[name] else {
       preconditionFailure("no index named \(name)")
     }
-    return (index.keys[value] ?? []).compactMap { objects[$0] }
+    return index.keys
+  }
+
+  func find(index name: String, value: String) -> [JSONValue] {
+    (entries(of: name)[value] ?? []).compactMap { objects[$0] }
   }
 
   /// Applies one event; nil where it changes nothing that is known.
