@@ -21,10 +21,11 @@ package final class AdmissionChain: Sendable {
     let plugins: Phases
   }
 
-  private struct Route: Sendable {
-    let operation: AdmissionTarget.Operation
-    let subresource: String
-    let phases: Phases
+  /// The targets of one resource and, at the same indexes, their plugins. The arrays are separate so
+  /// that a search copies no plugin list.
+  private struct Routes: Sendable {
+    let targets: [(operation: AdmissionTarget.Operation, subresource: String)]
+    let phases: [Phases]
   }
 
   /// The limit of cached custom targets. Reaching it empties the cache.
@@ -32,7 +33,7 @@ package final class AdmissionChain: Sendable {
 
   private let stages: [Stage]
   /// Routes by `groupResource`.
-  private let builtIn: [String: [Route]]
+  private let builtIn: [String: Routes]
   private let custom: Mutex<[AdmissionTarget: Phases]> = Mutex([:])
 
   /// Creates a chain of `list` without the plugins named in `disabled`.
@@ -47,12 +48,12 @@ package final class AdmissionChain: Sendable {
           validating: plugins.compactMap { $0 as? any ValidatingAdmission },
           transactional: plugins.compactMap { $0 as? any TransactionalAdmission }))
     }
-    var builtIn: [String: [Route]] = [:]
+    var builtIn: [String: Routes] = [:]
     for info in Catalogue.shared.resources where builtIn[info.groupResource] == nil {
-      builtIn[info.groupResource] = Self.targets(of: info).map {
-        Route(
-          operation: $0.operation, subresource: $0.subresource, phases: Self.resolve($0, stages))
-      }
+      let targets = Self.targets(of: info)
+      builtIn[info.groupResource] = Routes(
+        targets: targets.map { ($0.operation, $0.subresource) },
+        phases: targets.map { Self.resolve($0, stages) })
     }
     self.stages = stages
     self.builtIn = builtIn
@@ -71,11 +72,11 @@ package final class AdmissionChain: Sendable {
     _ operation: AdmissionTarget.Operation, _ info: ResourceInfo, subresource: String = ""
   ) -> Phases {
     if info.custom == nil, let routes = builtIn[info.groupResource],
-      let index = routes.firstIndex(where: {
+      let index = routes.targets.firstIndex(where: {
         $0.operation == operation && $0.subresource == subresource
       })
     {
-      return routes[index].phases
+      return routes.phases[index]
     }
     let target = AdmissionTarget(operation, info, subresource: subresource)
     return custom.withLock { custom in

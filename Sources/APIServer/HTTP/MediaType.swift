@@ -92,13 +92,15 @@ struct Representation: Sendable, Hashable {
   ///     in twice, and the first time takes names and `*/*` alone.
   /// - Throws: 406 where nothing fits.
   init(
-    accept header: String?, hasProtobuf: Bool = true, hasTable: Bool = true,
-    hasMetadata: Bool = true, isStreamable: Bool = false, takesRanges: Bool = false
+    accept header: String?, hasProtobuf: @autoclosure () -> Bool = true,
+    hasTable: @autoclosure () -> Bool = true, hasMetadata: Bool = true, isStreamable: Bool = false,
+    takesRanges: Bool = false
   ) throws(APIStatus) {
     // What most clients say needs no reading.
     guard let header, header != "application/json", header != "application/json, */*",
       header != "*/*", !header.trimmed.isEmpty
     else { return }
+    let (hasProtobuf, hasTable) = (hasProtobuf(), hasTable())
     var isKnown = false
     for accepted in MediaType.preferred(header) {
       switch accepted.type {
