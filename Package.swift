@@ -168,7 +168,7 @@ let package = Package(
     .target(
       name: "Scheduler",
       dependencies: [
-        "KubernetesClient", "CEL", "KubernetesCore", "JSONDocument", logging, nioLocks,
+        "KubernetesClient", "CEL", "KubernetesCore", "JSONDocument", heap, logging, nioLocks,
       ]),
 
     // The node.
@@ -330,7 +330,9 @@ let package = Package(
       ]),
     .testTarget(
       name: "SchedulerTests",
-      dependencies: ["Scheduler", "KubernetesClient", "KubernetesCore", "JSONDocument"]),
+      dependencies: [
+        "Scheduler", "KubernetesClient", "KubernetesCore", "JSONDocument", "SeededRuns",
+      ]),
     .testTarget(
       name: "ContainerRuntimeTests",
       dependencies: [

@@ -19,6 +19,8 @@ package enum AdmissionPlugins {
       NodeRestrictionPlugin(),
       TaintNodesByConditionPlugin(),
       StorageObjectInUseProtectionPlugin(),
+      PodGroupProtectionPlugin(),
+      PodGroupWorkloadExistsPlugin(),
       DefaultStorageClassPlugin(),
       DefaultIngressClassPlugin(),
       PersistentVolumeClaimResizePlugin(),
@@ -45,7 +47,7 @@ package enum AdmissionPlugins {
     "AlwaysAdmit", "AlwaysDeny", "AlwaysPullImages", "ClusterTrustBundleAttest",
     "DenyServiceExternalIPs", "EventRateLimit", "ExtendedResourceToleration", "ImagePolicyWebhook",
     "JobValidation", "LimitPodHardAntiAffinityTopology", "NamespaceAutoProvision",
-    "NamespaceExists", "OwnerReferencesPermissionEnforcement", "PodGroupProtection",
-    "PodGroupWorkloadExists", "PodNodeSelector", "PodTolerationRestriction",
+    "NamespaceExists", "OwnerReferencesPermissionEnforcement", "PodNodeSelector",
+    "PodTolerationRestriction",
   ]
 }

@@ -117,6 +117,7 @@ public struct ControllerManager: Sendable {
         "policystatus", "validatingadmissionpolicy-status-controller", PolicyStatusController.make
       ),
       ("storageprotection", "pvc-protection-controller", StorageProtectionController.make),
+      ("podgroupprotection", "podgroup-protection-controller", PodGroupProtectionController.make),
       ("persistentvolume-binder", "persistent-volume-binder", PersistentVolumeController.make),
       ("volume-expand", "expand-controller", VolumeExpansionController.make),
       ("local-path", "persistent-volume-binder", LocalPathController.make),

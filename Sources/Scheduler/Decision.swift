@@ -12,6 +12,16 @@ public enum Decision: Sendable, Hashable {
   case unschedulable(nodes: Int, reasons: [String: Int], yielding: [String] = [])
   /// Something that it needs can't be made sense of.
   case failed(String)
+  /// It waits for its PodGroup, for this reason.
+  case waiting(String)
+
+  /// The chosen node, if there is one.
+  var node: String? {
+    switch self {
+    case .place(let node, _), .awaitVolumes(let node, _): node
+    default: nil
+    }
+  }
 
   /// As `kubectl describe` shows it, in upstream's words.
   public var message: String {
@@ -21,7 +31,7 @@ public enum Decision: Sendable, Hashable {
     case .blocked(let nodes, let reason): return "0/\(nodes) nodes are available: \(reason)."
     case .unschedulable(0, _, _): return "no nodes available to schedule pods"
     case .unschedulable(let nodes, let reasons, _): return Self.message(nodes, reasons)
-    case .failed(let problem): return problem
+    case .failed(let text), .waiting(let text): return text
     }
   }
 
@@ -32,57 +42,15 @@ public enum Decision: Sendable, Hashable {
 }
 
 extension ClusterSnapshot {
-  /// Chooses a node: filters first, then scores; of equal scores the node with fewer pods, then
-  /// the first by name. Pure.
-  public func schedule(_ pod: SchedulingPod) -> Decision {
-    let volumes = VolumeFilter(pod, self)
-    if let reason = volumes?.problem, !names.isEmpty {
-      return .blocked(nodes: names.count, reason: reason)
-    }
-    let pod = pod.served(by: self.devices)
-    var devices = DeviceFilter(pod, self.devices)
-    if let reason = devices?.problem, !names.isEmpty {
-      return .blocked(nodes: names.count, reason: reason)
-    }
-    let affinity = AffinityFilter(pod, self)
-    let spread = SpreadFilter(pod, self)
-    var feasible: [SchedulingNode] = []
-    var reasons: [String: Int] = [:]
-    var yielding: [String] = []
-    var count = 0
-    let isKept = hasNominations
-    for node in existing {
-      count += 1
-      var found: [Obstacle]
-      if let named = pod.namedNodes, !named.contains(node.name) {
-        found = [Obstacle("node(s) didn't satisfy plugin(s) [NodeAffinity]")]
-      } else {
-        found = NodeFilters.reasons(pod, isKept ? withNominated(node, for: pod) : node)
-      }
-      if found.isEmpty, let volumes { found = volumes.obstacles(node) }
-      if found.isEmpty, let obstacle = spread?.obstacle(node) { found = [obstacle] }
-      if found.isEmpty, let obstacle = affinity?.obstacle(node) { found = [obstacle] }
-      if found.isEmpty, let obstacle = devices?.obstacle(node) { found = [obstacle] }
-      if let failure = devices?.failure { return .failed(failure) }
-      if found.isEmpty {
-        feasible.append(node)
-      } else {
-        for obstacle in found { reasons[obstacle.reason, default: 0] += 1 }
-        if found.allSatisfy(\.mayYield) { yielding.append(node.name) }
-      }
-    }
-    guard var best = feasible.first else {
-      return .unschedulable(nodes: count, reasons: reasons, yielding: yielding)
-    }
-    if feasible.count > 1 {
-      let scores = NodeScores.total(pod, nodes: feasible, cluster: self, devices: devices)
-      var bestScore = scores[0]
-      for (node, score) in zip(feasible, scores).dropFirst()
-      where score > bestScore || (score == bestScore && node.pods.count < best.pods.count) {
-        (best, bestScore) = (node, score)
-      }
-    }
-    if let steps = volumes?.steps(best) { return .awaitVolumes(node: best.name, steps: steps) }
-    return .place(node: best.name, devices: devices?.steps(best) ?? [])
+  /// Counts a decision's devices and volumes as taken until their writes are observed.
+  mutating func assume(_ decision: Decision) {
+    if case .place(_, let steps) = decision { for step in steps { devices.assume(step) } }
+    if case .awaitVolumes(_, let steps) = decision { for step in steps { storage.assume(step) } }
+  }
+
+  /// Reverts `assume`.
+  mutating func forget(_ decision: Decision) {
+    if case .place(_, let steps) = decision { for step in steps { devices.forget(step) } }
+    if case .awaitVolumes(_, let steps) = decision { for step in steps { storage.forget(step) } }
   }
 }

@@ -15,45 +15,52 @@ enum PreemptionResult: Sendable {
 
 extension ClusterSnapshot {
   /// Chooses the node where the least is lost: the fewest broken disruption budgets, then the lowest
-  /// of the highest priorities, then the smallest sum of them, then the fewest pods. Pure.
+  /// of the highest priorities, then the smallest sum of them, then the fewest pods, then the
+  /// latest start. Compares at most `sampleSize` nodes once one of them breaks no budget. Pure.
   ///
   /// - Parameter yielding: the nodes where it may help.
   func preemption(for pod: SchedulingPod, on yielding: [String]) -> PreemptionResult {
     guard pod.mayPreempt else {
       return .none("not eligible due to preemptionPolicy=Never.")
     }
-    guard !awaitsVictims(pod) else {
+    guard !awaitsVictims(pod, on: yielding) else {
       return .none("not eligible due to a terminating pod on the nominated node.")
     }
     var reasons: [String: Int] = [:]
-    let others = names.count - yielding.count
+    let others = nodes.count - yielding.count
     if others > 0 { reasons["Preemption is not helpful for scheduling"] = others }
     guard hasPods(below: pod.priority) else {
       if !yielding.isEmpty { reasons[Self.noVictims] = yielding.count }
-      return .none(Decision.message(names.count, reasons))
+      return .none(Decision.message(nodes.count, reasons))
     }
-    let pod = pod.served(by: self.devices)
-    var filters = Filters(pod, self)
+    var filters = PodFilters(pod, self)
+    var candidates = 0
     var best: (loss: Loss, preemption: Preemption)?
-    for node in yielding.compactMap({ nodes[$0] }) {
+    for node in yielding.lazy.compactMap({ nodes[$0] }) {
+      if candidates >= Self.sampleSize, best?.loss.violations == 0 { break }
       switch room(for: pod, on: node, &filters) {
       case .none(let obstacles):
         for reason in obstacles { reasons[reason, default: 0] += 1 }
       case .made(let victims, let violations):
+        candidates += 1
         let loss = Loss(victims, violations: violations)
         if best.map({ loss < $0.loss }) ?? true {
           best = (loss, Preemption(node: node.name, victims: victims))
         }
       }
     }
-    return best.map { .found($0.preemption) } ?? .none(Decision.message(names.count, reasons))
+    return best.map { .found($0.preemption) } ?? .none(Decision.message(nodes.count, reasons))
   }
 
   private static let noVictims = "No preemption victims found for incoming pod"
 
   /// On the node whose room is kept for the pod, some that give way to it are still leaving.
-  func awaitsVictims(_ pod: SchedulingPod) -> Bool {
-    guard let node = nominatedNode(of: pod.uid).flatMap({ nodes[$0] }) else { return false }
+  ///
+  /// - Parameter yielding: The nodes where their departure can help; nil for all eligible nodes.
+  func awaitsVictims(_ pod: SchedulingPod, on yielding: [String]? = nil) -> Bool {
+    guard let node = nominatedNode(of: pod.uid).flatMap({ nodes[$0] }),
+      yielding?.contains(node.name) ?? NodeEligibility(of: pod, for: node).isEligible
+    else { return false }
     return node.pods.values.contains { $0.isBeingDeleted && $0.priority < pod.priority }
   }
 
@@ -63,6 +70,8 @@ extension ClusterSnapshot {
     var highest: Int64
     var sum: Int64
     var count: Int
+    /// When the first of the victims with the highest priority started.
+    var start: String
 
     init(_ victims: [SchedulingPod], violations: Int) {
       self.violations = violations
@@ -70,38 +79,12 @@ extension ClusterSnapshot {
       // Moved so that no priority is negative, and more pods are never a smaller sum.
       sum = victims.reduce(0) { $0 + $1.priority + Int64(Int32.max) + 1 }
       count = victims.count
+      start = victims.min { $0.isMoreImportant(than: $1) }?.startTime ?? ""
     }
 
     static func < (left: Self, right: Self) -> Bool {
-      (left.violations, left.highest, left.sum, left.count)
-        < (right.violations, right.highest, right.sum, right.count)
-    }
-  }
-
-  /// What hangs on more than the node and the pod itself, computed once for all nodes.
-  private struct Filters {
-    let volumes: VolumeFilter?
-    let spread: SpreadFilter?
-    let affinity: AffinityFilter?
-    var devices: DeviceFilter?
-
-    init(_ pod: SchedulingPod, _ cluster: ClusterSnapshot) {
-      volumes = VolumeFilter(pod, cluster)
-      spread = SpreadFilter(pod, cluster)
-      affinity = AffinityFilter(pod, cluster)
-      devices = DeviceFilter(pod, cluster.devices)
-    }
-
-    /// - Parameter gone: pods that `node` has no more.
-    func obstacles(
-      _ pod: SchedulingPod, _ node: SchedulingNode, without gone: [SchedulingPod]
-    ) -> [Obstacle] {
-      let own = NodeFilters.reasons(pod, node)
-      guard own.isEmpty else { return own }
-      if let found = volumes?.obstacles(node, without: gone), !found.isEmpty { return found }
-      let obstacle =
-        spread?.obstacle(node, without: gone) ?? affinity?.obstacle(node, without: gone)
-      return obstacle.map { [$0] } ?? []
+      (left.violations, left.highest, left.sum, left.count, right.start)
+        < (right.violations, right.highest, right.sum, right.count, left.start)
     }
   }
 
@@ -113,15 +96,20 @@ extension ClusterSnapshot {
 
   /// As few as make room, the least important first, and those that a disruption budget protects last.
   private func room(
-    for pod: SchedulingPod, on node: SchedulingNode, _ filters: inout Filters
+    for pod: SchedulingPod, on node: SchedulingNode, _ filters: inout PodFilters
   ) -> Room {
-    let lower = node.pods.values.filter { $0.priority < pod.priority }
+    // A pod never preempts a member of its own group.
+    let lower = node.pods.values.filter {
+      $0.priority < pod.priority && (pod.group == nil || $0.group != pod.group)
+    }
     guard !lower.isEmpty else { return .none([Self.noVictims]) }
-    var rest = withNominated(node, for: pod)
+    let nominees = nominees(on: node.name, against: pod)
+    var rest = node
+    for nominee in nominees { rest.add(nominee) }
     for other in lower { rest.remove(other.uid) }
-    var lasting = filters.obstacles(pod, rest, without: lower)
+    var lasting = filters.conflicts(on: rest, without: lower, with: nominees)
     // Who goes leaves its devices only later.
-    if lasting.isEmpty, let obstacle = filters.devices?.obstacle(node) { lasting = [obstacle] }
+    if lasting.isEmpty { lasting = filters.deviceObstacles(node) }
     guard lasting.isEmpty else { return .none(lasting.map(\.reason)) }
     var victims: [SchedulingPod] = []
     let ranked = lower.sorted { $0.isMoreImportant(than: $1) }
@@ -131,7 +119,7 @@ extension ClusterSnapshot {
     for other in ranked.filter(isProtected) + ranked.filter({ !isProtected($0) }) {
       rest.add(other)
       let leaving = lower.filter { rest.pods[$0.uid] == nil }
-      guard !filters.obstacles(pod, rest, without: leaving).isEmpty else { continue }
+      if filters.conflicts(on: rest, without: leaving, with: nominees).isEmpty { continue }
       rest.remove(other.uid)
       victims.append(other)
     }
@@ -146,9 +134,9 @@ extension SchedulingPod {
   /// Higher priority first, then who has run for longer.
   fileprivate func isMoreImportant(than other: SchedulingPod) -> Bool {
     if priority != other.priority { return priority > other.priority }
-    func start(_ pod: SchedulingPod) -> String {
-      pod.object.at("status", "startTime")?.stringValue ?? "~"
-    }
-    return (start(self), uid) < (start(other), other.uid)
+    return (startTime, uid) < (other.startTime, other.uid)
   }
+
+  /// Sorts last for a pod that has not started.
+  fileprivate var startTime: String { object.at("status", "startTime")?.stringValue ?? "~" }
 }

@@ -35,6 +35,16 @@ extension Scheduler {
       subresource: "status")
   }
 
+  /// Releases devices that were allocated for pods without a node.
+  func release(_ held: [DeviceSnapshot.Return]) async {
+    for item in held {
+      switch item {
+      case .devices(let claim): await giveBack(claim)
+      case .claim(let claim): await remove(claim)
+      }
+    }
+  }
+
   /// Takes the devices of a claim back that keep its only pod from all nodes.
   func giveBack(_ key: ObjectKey) async {
     do {

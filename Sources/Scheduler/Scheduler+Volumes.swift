@@ -13,7 +13,7 @@ extension Scheduler {
     do {
       for step in steps { try await write(step) }
     } catch {
-      state.withLockedValue { $0.volumesFailed(attempt, steps, now: Self.now) }
+      state.withLockedValue { $0.volumesFailed(attempt, now: Self.now) }
       if !Task.isCancelled { logger.debug("volumes of \(attempt.pod.key) on \(node): \(error)") }
     }
   }

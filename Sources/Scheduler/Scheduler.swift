@@ -55,22 +55,35 @@ public struct Scheduler: Sendable {
     }
   }
 
+  /// The longest that decisions keep a thread of the cooperative pool without yielding.
+  private static let sliceNanoseconds: Int64 = 1_000_000
+
   private func decide(_ state: NIOLockedValueBox<SchedulerState>, _ wake: WorkQueue<Bool>) async {
+    let changedGroups = WorkQueue<ObjectKey>()
     await withTaskGroup(of: Void.self) { group in
-      var bindings = 0
+      group.addTask { await reportGroups(changedGroups, state) }
+      var inFlight = 0
       while let item = await wake.next() {
         wake.done(item.key)
-        while !Task.isCancelled,
-          let attempt = state.withLockedValue({ $0.next(now: Self.now) })
-        {
-          if bindings >= options.maximumBindings {
-            await group.next()
-            bindings -= 1
+        var sliceEnd = MonotonicClock.nowNanoseconds + Self.sliceNanoseconds
+        while !Task.isCancelled, let step = nextStep(state, changedGroups) {
+          for (cause, write) in writes(of: step, state) {
+            if inFlight >= options.maximumBindings {
+              await group.next()
+              inFlight -= 1
+            }
+            inFlight += 1
+            group.addTask {
+              await WriteContext.$cause.withValue(cause) { await write() }
+              // A failed write has queued its pods again.
+              if state.withLockedValue({ !$0.queue.isEmpty }) {
+                wake.add(true, cause: 0, afterMilliseconds: 50)
+              }
+            }
           }
-          bindings += 1
-          group.addTask {
-            await WriteContext.$cause.withValue(attempt.cause) { await carryOut(attempt, state) }
-          }
+          guard MonotonicClock.nowNanoseconds >= sliceEnd else { continue }
+          await Task.yield()
+          sliceEnd = MonotonicClock.nowNanoseconds + Self.sliceNanoseconds
         }
         // For pods whose backoff ends though nothing happens.
         if state.withLockedValue({ !$0.queue.isEmpty }) {
@@ -81,36 +94,60 @@ public struct Scheduler: Sendable {
     }
   }
 
+  private func nextStep(
+    _ state: NIOLockedValueBox<SchedulerState>, _ changedGroups: WorkQueue<ObjectKey>
+  ) -> SchedulerState.Step? {
+    let (step, changed) = state.withLockedValue { state in
+      defer { state.changedGroups = [:] }
+      return (state.step(now: Self.now), state.changedGroups)
+    }
+    for (key, cause) in changed { changedGroups.add(key, cause: cause) }
+    return step
+  }
+
+  private func writes(of step: SchedulerState.Step, _ state: NIOLockedValueBox<SchedulerState>)
+    -> [(cause: UInt64, write: @Sendable () async -> Void)]
+  {
+    switch step {
+    case .busy: []
+    case .gang(let gang): [(gang.cause, { @Sendable in await carryOut(gang, state) })]
+    case .pods(let attempts):
+      attempts.map { attempt in (attempt.cause, { @Sendable in await carryOut(attempt, state) }) }
+    }
+  }
+
+  /// Reports why a pod waits, releases its devices and deletes its victims.
+  func report(_ attempt: SchedulerState.Attempt) async {
+    let pod = attempt.pod
+    // Whoever sees the event finds the condition.
+    await tell(attempt)
+    recorder.record(
+      about: ObjectReference(apiVersion: "v1", kind: "Pod", object: pod.object), .warning,
+      reason: "FailedScheduling", message: attempt.message, action: "Scheduling")
+    await release(attempt.returned)
+    guard let preemption = attempt.preemption else { return }
+    let cause = WriteCause(revision: attempt.cause, reason: "preempted by pod \(pod.key)")
+    await WriteContext.with(cause) { await evict(preemption, for: pod) }
+  }
+
+  func recordScheduled(_ attempt: SchedulerState.Attempt) {
+    recorder.record(
+      about: ObjectReference(apiVersion: "v1", kind: "Pod", object: attempt.pod.object),
+      reason: "Scheduled",
+      message: "Successfully assigned \(attempt.pod.key) to \(attempt.decision.node ?? "")",
+      action: "Binding")
+  }
+
   private func carryOut(
     _ attempt: SchedulerState.Attempt, _ state: NIOLockedValueBox<SchedulerState>
   ) async {
     let pod = attempt.pod
-    let reference = ObjectReference(apiVersion: "v1", kind: "Pod", object: pod.object)
     if case .awaitVolumes(let node, let steps) = attempt.decision {
       return await carryOut(steps, on: node, for: attempt, state)
     }
     guard case .place(let node, let devices) = attempt.decision else {
-      // Whoever sees the event finds the condition.
-      await tell(attempt)
-      recorder.record(
-        about: reference, .warning, reason: "FailedScheduling", message: attempt.message,
-        action: "Scheduling")
-      switch attempt.returned {
-      case .devices(let claim): await giveBack(claim)
-      case .claim(let claim): await remove(claim)
-      case nil: break
-      }
-      if let preemption = attempt.preemption { await evict(preemption, for: pod) }
-      return
+      return await report(attempt)
     }
-    let binding: JSONValue = [
-      "apiVersion": "v1", "kind": "Binding",
-      "metadata": [
-        "name": .string(pod.key.name), "namespace": .string(pod.key.namespace),
-        "uid": .string(pod.uid),
-      ],
-      "target": ["kind": "Node", "name": .string(node)],
-    ]
     var made: ObjectKey?
     do {
       for step in devices {
@@ -121,15 +158,13 @@ public struct Scheduler: Sendable {
         }
       }
       _ = try await client.create(
-        .pods, namespace: pod.key.namespace, object: binding,
+        .pods, namespace: pod.key.namespace, object: pod.binding(to: node),
         subresource: (name: pod.key.name, subresource: "binding"))
-      recorder.record(
-        about: reference, reason: "Scheduled",
-        message: "Successfully assigned \(pod.key) to \(node)", action: "Binding")
+      recordScheduled(attempt)
     } catch {
       // One that is gone needs no other try; one that was bound after all shows so by its event.
       let isGone = (error as? APIStatus)?.code == 404
-      state.withLockedValue {
+      _ = state.withLockedValue {
         $0.bindingFailed(attempt, retries: !isGone, now: Self.now)
       }
       if !isGone && !Task.isCancelled { logger.warning("binding \(pod.key) to \(node): \(error)") }

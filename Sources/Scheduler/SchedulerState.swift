@@ -12,11 +12,16 @@ struct SchedulerState: Sendable {
     /// What was tried beyond finding a node, as messages have it.
     var more = ""
     /// Devices that the pod holds where it can't go, and gives back.
-    var returned: DeviceSnapshot.Return?
+    var returned: [DeviceSnapshot.Return] = []
     /// Room was kept for the pod that others have taken since.
     var losesNomination = false
 
     var message: String { more.isEmpty ? decision.message : "\(decision.message) \(more)" }
+
+    /// Whether there is anything to write for a pod that found no node.
+    var hasNews: Bool {
+      !returned.isEmpty || status(of: pod.object, now: Timestamp(milliseconds: 0)) != [:]
+    }
 
     /// What is new in the status of a pod that found no node.
     func status(of pod: JSONValue, now: Timestamp) -> JSONValue {
@@ -41,166 +46,69 @@ struct SchedulerState: Sendable {
     }
   }
 
+  /// The result of one bounded unit of work.
+  enum Step: Sendable {
+    /// Decisions that are carried out independently.
+    case pods([Attempt])
+    case gang(GangBinding)
+    /// Nothing to carry out yet; there may be more work.
+    case busy
+  }
+
   static let name = "default-scheduler"
 
-  private(set) var cluster = ClusterSnapshot()
-  private(set) var queue = SchedulingQueue()
-  /// Pods that were placed and whose binding has not been seen yet.
-  private var assumed: Set<String> = []
+  var cluster = ClusterSnapshot()
+  var queue = SchedulingQueue()
+  /// Pods that were placed and whose binding has not been seen yet, in their newest version.
+  var assumed: [String: SchedulingPod] = [:]
+  var groups: [ObjectKey: PodGroupState] = [:]
+  /// The existing PodGroups whose status may be stale, with the revision that changed them.
+  var changedGroups: [ObjectKey: UInt64] = [:]
+  /// While there is a trial, no other pod is scheduled.
+  var trial: GangTrial?
 
-  /// A pod came, changed, or (nil) is gone.
-  mutating func podChanged(_ old: JSONValue?, _ new: JSONValue?, revision: UInt64, now: Int64) {
-    guard let new, !CoreV1.Pod(new).isTerminal else {
-      let uid = (new ?? old)?.meta.uid ?? ""
-      queue.remove(uid)
-      assumed.remove(uid)
-      cluster.withdraw(uid)
-      if cluster.remove(uid) { queue.clusterChanged() }
-      return
-    }
-    let pod = SchedulingPod(new)
-    if !pod.nodeName.isEmpty {
-      queue.remove(pod.uid)
-      assumed.remove(pod.uid)
-      cluster.withdraw(pod.uid)
-      cluster.add(pod)
-      if let old, !CoreV1.Pod(old).spec.nodeName.isEmpty {
-        // Fewer requests make room.
-        if old["spec"] != new["spec"] { queue.clusterChanged() }
-        if old.meta.labelObject != new.meta.labelObject { queue.clusterChanged(.neighbours) }
-      } else {
-        queue.clusterChanged(.neighbours)
-      }
-      return
-    }
-    guard !assumed.contains(pod.uid) else { return }
-    guard !pod.isBeingDeleted,
-      new.at("spec", "schedulerName")?.stringValue ?? Self.name == Self.name,
-      new.at("spec", "schedulingGates")?.arrayValue?.isEmpty ?? true
-    else {
-      queue.remove(pod.uid)
-      cluster.withdraw(pod.uid)
-      return
-    }
-    // Only a change counts: a nomination may have been withdrawn here, and not in the object yet.
-    let nominated = Self.nominatedNode(new)
-    if nominated != old.flatMap(Self.nominatedNode) {
-      if let nominated {
-        cluster.nominate(pod, on: nominated)
-      } else {
-        cluster.withdraw(pod.uid)
-        queue.clusterChanged()
-      }
-    }
-    queue.add(pod, cause: revision, now: now)
-  }
-
-  private static func nominatedNode(_ pod: JSONValue) -> String? {
-    pod.at("status", "nominatedNodeName")?.stringValue.flatMap { $0.isEmpty ? nil : $0 }
-  }
-
-  mutating func nodeChanged(_ name: String, _ node: JSONValue?) {
-    guard let node else {
-      cluster.removeNode(name)
-      return
-    }
-    if cluster.setNode(node) { queue.clusterChanged() }
-  }
-
-  mutating func namespaceChanged(_ name: String, _ namespace: JSONValue?) {
-    cluster.namespaceLabels[name] = namespace?.meta.labelObject
-  }
-
-  mutating func serviceChanged(_ key: ObjectKey, _ service: JSONValue?) {
-    cluster.setService(key, service)
-  }
-
-  mutating func budgetChanged(_ key: ObjectKey, _ budget: JSONValue?) {
-    cluster.budgets.set(key, budget)
-  }
-
-  // MARK: Volumes
-
-  mutating func claimChanged(_ key: ObjectKey, _ claim: JSONValue?) {
-    cluster.storage.setClaim(key, claim)
-    queue.claimChanged(key)
-  }
-
-  mutating func volumeChanged(_ name: String, _ volume: JSONValue?) {
-    guard cluster.storage.setVolume(name, volume) else { return }
-    queue.clusterChanged()
-    // The claim's event may have come first, and its pods have found no volume.
-    if let claim = volume.flatMap({ VolumeFacts($0).claimKey }) { queue.claimChanged(claim) }
-  }
-
-  mutating func classChanged(_ name: String, _ storageClass: JSONValue?) {
-    cluster.storage.classes[name] = storageClass
-    queue.clusterChanged()
-  }
-
-  mutating func volumeLimitsChanged(_ node: String, _ object: JSONValue?) {
-    cluster.storage.setLimits(of: node, object)
-    queue.clusterChanged()
-  }
-
-  /// What was to be written for a pod's claims could not be.
-  mutating func volumesFailed(_ attempt: Attempt, _ steps: [VolumeStep], now: Int64) {
-    for step in steps { cluster.storage.forget(step) }
-    cluster.withdraw(attempt.pod.uid)
-    queue.failed(attempt.pod.uid, now: now, hasWritten: true)
-    queue.clusterChanged()
-  }
-
-  // MARK: Devices
-
-  mutating func deviceClaimChanged(_ key: ObjectKey, _ claim: JSONValue?) {
-    cluster.devices.setClaim(key, claim)
-    queue.clusterChanged(.devices)
-  }
-
-  mutating func deviceClassChanged(_ name: String, _ deviceClass: JSONValue?) {
-    cluster.devices.setClass(name, deviceClass)
-    queue.clusterChanged(.devices)
-  }
-
-  mutating func deviceSliceChanged(_ name: String, _ slice: JSONValue?) {
-    cluster.devices.setSlice(name, slice)
-    queue.clusterChanged(.devices)
-  }
-
-  // MARK: Decisions
-
-  /// The next pod to decide on. Those whose claims are still to be made wait without a word.
-  private mutating func pop(now: Int64) -> (pod: SchedulingPod, cause: UInt64)? {
-    while let next = queue.pop() {
-      if cluster.devices.hasClaims(of: next.pod) { return next }
-      queue.postpone(next.pod.uid, now: now)
-    }
-    return nil
-  }
-
-  /// Decides on the next waiting pod, and counts it as placed where it fits.
-  mutating func next(now: Int64) -> Attempt? {
+  /// Decides on one pod, and counts it as placed where it fits. Returns nil if no pod is active.
+  mutating func step(now: Int64) -> Step? {
+    guard trial == nil else { return advanceTrial(now: now) }
     queue.advance(to: now)
-    guard let (pod, cause) = pop(now: now) else { return nil }
+    guard let (pod, cause) = queue.pop() else { return nil }
+    if let key = pod.group, needsGang(pod) { return beginGang(with: pod, of: key, now: now) }
+    guard cluster.devices.hasClaims(of: pod) else {
+      // A pod whose claims are still to be made waits without a report.
+      queue.postpone(pod.uid, now: now)
+      return .busy
+    }
+    let attempt = decide(on: pod, cause: cause, now: now)
+    if let key = pod.group, attempt.decision.node == nil {
+      update(key, revision: cause) {
+        $0.failure = .unschedulable("pod \(pod.key.name): \(attempt.decision.message)")
+      }
+    }
+    return .pods([attempt])
+  }
+
+  /// Counts a pod as placed until its binding is observed or fails.
+  mutating func assume(_ pod: SchedulingPod, on node: String, _ decision: Decision) {
+    queue.remove(pod.uid)
+    assumed[pod.uid] = pod
+    if let kept = cluster.withdraw(pod.uid), kept != node { queue.clusterChanged() }
+    cluster.assume(decision)
+    cluster.add(pod.placed(on: node))
+    setMembership(of: pod, .binding)
+  }
+
+  private mutating func decide(on pod: SchedulingPod, cause: UInt64, now: Int64) -> Attempt {
     let decision = cluster.schedule(pod)
     var attempt = Attempt(pod: pod, cause: cause, decision: decision)
+    if let node = decision.node { attempt.cause = queue.cause(ofBinding: [(pod.uid, node)]) }
     switch decision {
-    case .place(let node, let devices):
-      for step in devices { cluster.devices.assume(step) }
-      var placed = pod
-      placed.nodeName = node
-      queue.remove(pod.uid)
-      assumed.insert(pod.uid)
-      if let kept = cluster.nominatedNode(of: pod.uid), kept != node { queue.clusterChanged() }
-      cluster.withdraw(pod.uid)
-      cluster.add(placed)
-    case .awaitVolumes(let node, let steps):
-      queue.awaitsVolumes(pod.uid, now: now)
+    case .place(let node, _): assume(pod, on: node, decision)
+    case .awaitVolumes(let node, _):
+      queue.park(pod.uid, now: now)
       // Its room is kept meanwhile.
       cluster.nominate(pod, on: node)
-      for step in steps { cluster.storage.assume(step) }
-    case .failed:
+      cluster.assume(decision)
+    case .failed, .waiting:
       cluster.withdraw(pod.uid)
       queue.failed(pod.uid, now: now)
     case .blocked:
@@ -217,7 +125,7 @@ struct SchedulerState: Sendable {
     case .unschedulable(_, let reasons, let yielding):
       makeRoom(for: pod, reasons.keys, on: yielding, &attempt)
       queue.failed(
-        pod.uid, now: now, hasWritten: attempt.preemption != nil || attempt.returned != nil)
+        pod.uid, now: now, hasWritten: attempt.preemption != nil || !attempt.returned.isEmpty)
     }
     return attempt
   }
@@ -226,8 +134,8 @@ struct SchedulerState: Sendable {
     for pod: SchedulingPod, _ reasons: some Collection<String>, on yielding: [String],
     _ attempt: inout Attempt
   ) {
-    attempt.returned = cluster.devices.returnable(by: pod, reasons)
-    switch attempt.returned {
+    attempt.returned = cluster.devices.returnable(by: pod, reasons).map { [$0] } ?? []
+    switch attempt.returned.first {
     case .devices:
       attempt.more = "deallocation of ResourceClaim completed"
       return
@@ -245,7 +153,7 @@ struct SchedulerState: Sendable {
         pod.deviceClaims.isEmpty && cluster.devices.classes(for: pod).isEmpty
         ? "no new claims to deallocate" : "still not schedulable"
       attempt.more = "\(claims), preemption: \(reason)"
-      if cluster.nominatedNode(of: pod.uid) != nil, !cluster.awaitsVictims(pod) {
+      if cluster.nominatedNode(of: pod.uid) != nil, !cluster.awaitsVictims(pod, on: yielding) {
         // Else pods that fit nowhere would keep room from one another for ever.
         cluster.withdraw(pod.uid)
         queue.clusterChanged()
@@ -254,16 +162,25 @@ struct SchedulerState: Sendable {
     }
   }
 
-  /// The binding failed. `retries`: it is worth another try.
-  mutating func bindingFailed(_ attempt: Attempt, retries: Bool, now: Int64) {
-    guard assumed.remove(attempt.pod.uid) != nil else { return }
-    cluster.remove(attempt.pod.uid)
-    if case .place(_, let devices) = attempt.decision {
-      for step in devices { cluster.devices.forget(step) }
-    }
-    if retries {
-      queue.failedToBind(attempt.pod, cause: attempt.cause, now: now)
-    }
+  /// The binding failed. `retries`: it is worth another try. Returns whether the pod was still assumed.
+  @discardableResult
+  mutating func bindingFailed(_ attempt: Attempt, retries: Bool, now: Int64) -> Bool {
+    // A trial may have chosen the pod as a victim.
+    if trial?.involves(attempt.pod.uid) == true { abortTrial() }
+    cluster.forget(attempt.decision)
+    guard let pod = assumed.removeValue(forKey: attempt.pod.uid) else { return false }
+    cluster.remove(pod.uid)
+    if retries { queue.failedToBind(pod, cause: attempt.cause, now: now) }
+    setMembership(of: pod, retries ? .pending : nil)
+    queue.clusterChanged()
+    return true
+  }
+
+  /// What was to be written for a pod's claims could not be.
+  mutating func volumesFailed(_ attempt: Attempt, now: Int64) {
+    cluster.forget(attempt.decision)
+    cluster.withdraw(attempt.pod.uid)
+    queue.failed(attempt.pod.uid, now: now, hasWritten: true)
     queue.clusterChanged()
   }
 }

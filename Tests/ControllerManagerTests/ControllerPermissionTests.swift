@@ -106,6 +106,7 @@ import Testing
       "update \(requests)/approval", "update \(requests)/status",
       "approve signers.certificates.k8s.io any \(SignerPolicy.kubeletClient)",
     ] + SignerPolicy.all.map { "sign signers.certificates.k8s.io any \($0)" },
+    "podgroupprotection": ["update podgroups.scheduling.k8s.io"],
     "bootstraptoken": ["list,delete secrets kube-system"],
     "bootstrapsigner": [
       "list,watch secrets kube-system", "list,watch configmaps kube-public",
@@ -123,8 +124,11 @@ import Testing
       "create pods/binding", "patch pods/status", "get,update persistentvolumes",
       "get,update persistentvolumeclaims", "get,create,update,delete \(claims)",
       "update \(claims)/status", "update,patch \(claims)/binding", events,
+      "update podgroups.scheduling.k8s.io/status",
     ]
       + [
+        "podgroups.scheduling.k8s.io", "csidrivers.storage.k8s.io",
+        "csistoragecapacities.storage.k8s.io",
         "pods", "nodes", "namespaces", "services", "poddisruptionbudgets.policy",
         "persistentvolumeclaims", "persistentvolumes", "storageclasses.storage.k8s.io",
         "csinodes.storage.k8s.io", claims, "deviceclasses.resource.k8s.io",

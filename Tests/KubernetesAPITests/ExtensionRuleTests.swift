@@ -66,6 +66,26 @@ import Testing
     """#
 
   static let others = #"""
+    PodGroup {"spec":{"schedulingPolicy":{},"podGroupTemplateRef":{}}}
+    → Invalid spec.schedulingPolicy; Invalid spec.podGroupTemplateRef
+
+    PodGroup {"spec":{"schedulingPolicy":{"gang":{"minCount":-1}},
+    "podGroupTemplateRef":{"workload":{"workloadName":"A"}}}}
+    → Invalid spec.schedulingPolicy.gang.minCount; Invalid spec.podGroupTemplateRef.workload.workloadName;
+    → Required spec.podGroupTemplateRef.workload.podGroupTemplateName
+
+    Workload {"spec":{"controllerRef":{"apiGroup":"_","kind":"a/b"}}}
+    → Invalid spec.controllerRef.apiGroup; Invalid spec.controllerRef.kind;
+    → Required spec.controllerRef.name; Required spec.podGroupTemplates
+
+    Workload {"spec":{"podGroupTemplates":[{"name":"a","schedulingPolicy":{"basic":{}}},
+    {"name":"a","schedulingPolicy":{"gang":{}}},{"name":"a.b","schedulingPolicy":{"basic":{},"gang":{}}}]}}
+    → Duplicate spec.podGroupTemplates[1]; Required spec.podGroupTemplates[1].schedulingPolicy.gang.minCount;
+    → Invalid spec.podGroupTemplates[2].name; Invalid spec.podGroupTemplates[2].schedulingPolicy
+
+    Pod {"spec":{"containers":[{"name":"c","image":"i"}],"schedulingGroup":{"podGroupName":"A"}}}
+    → Invalid spec.schedulingGroup.podGroupName
+
     PriorityClass {"value":1,"preemptionPolicy":""}
     → Required preemptionPolicy
 

@@ -169,7 +169,7 @@ import Testing
     state.podChanged(nil, pod, revision: 1, now: 0)
     let next = state.next(now: 0)
     let attempt = try #require(next)
-    #expect(attempt.returned == .claim(claim.key))
+    #expect(attempt.returned == [.claim(claim.key)])
     #expect(
       attempt.message
         == "0/2 nodes are available: 1 Insufficient example.com/gpu, 1 cannot schedule extended "

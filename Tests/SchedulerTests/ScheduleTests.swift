@@ -275,7 +275,7 @@ func pod(
   ]
 
   @Test(arguments: cases) func decide(_ example: Case) {
-    let cluster = ClusterSnapshot(nodes: example.nodes, pods: example.pods)
+    var cluster = ClusterSnapshot(nodes: example.nodes, pods: example.pods)
     switch cluster.schedule(SchedulingPod(example.pod)) {
     case .place(let node, _): #expect(node == example.expected)
     case let decision: #expect(decision.message == example.expected)
@@ -293,7 +293,7 @@ func pod(
         ]
       ]
     ]
-    let cluster = ClusterSnapshot(nodes: [node("a", cpu: "1"), node("b"), node("c")])
+    var cluster = ClusterSnapshot(nodes: [node("a", cpu: "1"), node("b"), node("c")])
     let decision = cluster.schedule(
       SchedulingPod(pod("p", cpu: "2", spec: ["affinity": affinity])))
     #expect(

@@ -218,7 +218,7 @@ import Testing
   @Test func whatCouldNotBeWrittenIsNotTriedAgainAtOnce() throws {
     var state = Self.state(claim: Self.claim("waits"), pods: [Self.claimant()])
     let next = state.next(now: 0)
-    state.volumesFailed(try #require(next), [], now: 0)
+    state.volumesFailed(try #require(next), now: 0)
     #expect(state.next(now: 500) == nil)
     #expect(state.next(now: 1_000) != nil)
   }

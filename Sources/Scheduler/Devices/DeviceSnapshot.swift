@@ -80,7 +80,10 @@ struct DeviceSnapshot: Sendable {
     if let allocation = step.allocation { assumed[step.claim] = allocation }
   }
 
-  mutating func forget(_ step: DeviceStep) { assumed[step.claim] = nil }
+  mutating func forget(_ step: DeviceStep) {
+    // A step that only reserves a claim leaves the allocation to the pod that assumed it.
+    if step.allocation != nil { assumed[step.claim] = nil }
+  }
 
   func allocation(of claim: ObjectKey) -> JSONValue? {
     claims[claim]?.at("status", "allocation") ?? assumed[claim]
@@ -110,6 +113,16 @@ struct DeviceSnapshot: Sendable {
       return .devices(of: claim)
     }
     return classes(for: pod).isEmpty ? nil : extendedClaim(of: pod).map { .claim($0) }
+  }
+
+  /// Returns the allocated claims of a gang's pending pods that no other pod has reserved.
+  func allocations(heldOnlyBy pods: [SchedulingPod]) -> [Return] {
+    let uids = Set(pods.map(\.uid))
+    let named = Set(pods.flatMap(\.deviceClaims).compactMap(\.claim)).filter { key in
+      let users = claims[key]?.at("status", "reservedFor")?.arrayValue ?? []
+      return !users.isEmpty && users.allSatisfy { uids.contains($0["uid"]?.stringValue ?? "") }
+    }
+    return named.map { .devices(of: $0) } + pods.compactMap(extendedClaim).map { .claim($0) }
   }
 
   private func unused(by pod: SchedulingPod) -> ObjectKey? {

@@ -1,60 +1,86 @@
 import JSONDocument
 
 /// Required topology spread, with the pods of each domain counted once for a pod.
-struct SpreadFilter {
+final class SpreadFilter {
   private struct Counted {
-    var constraint: SpreadConstraint
-    var counts: [String: Int64] = [:]
-    var minimum: Int64 = 0
-    var countsItself: Bool
+    var counts: DomainCounts
+    /// The global minimum: the lowest count of an eligible domain.
+    var minimum: Int
+    /// The global minimum after one domain with the lowest count has grown without bound.
+    var nextMinimum: Int
+    /// By how much a domain may exceed the minimum before the pod is added.
+    var tolerance: Int
   }
 
-  private let pod: SchedulingPod
-  private var counted: [Counted]
+  private static let unlabeled = [
+    Obstacle("node(s) didn't match pod topology spread constraints (missing required label)")
+  ]
+  private static let skewed = [
+    Obstacle("node(s) didn't match pod topology spread constraints", mayYield: true)
+  ]
+
+  private let namespace: String
+  private let constraints: [SpreadConstraint]
+  private let counted: [Counted]
 
   /// Nil: there is nothing that the pod requires.
   init?(_ pod: SchedulingPod, _ cluster: ClusterSnapshot) {
-    self.pod = pod
-    counted = pod.spread.filter(\.isHard).map {
-      Counted(constraint: $0, countsItself: $0.includes(pod))
-    }
-    guard !counted.isEmpty else { return nil }
+    namespace = pod.key.namespace
+    constraints = pod.spread.filter(\.isHard)
+    guard !constraints.isEmpty else { return nil }
+    let topologies = constraints.map { cluster.nodes.topology($0.topologyKey) }
+    let eligibility = cluster.nodes.eligibility(for: pod)
     // A node without one of the labels counts for none of the constraints.
-    for node in cluster.existing where counted.allSatisfy({ $0.constraint.domain(node) != nil }) {
-      for position in counted.indices {
-        let constraint = counted[position].constraint
-        guard constraint.admits(node, for: pod), let domain = constraint.domain(node) else {
-          continue
-        }
-        counted[position].counts[domain, default: 0] += constraint.count(on: node, for: pod)
+    var isLabeled = Array(repeating: true, count: eligibility.count)
+    for topology in topologies {
+      for (slot, domain) in topology.domains.enumerated() where domain < 0 {
+        isLabeled[slot] = false
       }
     }
-    for position in counted.indices {
-      let (constraint, counts) = (counted[position].constraint, counted[position].counts)
+    counted = zip(constraints, topologies).map { constraint, topology in
+      var counts = DomainCounts(topology)
+      constraint.forEachPod(in: pod.key.namespace, of: cluster) { slot, count in
+        if isLabeled[slot], constraint.admits(eligibility[slot]) { counts.add(count, at: slot) }
+      }
+      var isEligible = Array(repeating: false, count: topology.domainCount)
+      for (slot, domain) in topology.domains.enumerated()
+      where isLabeled[slot] && constraint.admits(eligibility[slot]) {
+        isEligible[domain] = true
+      }
+      var (domains, minimum, next) = (0, Int.max, Int.max)
+      for (count, isEligible) in zip(counts.values, isEligible) where isEligible {
+        domains += 1
+        next = min(next, max(minimum, count))
+        minimum = min(minimum, count)
+      }
       // Too few domains: each missing one counts as an empty one.
-      counted[position].minimum =
-        counts.count < constraint.minDomains ? 0 : counts.values.min() ?? 0
+      if domains < max(1, constraint.minDomains) { (minimum, next) = (0, 0) }
+      return Counted(
+        counts: counts, minimum: minimum, nextMinimum: next,
+        tolerance: Int(clamping: constraint.maxSkew) - (constraint.includes(pod) ? 1 : 0))
     }
   }
 
-  /// - Parameter gone: pods that have left the node already.
-  func obstacle(_ node: SchedulingNode, without gone: [SchedulingPod] = []) -> Obstacle? {
-    let isCounted = !gone.isEmpty && counted.allSatisfy { $0.constraint.domain(node) != nil }
-    for counted in counted {
-      guard let domain = counted.constraint.domain(node) else {
-        return Obstacle(
-          "node(s) didn't match pod topology spread constraints (missing required label)")
+  /// Checks a node for which the pod is eligible.
+  ///
+  /// - Parameters:
+  ///   - gone: Pods on the node that do not count.
+  ///   - nominees: Pods nominated for the node. The pod must fit with and without them.
+  func obstacles(at slot: Int, without gone: [SchedulingPod], with nominees: [SchedulingPod])
+    -> [Obstacle]
+  {
+    for index in counted.indices {
+      guard let before = counted[index].counts[slot] else { return Self.unlabeled }
+      var count = before
+      var minimum = counted[index].minimum
+      if !gone.isEmpty || !nominees.isEmpty {
+        // Skew never falls when the node's own domain grows, so one check covers both cases.
+        count += constraints[index].count(among: nominees, in: namespace)
+        count -= constraints[index].count(among: gone, in: namespace)
+        minimum = min(count, before == minimum ? counted[index].nextMinimum : minimum)
       }
-      var (count, minimum) = (counted.counts[domain] ?? 0, counted.minimum)
-      if isCounted, counted.constraint.admits(node, for: pod) {
-        count -= counted.constraint.count(among: gone, for: pod)
-        minimum = min(minimum, count)
-      }
-      let skew = count + (counted.countsItself ? 1 : 0) - minimum
-      if skew > counted.constraint.maxSkew {
-        return Obstacle("node(s) didn't match pod topology spread constraints", mayYield: true)
-      }
+      if count - minimum > counted[index].tolerance { return Self.skewed }
     }
-    return nil
+    return []
   }
 }

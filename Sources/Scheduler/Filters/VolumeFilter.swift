@@ -11,6 +11,12 @@ struct VolumeFilter {
     /// Volumes that are there and may serve it.
     var candidates: [JSONValue]
     var storageClass: JSONValue
+    /// The nodes with space to provision it; nil if its driver publishes no capacity.
+    var nodesWithSpace: [LabelSelector]?
+  }
+
+  private struct Shortage: Error {
+    var reason: String
   }
 
   /// What keeps the pod off every node.
@@ -24,8 +30,10 @@ struct VolumeFilter {
 
   /// Nil: the pod has no claims.
   init?(_ pod: SchedulingPod, _ cluster: ClusterSnapshot) {
-    let claims = ClaimFacts.claims(of: pod.object)
-    guard !claims.isEmpty else { return nil }
+    guard !pod.claims.isEmpty else { return nil }
+    // Two volumes may name one claim, which still needs only one PersistentVolume.
+    var names: Set<String> = []
+    let claims = ClaimFacts.claims(of: pod.object).filter { names.insert($0.name).inserted }
     storage = cluster.storage
     attachments = Set(pod.claims.compactMap(storage.attachment))
     var lostVolume: String?
@@ -97,7 +105,9 @@ struct VolumeFilter {
         }
       }
     return Waiting(
-      claim: claim, target: target, candidates: candidates, storageClass: storageClass)
+      claim: claim, target: target, candidates: candidates, storageClass: storageClass,
+      nodesWithSpace: storage.capacities.nodes(
+        withSpaceFor: claim, provisioner: storageClass["provisioner"]?.stringValue ?? ""))
   }
 
   static let heldByOther =
@@ -122,9 +132,7 @@ struct VolumeFilter {
     if !bound.allSatisfy({ $0.isReachable(node: node.name, labels: node.labels) }) {
       reasons.append("node(s) didn't match PersistentVolume's node affinity")
     }
-    if !waiting.isEmpty, targets(node) == nil {
-      reasons.append("node(s) didn't find available persistent volumes to bind")
-    }
+    if case .failure(let shortage) = targets(node) { reasons.append(shortage.reason) }
     if reasons.isEmpty, !isInZone(node) {
       reasons.append("node(s) had no available volume zone")
     }
@@ -148,34 +156,35 @@ struct VolumeFilter {
         // A volume may be in several.
         let zones = (value.stringValue ?? "").replacing("__", with: ",").split(separator: ",")
         let place = (node.labels[label] ?? node.labels[current])?.stringValue ?? ""
-        return zones.contains { $0 == place }
+        return zones.isEmpty || zones.contains { $0 == place }
       }
     }
   }
 
   /// What is still to be written before the pod can go to the node; nil: all is bound.
   func steps(_ node: SchedulingNode) -> [VolumeStep]? {
-    guard !waiting.isEmpty, let targets = targets(node) else { return nil }
+    guard !waiting.isEmpty, case .success(let targets) = targets(node) else { return nil }
     return zip(waiting, targets).compactMap { waiting, target in
       waiting.target == nil ? VolumeStep(claim: waiting.claim.claim.key, target: target) : nil
     }
   }
 
-  /// For each waiting claim what serves it on the node; nil: one has nothing there.
-  private func targets(_ node: SchedulingNode) -> [VolumeStep.Target]? {
+  /// For each waiting claim what serves it on the node.
+  private func targets(_ node: SchedulingNode) -> Result<[VolumeStep.Target], Shortage> {
+    let noVolume = Shortage(reason: "node(s) didn't find available persistent volumes to bind")
     var taken: Set<String> = []
     var targets: [VolumeStep.Target] = []
     for waiting in waiting {
       switch waiting.target {
       case .node(let name):
-        guard name == node.name else { return nil }
+        guard name == node.name else { return .failure(noVolume) }
         targets.append(.node(name))
       case .volume(let name):
         guard
           waiting.candidates.contains(where: {
             VolumeFacts($0).isReachable(node: node.name, labels: node.labels)
           })
-        else { return nil }
+        else { return .failure(noVolume) }
         targets.append(.volume(name))
       case nil:
         let free = waiting.candidates.filter { !taken.contains($0.meta.name) }
@@ -186,13 +195,16 @@ struct VolumeFilter {
           taken.insert(volume.meta.name)
           targets.append(.volume(volume.meta.name))
         } else if Self.mayProvision(waiting.storageClass, on: node) {
+          guard waiting.nodesWithSpace?.contains(where: { $0.matches(node.labels) }) ?? true else {
+            return .failure(Shortage(reason: "node(s) did not have enough free storage"))
+          }
           targets.append(.node(node.name))
         } else {
-          return nil
+          return .failure(noVolume)
         }
       }
     }
-    return targets
+    return .success(targets)
   }
 
   private static func mayProvision(_ storageClass: JSONValue, on node: SchedulingNode) -> Bool {

@@ -4,26 +4,24 @@ import KubernetesCore
 
 /// The nodes and what is on them: what a scheduling decision is made from.
 public struct ClusterSnapshot: Sendable {
-  public private(set) var nodes: [String: SchedulingNode] = [:]
-  /// Sorted names of the nodes that exist; so that decisions depend on no hash order.
-  private(set) var names: [String] = []
-  private var nodeOfPod: [String: String] = [:]
-  /// Pods with required anti-affinity, which bars others.
-  private(set) var repelling: [String: SchedulingPod] = [:]
-  /// Pods that would have some others near or far.
-  private(set) var sociable: [String: SchedulingPod] = [:]
+  private(set) var nodes = NodeTable()
+  private(set) var pods = PodIndex()
+  private var slotOfPod: [String: Int] = [:]
   /// How many nodes have an image.
   private(set) var imageNodes: [String: Int] = [:]
   /// How many pods there are of each priority.
   private var priorities: [Int64: Int] = [:]
   /// Pods to which others give way, by node and uid, until they are placed.
   private var nominated: [String: [String: SchedulingPod]] = [:]
+  private var nominatedNodes: [String: String] = [:]
   /// The selectors of services, by namespace and name.
   private(set) var services: [String: [String: LabelSelector]] = [:]
   public var namespaceLabels: [String: JSONObject] = [:]
   var storage = StorageSnapshot()
   var devices = DeviceSnapshot()
   var budgets = DisruptionBudgets()
+  /// The position in `NodeTable.samplingOrder` at which the next search starts.
+  var searchStart: Int = 0
 
   public init() {}
 
@@ -35,56 +33,50 @@ public struct ClusterSnapshot: Sendable {
   /// Tells whether the change may let a pod in that was turned away.
   @discardableResult
   public mutating func setNode(_ node: JSONValue) -> Bool {
-    let name = node.meta.name
-    let existed = nodes[name]?.exists ?? false
-    let images = existed ? nodes[name]?.images ?? [:] : [:]
-    let matters = nodes[name, default: SchedulingNode(name: name)].update(node)
-    count(images: images, nodes[name]?.images ?? [:])
-    if !existed {
-      let position = names.firstIndex { $0 > name } ?? names.endIndex
-      names.insert(name, at: position)
-    }
-    return matters
+    let facts = NodeFacts(name: node.meta.name, node)
+    count(images: images(of: facts.name), facts.images)
+    return nodes.set(facts)
+  }
+
+  private func images(of name: String) -> [String: Int64] {
+    nodes[name].flatMap { $0.exists ? $0.facts.images : nil } ?? [:]
   }
 
   private mutating func count(images old: [String: Int64], _ new: [String: Int64]) {
     guard old.keys != new.keys else { return }
-    for image in new.keys where old[image] == nil { imageNodes[image, default: 0] += 1 }
-    for image in old.keys where new[image] == nil {
-      imageNodes[image, default: 1] -= 1
-      if imageNodes[image] == 0 { imageNodes[image] = nil }
-    }
+    for image in new.keys where old[image] == nil { imageNodes.adjust(image, by: 1) }
+    for image in old.keys where new[image] == nil { imageNodes.adjust(image, by: -1) }
   }
 
   public mutating func removeNode(_ name: String) {
-    if let node = nodes[name], node.exists { count(images: node.images, [:]) }
-    names.removeAll { $0 == name }
-    nodes[name]?.exists = false
-    if nodes[name]?.pods.isEmpty == true { nodes[name] = nil }
+    count(images: images(of: name), [:])
+    nodes.removeNode(name)
   }
 
-  /// Puts a pod on its node, also one that was elsewhere before.
-  public mutating func add(_ pod: SchedulingPod) {
-    remove(pod.uid)
-    nodes[pod.nodeName, default: SchedulingNode(name: pod.nodeName)].add(pod)
-    nodeOfPod[pod.uid] = pod.nodeName
-    priorities[pod.priority, default: 0] += 1
-    if !pod.antiAffinity.isEmpty { repelling[pod.uid] = pod }
-    if !pod.affinity.isEmpty || !pod.preferredAffinity.isEmpty { sociable[pod.uid] = pod }
+  /// Puts a pod on its node, also one that was elsewhere before, and returns its previous version.
+  @discardableResult
+  public mutating func add(_ pod: SchedulingPod) -> SchedulingPod? {
+    if let slot = slotOfPod[pod.uid], let old = nodes.slots[slot].pods[pod.uid],
+      old.occupiesEqually(pod)
+    {
+      nodes.refresh(pod, at: slot)
+      return old
+    }
+    let old = remove(pod.uid)
+    let slot = nodes.add(pod)
+    slotOfPod[pod.uid] = slot
+    pods.add(pod, at: slot)
+    priorities.adjust(pod.priority, by: 1)
+    return old
   }
 
   @discardableResult
-  public mutating func remove(_ uid: String) -> Bool {
-    guard let name = nodeOfPod.removeValue(forKey: uid) else { return false }
-    if let priority = nodes[name]?.pods[uid]?.priority {
-      priorities[priority, default: 1] -= 1
-      if priorities[priority] == 0 { priorities[priority] = nil }
-    }
-    nodes[name]?.remove(uid)
-    repelling[uid] = nil
-    sociable[uid] = nil
-    if let node = nodes[name], !node.exists, node.pods.isEmpty { nodes[name] = nil }
-    return true
+  public mutating func remove(_ uid: String) -> SchedulingPod? {
+    guard let slot = slotOfPod.removeValue(forKey: uid), let pod = nodes.removePod(uid, at: slot)
+    else { return nil }
+    pods.remove(pod, at: slot)
+    priorities.adjust(pod.priority, by: -1)
+    return pod
   }
 
   mutating func setService(_ key: ObjectKey, _ service: JSONValue?) {
@@ -99,14 +91,36 @@ public struct ClusterSnapshot: Sendable {
     if services[key.namespace]?.isEmpty == true { services[key.namespace] = nil }
   }
 
-  /// The uids of pods on nodes that name a claim.
+  /// The uids of pods on existing nodes that name a claim.
   func users(of claim: ObjectKey, except uid: String) -> [String] {
-    existing.flatMap { node in
-      node.pods.values.filter { $0.uid != uid && $0.claims.contains(claim) }.map(\.uid)
+    (pods.byClaim[claim] ?? []).filter { user in
+      user != uid && slotOfPod[user].map { nodes.slots[$0].exists } ?? false
     }
   }
 
   func hasPods(below priority: Int64) -> Bool { priorities.keys.contains { $0 < priority } }
+
+  /// Calls `body` with the number of pods on a node that match all terms. A slot may come twice.
+  func forEachPod(matching terms: [PodAffinityTerm], _ body: (_ slot: Int, _ count: Int) -> Void) {
+    guard let first = terms.first else { return }
+    pods.forEach(matching: first.selector, in: first.fixedNamespaces) { identity, counts in
+      guard terms.allSatisfy({ $0.matches(identity, namespaceLabels: namespaceLabels) }) else {
+        return
+      }
+      for (slot, count) in counts { body(slot, count) }
+    }
+  }
+
+  /// Fills the node caches for a decision on the pod.
+  mutating func prepare(for pod: SchedulingPod) {
+    var keys = [SpreadConstraint.hostname, SpreadConstraint.zone]
+    keys += pod.spread.map(\.topologyKey)
+    keys += (pod.affinity + pod.antiAffinity + pod.preferredAffinity.map(\.term)).map(\.topologyKey)
+    for index in [pods.antiAffinity, pods.preferences] {
+      keys += index.matches(of: pod, namespaceLabels: namespaceLabels).map(\.topologyKey)
+    }
+    nodes.prepare(for: pod, topologyKeys: keys)
+  }
 
   // MARK: Nominations
 
@@ -116,27 +130,22 @@ public struct ClusterSnapshot: Sendable {
   mutating func nominate(_ pod: SchedulingPod, on node: String) {
     withdraw(pod.uid)
     nominated[node, default: [:]][pod.uid] = pod
+    nominatedNodes[pod.uid] = node
   }
 
-  mutating func withdraw(_ uid: String) {
-    guard !nominated.isEmpty, let node = nominatedNode(of: uid) else { return }
+  /// Ends a pod's nomination, and returns the node that it was for.
+  @discardableResult
+  mutating func withdraw(_ uid: String) -> String? {
+    guard let node = nominatedNodes.removeValue(forKey: uid) else { return nil }
     nominated[node]?[uid] = nil
     if nominated[node]?.isEmpty == true { nominated[node] = nil }
-  }
-
-  func nominatedNode(of uid: String) -> String? {
-    nominated.first { $0.value[uid] != nil }?.key
-  }
-
-  /// The node as `pod` finds it: with the pods to which it may not be preferred.
-  func withNominated(_ node: SchedulingNode, for pod: SchedulingPod) -> SchedulingNode {
-    guard let waiting = nominated[node.name] else { return node }
-    var node = node
-    for other in waiting.values where other.uid != pod.uid && other.priority >= pod.priority {
-      node.add(other)
-    }
     return node
   }
 
-  var existing: some Sequence<SchedulingNode> { names.lazy.compactMap { nodes[$0] } }
+  func nominatedNode(of uid: String) -> String? { nominatedNodes[uid] }
+
+  /// The pods nominated for a node that `pod` may not displace.
+  func nominees(on node: String, against pod: SchedulingPod) -> [SchedulingPod] {
+    nominated[node]?.values.filter { $0.uid != pod.uid && $0.priority >= pod.priority } ?? []
+  }
 }

@@ -35,6 +35,19 @@ enum PodDemand {
         held.set(.array(changed), at: "spec", list)
       }
     }
+    // Pod-level requests are resized in the same way.
+    if let wanted = pod.at("spec", "resources", "requests").map(PodResources.amounts) {
+      let given = [pod.at("status", "allocatedResources"), pod.at("status", "resources", "requests")]
+        .map(PodResources.amounts)
+      let overhead = PodResources.amounts(pod.at("spec", "overhead"))
+      for (name, amount) in wanted {
+        // The status includes the overhead, which `total` adds again.
+        guard let largest = given.compactMap({ $0[name] }).max() else { continue }
+        let own = largest - (overhead[name] ?? .zero)
+        guard own > amount || isInfeasible else { continue }
+        held.set(.string(own.description), at: "spec", "resources", "requests", name)
+      }
+    }
     return held
   }
 

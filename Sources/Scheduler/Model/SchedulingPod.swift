@@ -47,6 +47,9 @@ public struct SchedulingPod: Sendable {
   var deviceResources: Set<String> = []
   /// The claims that its volumes name.
   var claims: [ObjectKey]
+  var disks: [InlineDisk]
+  /// The name of its PodGroup; empty if it has none.
+  var groupName: String
   /// The object as it was read.
   public var object: JSONValue
 
@@ -72,7 +75,10 @@ public struct SchedulingPod: Sendable {
     claims = ClaimFacts.claims(of: pod).map {
       ObjectKey(namespace: pod.meta.namespace, name: $0.name)
     }
-    hostPorts = view.containers.flatMap(\.ports).compactMap { port in
+    disks = view.volumes.compactMap(InlineDisk.init)
+    groupName = view.schedulingGroup.podGroupName
+    let sidecars = view.initContainers.filter { $0.restartPolicy == "Always" }
+    hostPorts = (sidecars + view.containers).flatMap(\.ports).compactMap { port in
       guard let number = port.hostPort, number > 0 else { return nil }
       let address = port.hostIP
       return HostPort(
@@ -91,7 +97,7 @@ public struct SchedulingPod: Sendable {
     let (namespace, labels) = (key.namespace, labels)
     func required(_ kind: String) -> [PodAffinityTerm] {
       (spec.at("affinity", kind, "requiredDuringSchedulingIgnoredDuringExecution")?.arrayValue
-        ?? []).map { PodAffinityTerm($0, namespace: namespace, labels: labels) }
+        ?? []).map { PodAffinityTerm($0, namespace: namespace) }
     }
     affinity = required("podAffinity")
     antiAffinity = required("podAntiAffinity")
@@ -100,13 +106,50 @@ public struct SchedulingPod: Sendable {
         ?? []).map {
           (
             sign * Self.weight($0),
-            PodAffinityTerm(
-              $0["podAffinityTerm"] ?? [:], namespace: namespace, labels: labels)
+            PodAffinityTerm($0["podAffinityTerm"] ?? [:], namespace: namespace)
           )
         }
     }
     spread = (spec["topologySpreadConstraints"]?.arrayValue ?? [])
       .map { SpreadConstraint($0, labels: labels) }
+  }
+
+  var group: ObjectKey? {
+    groupName.isEmpty ? nil : ObjectKey(namespace: key.namespace, name: groupName)
+  }
+
+  func tolerates(_ taint: JSONValue) -> Bool {
+    tolerations.contains { Toleration.tolerates($0, taint: taint) }
+  }
+
+  /// Whether two versions of a placed pod affect other pods equally. Its ports, volumes, priority
+  /// and pod affinity are immutable.
+  func occupiesEqually(_ other: SchedulingPod) -> Bool {
+    nodeName == other.nodeName && labels == other.labels && ownerUID == other.ownerUID
+      && isBeingDeleted == other.isBeingDeleted && requests == other.requests
+      && requestsForScore == other.requestsForScore
+  }
+
+  /// Whether two versions of a pending pod fit the same nodes.
+  func schedulesEqually(_ other: SchedulingPod) -> Bool {
+    object["spec"] == other.object["spec"] && labels == other.labels
+      && deviceClaims == other.deviceClaims
+  }
+
+  func placed(on node: String) -> SchedulingPod {
+    var pod = self
+    pod.nodeName = node
+    return pod
+  }
+
+  func binding(to node: String) -> JSONValue {
+    [
+      "apiVersion": "v1", "kind": "Binding",
+      "metadata": [
+        "name": .string(key.name), "namespace": .string(key.namespace), "uid": .string(uid),
+      ],
+      "target": ["kind": "Node", "name": .string(node)],
+    ]
   }
 
   /// The pod with what devices may serve of its resources.

@@ -47,12 +47,9 @@ struct SpreadConstraint: Sendable {
     (self.topologyKey, self.maxSkew, self.group) = (topologyKey, maxSkew, group)
   }
 
-  func domain(_ node: SchedulingNode) -> String? { node.labels[topologyKey]?.stringValue }
-
   /// Whether a node counts for the pod at all.
-  func admits(_ node: SchedulingNode, for pod: SchedulingPod) -> Bool {
-    (!honorsAffinity || NodeFilters.matchesAffinity(pod, node))
-      && (!honorsTaints || NodeFilters.toleratesTaints(pod, node))
+  func admits(_ node: NodeEligibility) -> Bool {
+    (!honorsAffinity || node.matchesAffinity) && (!honorsTaints || node.toleratesTaints)
   }
 
   func includes(_ pod: SchedulingPod) -> Bool {
@@ -62,24 +59,31 @@ struct SpreadConstraint: Sendable {
     }
   }
 
-  /// The pods of the group on a node that are there to stay.
-  func count(on node: SchedulingNode, for pod: SchedulingPod) -> Int64 {
-    if case .owned(let uid) = group { return Int64(node.ownerCounts[uid] ?? 0) }
-    return count(among: node.pods.values, for: pod)
-  }
-
-  func count(among others: some Collection<SchedulingPod>, for pod: SchedulingPod) -> Int64 {
+  /// Calls `body` with the number of the group's pods on a node, without terminating ones.
+  /// A slot may come twice.
+  func forEachPod(
+    in namespace: String, of cluster: ClusterSnapshot, _ body: (_ slot: Int, _ count: Int) -> Void
+  ) {
     switch group {
     case .owned(let uid):
-      return Int64(others.count { $0.ownerUID == uid && !$0.isBeingDeleted })
+      for (slot, count) in cluster.pods.byOwner[uid] ?? [:] { body(slot, count) }
     case .selected(let selector):
-      // As upstream: who selects all pods has none counted.
-      if selector.requirements.isEmpty { return 0 }
-      return Int64(
-        others.count { other in
-          other.key.namespace == pod.key.namespace && !other.isBeingDeleted
-            && selector.matches(other.labels)
-        })
+      guard !countsNothing else { return }
+      cluster.pods.forEach(matching: selector, in: [namespace]) { identity, counts in
+        guard !identity.isBeingDeleted else { return }
+        for (slot, count) in counts { body(slot, count) }
+      }
     }
+  }
+
+  func count(among pods: [SchedulingPod], in namespace: String) -> Int {
+    guard !countsNothing else { return 0 }
+    return pods.count { $0.key.namespace == namespace && !$0.isBeingDeleted && includes($0) }
+  }
+
+  /// As upstream, an empty selector counts no pod.
+  private var countsNothing: Bool {
+    guard case .selected(let selector) = group else { return false }
+    return selector.requirements.isEmpty
   }
 }

@@ -20,6 +20,7 @@ struct StorageSnapshot: Sendable {
   private(set) var claims: [ObjectKey: JSONValue] = [:]
   private(set) var volumes: [String: JSONValue] = [:]
   var classes: [String: JSONValue] = [:]
+  var capacities = StorageCapacities()
   /// How many volumes of each driver can be attached to a node.
   private var limits: [String: [String: Int64]] = [:]
   private var assumed: [ObjectKey: VolumeStep.Target] = [:]

@@ -7,23 +7,17 @@ extension NodeTerm {
 }
 
 /// Pods that a pod wants near, or not near.
-struct PodAffinityTerm: Sendable {
+///
+/// The API server has merged `matchLabelKeys` into the selector, with the labels at creation.
+struct PodAffinityTerm: Sendable, Hashable {
   var topologyKey: String
-  private var selector: LabelSelector
+  private(set) var selector: LabelSelector
   private var namespaces: Set<String>
   private var namespaceSelector: LabelSelector?
 
-  init(_ term: JSONValue, namespace: String, labels: JSONObject) {
+  init(_ term: JSONValue, namespace: String) {
     topologyKey = term["topologyKey"]?.stringValue ?? ""
     selector = LabelSelector(object: term["labelSelector"])
-    for (key, selected) in [
-      ("matchLabelKeys", LabelSelector.Operator.in), ("mismatchLabelKeys", .notIn),
-    ] {
-      for label in (term[key]?.arrayValue ?? []).compactMap(\.stringValue) {
-        guard let value = labels[label]?.stringValue else { continue }
-        selector.requirements.append(.init(key: label, operator: selected, values: [value]))
-      }
-    }
     namespaces = Set((term["namespaces"]?.arrayValue ?? []).compactMap(\.stringValue))
     namespaceSelector = term["namespaceSelector"].flatMap {
       $0.isNull ? nil : LabelSelector(object: $0)
@@ -31,9 +25,16 @@ struct PodAffinityTerm: Sendable {
     if namespaces.isEmpty, namespaceSelector == nil { namespaces = [namespace] }
   }
 
+  /// The namespaces that the term covers; nil if they depend on namespace labels.
+  var fixedNamespaces: Set<String>? { namespaceSelector == nil ? namespaces : nil }
+
   func matches(_ pod: SchedulingPod, namespaceLabels: [String: JSONObject]) -> Bool {
+    matches(PodIndex.Identity(pod), namespaceLabels: namespaceLabels)
+  }
+
+  func matches(_ pod: PodIndex.Identity, namespaceLabels: [String: JSONObject]) -> Bool {
     guard selector.matches(pod.labels) else { return false }
-    if namespaces.contains(pod.key.namespace) { return true }
-    return namespaceSelector?.matches(namespaceLabels[pod.key.namespace] ?? [:]) ?? false
+    if namespaces.contains(pod.namespace) { return true }
+    return namespaceSelector?.matches(namespaceLabels[pod.namespace] ?? [:]) ?? false
   }
 }

@@ -18,14 +18,14 @@ struct ImageScore {
     let images = (spec.initContainers + spec.containers).map(\.image).filter { !$0.isEmpty }
       .map(Self.tagged)
     shares = images.compactMap { image in
-      cluster.imageNodes[image].map { (image, Double($0) / Double(cluster.names.count)) }
+      cluster.imageNodes[image].map { (image, Double($0) / Double(cluster.nodes.count)) }
     }
     if shares.isEmpty { return nil }
     most = Self.mostPerContainer * Int64(images.count)
   }
 
   func score(_ node: SchedulingNode) -> Int64 {
-    let size = shares.reduce(0) { $0 + Int64(Double(node.images[$1.image] ?? 0) * $1.share) }
+    let size = shares.reduce(0) { $0 + Int64(Double(node.facts.images[$1.image] ?? 0) * $1.share) }
     return 100 * (min(max(size, Self.least), most) - Self.least) / (most - Self.least)
   }
 

@@ -16,7 +16,7 @@ enum NodeScores {
     if let images = ImageScore(pod, cluster: cluster) {
       add(nodes.map(images.score), weight: 1)
     }
-    if nodes.contains(where: { !$0.taints.isEmpty }) {
+    if nodes.contains(where: { !$0.facts.taints.isEmpty }) {
       add(share(nodes.map { untolerated(pod, $0) }).map { 100 - $0 }, weight: 3)
     }
     if !pod.preferredNodeTerms.isEmpty {
@@ -26,9 +26,7 @@ enum NodeScores {
       add(share(wishes), weight: 2)
     }
     add(SpreadScore.scores(pod, nodes: nodes, cluster: cluster), weight: 2)
-    if !pod.preferredAffinity.isEmpty || !cluster.sociable.isEmpty {
-      add(podAffinity(pod, nodes: nodes, cluster: cluster), weight: 2)
-    }
+    add(podAffinity(pod, nodes: nodes, cluster: cluster), weight: 2)
     if let devices { add(share(nodes.map(devices.preference)), weight: 2) }
     return totals
   }
@@ -40,9 +38,12 @@ enum NodeScores {
   }
 
   static func leastAllocated(_ pod: SchedulingPod, _ node: SchedulingNode) -> Int64 {
-    let (wanted, used, total) = (pod.requestsForScore, node.usedForScore, node.allocatable)
-    let cpu = free(Resources.sum(used.milliCPU, wanted.milliCPU), of: total.milliCPU)
-    let memory = free(Resources.sum(used.memory, wanted.memory), of: total.memory)
+    let cpu = free(
+      Resources.sum(node.usedForScore.milliCPU, pod.requestsForScore.milliCPU),
+      of: node.facts.allocatable.milliCPU)
+    let memory = free(
+      Resources.sum(node.usedForScore.memory, pod.requestsForScore.memory),
+      of: node.facts.allocatable.memory)
     guard let cpu, let memory else { return cpu ?? memory ?? 0 }
     return (cpu + memory) / 2
   }
@@ -51,13 +52,14 @@ enum NodeScores {
   private static func free(_ used: Int64, of total: Int64) -> Int64? {
     guard total > 0 else { return nil }
     if used > total { return 0 }
+    if total < .max / 100 { return (total - max(0, used)) * 100 / total }
     return total.dividingFullWidth((total - max(0, used)).multipliedFullWidth(by: 100)).quotient
   }
 
   /// Whether the pod makes the use of CPU and of memory more equal, or less.
   static func balanced(_ pod: SchedulingPod, _ node: SchedulingNode) -> Int64 {
     if pod.requests.milliCPU == 0, pod.requests.memory == 0 { return 0 }
-    let (wanted, used, total) = (pod.requests, node.used, node.allocatable)
+    let (wanted, used, total) = (pod.requests, node.used, node.facts.allocatable)
     func balance(_ usedCPU: Int64, _ usedMemory: Int64) -> Int64 {
       guard total.milliCPU > 0, total.memory > 0 else { return 100 }
       let cpu = max(0, min(1, Double(usedCPU) / Double(total.milliCPU)))
@@ -70,41 +72,27 @@ enum NodeScores {
   }
 
   private static func untolerated(_ pod: SchedulingPod, _ node: SchedulingNode) -> Int64 {
-    Int64(
-      node.taints.count { taint in
-        taint["effect"] == "PreferNoSchedule"
-          && !pod.tolerations.contains { Toleration.tolerates($0, taint: taint) }
-      })
+    Int64(node.facts.taints.count { $0["effect"] == "PreferNoSchedule" && !pod.tolerates($0) })
   }
 
-  private static func podAffinity(
+  /// Nil: no preference involves the pod.
+  static func podAffinity(
     _ pod: SchedulingPod, nodes: [SchedulingNode], cluster: ClusterSnapshot
-  ) -> [Int64] {
-    var weights: [String: [String: Int64]] = [:]
-    func count(
-      _ terms: [(weight: Int64, term: PodAffinityTerm)], _ pod: SchedulingPod,
-      on node: SchedulingNode
-    ) {
-      for (weight, term) in terms
-      where term.matches(pod, namespaceLabels: cluster.namespaceLabels) {
-        guard let value = node.labels[term.topologyKey]?.stringValue else { continue }
-        weights[term.topologyKey, default: [:]][value, default: 0] += weight
+  ) -> [Int64]? {
+    // The pods that are there have their preferences too.
+    let matches = cluster.pods.preferences.matches(
+      of: pod, namespaceLabels: cluster.namespaceLabels)
+    guard !matches.isEmpty || !pod.preferredAffinity.isEmpty else { return nil }
+    var sums = nodes.map { _ in 0 }
+    for key in Set(matches.map(\.topologyKey) + pod.preferredAffinity.map(\.term.topologyKey)) {
+      var weights = DomainCounts(cluster.nodes.topology(key))
+      for (weight, term) in pod.preferredAffinity where term.topologyKey == key {
+        cluster.forEachPod(matching: [term]) { weights.add(Int(weight) * $1, at: $0) }
       }
-    }
-    if !pod.preferredAffinity.isEmpty {
-      for node in cluster.existing {
-        for other in node.pods.values { count(pod.preferredAffinity, other, on: node) }
+      for match in matches where match.topologyKey == key {
+        for (slot, count) in match.counts { weights.add(match.weight * count, at: slot) }
       }
-    }
-    // Those that are there have their wishes too.
-    for other in cluster.sociable.values {
-      guard let node = cluster.nodes[other.nodeName], node.exists else { continue }
-      count(other.preferredAffinity + other.affinity.map { (1, $0) }, pod, on: node)
-    }
-    let sums = nodes.map { node in
-      weights.reduce(0) { sum, entry in
-        sum + (node.labels[entry.key]?.stringValue.flatMap { entry.value[$0] } ?? 0)
-      }
+      for index in nodes.indices { sums[index] += weights[nodes[index].slot] ?? 0 }
     }
     guard let low = sums.min(), let high = sums.max(), high > low else {
       return sums.map { _ in 0 }

@@ -14,31 +14,30 @@ enum SpreadScore {
       ? pod.spread.filter { !$0.isHard }
       : cluster.defaultGroup(of: pod).map(SpreadConstraint.defaults) ?? []
     guard !constraints.isEmpty else { return nil }
-    // Who says himself how to spread has only nodes with all of the labels judged.
-    func isJudged(_ node: SchedulingNode) -> Bool {
-      !isOwn || constraints.allSatisfy { $0.domain(node) != nil }
-    }
-    let judged = nodes.map(isJudged)
-    var loads = nodes.map { _ in 0.0 }
-    for constraint in constraints {
+    let topologies = constraints.map { cluster.nodes.topology($0.topologyKey) }
+    // Explicit constraints ignore the nodes that lack one of their labels.
+    func isJudged(_ slot: Int) -> Bool { !isOwn || topologies.allSatisfy { $0.domains[slot] >= 0 } }
+    let slots = nodes.map(\.slot)
+    let judged = slots.map(isJudged)
+    let eligibility = cluster.nodes.eligibility(for: pod)
+    var loads = slots.map { _ in 0.0 }
+    for (constraint, topology) in zip(constraints, topologies) {
+      var counts = DomainCounts(topology)
+      constraint.forEachPod(in: pod.key.namespace, of: cluster) { slot, count in
+        if isJudged(slot), constraint.admits(eligibility[slot]) { counts.add(count, at: slot) }
+      }
+      // The nodes without the label form one more domain.
+      var isSeen = Array(repeating: false, count: topology.domainCount + 1)
+      var domains = 0
       let isByNode = constraint.topologyKey == SpreadConstraint.hostname
-      var counts: [String: Int64] = [:]
-      if !isByNode {
-        for (node, isJudged) in zip(nodes, judged) where isJudged {
-          counts[constraint.domain(node) ?? ""] = 0
-        }
-        for node in cluster.existing
-        where counts[constraint.domain(node) ?? ""] != nil && isJudged(node)
-          && constraint.admits(node, for: pod)
-        {
-          counts[constraint.domain(node) ?? "", default: 0] += constraint.count(on: node, for: pod)
-        }
+      for (slot, isJudged) in zip(slots, judged) where isJudged {
+        if isByNode || !isSeen[topology.domains[slot] + 1] { domains += 1 }
+        isSeen[topology.domains[slot] + 1] = true
       }
       // Of few domains each weighs less.
-      let weight = log(Double(isByNode ? judged.count { $0 } : counts.count) + 2)
-      for (position, node) in nodes.enumerated() where judged[position] {
-        guard let domain = constraint.domain(node) else { continue }
-        let count = isByNode ? constraint.count(on: node, for: pod) : counts[domain] ?? 0
+      let weight = log(Double(domains) + 2)
+      for (position, slot) in slots.enumerated() where judged[position] {
+        guard let count = counts[slot] else { continue }
         loads[position] += Double(count) * weight + Double(constraint.maxSkew - 1)
       }
     }

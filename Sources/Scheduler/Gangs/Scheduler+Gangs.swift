@@ -1,0 +1,55 @@
+import JSONDocument
+import KubernetesClient
+import KubernetesCore
+import NIOConcurrencyHelpers
+
+extension Scheduler {
+  /// Allocates a gang's devices, then binds its pods in one transaction.
+  func carryOut(_ gang: GangBinding, _ state: NIOLockedValueBox<SchedulerState>) async {
+    var acquired: [DeviceSnapshot.Return] = []
+    var mayBeBound = false
+    do {
+      var bindings: [JSONValue] = []
+      for attempt in gang.attempts {
+        guard case .place(let node, let devices) = attempt.decision else { continue }
+        for step in devices {
+          if let creation = step.creation {
+            acquired.append(.claim(try await make(creation, step.allocation, for: attempt.pod)))
+          } else {
+            try await write(step, for: attempt.pod)
+            if step.allocation != nil { acquired.append(.devices(of: step.claim)) }
+          }
+        }
+        bindings.append(attempt.pod.binding(to: node))
+      }
+      mayBeBound = true
+      try await client.bindAtomically(bindings, namespace: gang.group.namespace)
+      for attempt in gang.attempts { recordScheduled(attempt) }
+    } catch {
+      guard !Task.isCancelled else { return }
+      let status =
+        error as? APIStatus ?? APIStatus(code: 500, reason: "InternalError", message: "\(error)")
+      logger.warning("binding pod group \(gang.group): \(error)")
+      let reports = state.withLockedValue { $0.gangBindingFailed(gang, status, now: Self.now) }
+      // After a server error the transaction may have been committed.
+      if !mayBeBound || status.code < 500 { await release(acquired) }
+      for report in reports { await self.report(report) }
+    }
+  }
+
+  /// Writes the `PodGroupScheduled` condition of each queued group.
+  func reportGroups(_ queue: WorkQueue<ObjectKey>, _ state: NIOLockedValueBox<SchedulerState>) async
+  {
+    await Controller(name: "podgroup-status", queue: queue) { key in
+      guard let update = state.withLockedValue({ $0.groups[key]?.statusUpdate(now: .now) }) else {
+        return nil
+      }
+      _ = try await WriteContext.with(update.cause.map { WriteCause(revision: $0) }) {
+        try await client.update(
+          .podGroups, namespace: key.namespace, name: key.name, object: update.object,
+          subresource: "status")
+      }
+      return nil
+    }.run()
+  }
+}
