@@ -54,7 +54,8 @@ struct LogOptions: ParsableArguments {
     }
     let source = try await RemoteLogSource.connect(
       try HTTPSClient(
-        configuration: kubeconfig, options: .init(userAgent: "taffrail-log", requestTimeoutSeconds: 60)),
+        configuration: kubeconfig,
+        options: .init(userAgent: "taffrail-log", requestTimeoutSeconds: 60)),
       namespace: namespace ?? kubeconfig.namespace, showsSecrets: showsSecrets)
     return OpenedLog(
       source: source, kubeconfig: kubeconfig, restrictedNamespace: source.restrictedNamespace)
@@ -63,7 +64,7 @@ struct LogOptions: ParsableArguments {
   /// As `ClusterTarget.resolve`, except that `KUBECONFIG` takes precedence over `./cluster.conf`
   /// unless it is that cluster's own kubeconfig.
   private func resolve() throws -> ClusterTarget.Resolved {
-    guard cluster.options.config == nil, !cluster.namesKubeconfig else {
+    guard cluster.options.config == nil, !cluster.namesKubeconfig, !KubectlPlugin.isRunning else {
       return try cluster.resolve()
     }
     let local = try? cluster.options.loadLocal()

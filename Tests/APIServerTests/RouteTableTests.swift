@@ -103,10 +103,14 @@ import Testing
     try await TestServer.run(anonymousAuth: true, routes: Self.extensions) { server in
       let component = server.api.inProcess(as: UserInfo(name: "stranger"))
       var served: Set<String> = []
-      // The last two stand for the resource metrics and for aggregated APIs.
+      // After the table come the resource metrics, an aggregated API and the history API.
       let paths =
         server.api.dispatcher.routes.paths.map { $0.pattern.replacing(#/\*+/#, with: "x") }
         + ["/apis/metrics.k8s.io/v1beta1/nodes", "/apis/other.example.com/v1/things"]
+        + HistoryEndpoint.allCases.map(\.route).map { resource, subresource, verb in
+          AggregatedService.history.path + "/\(resource)"
+            + (verb == "get" ? "/1/\(subresource)" : "?watch=\(verb == "watch")")
+        }
       for path in paths {
         for method in [HTTPMethod.GET, .POST, .PUT, .PATCH, .DELETE]
         where try await server.nobody.send(method, path).status != 403 {

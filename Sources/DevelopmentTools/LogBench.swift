@@ -1,0 +1,176 @@
+import ChildProcesses
+import EventStore
+import Foundation
+import JSONDocument
+import Keyspace
+import Logging
+
+/// Times `log why`, `log blame` and `log at` for one pod on a short and a long history.
+///
+/// Both histories hold the same objects, and the pod has the same versions in both, spread evenly.
+/// Only the number of writes to the other pods differs.
+public struct LogBench: Sendable {
+  public struct Failure: Error, CustomStringConvertible {
+    public var description: String
+  }
+
+  private static let part: String = "log"
+  private static let otherPods: Int = 1_000
+  private static let versions: Int = 20
+  private static let writers: Int = 512
+
+  public var shortEvents: Int = 100_000
+  public var longEvents: Int = 1_000_000
+  public var runs: Int = 15
+
+  private let binary: String
+  private let directory: String
+  private let progress: @Sendable (String) -> Void
+
+  /// - Parameter directory: Created for the data, and removed afterwards.
+  public init(binary: String, directory: String, progress: @escaping @Sendable (String) -> Void) {
+    self.binary = binary
+    self.directory = directory
+    self.progress = progress
+  }
+
+  public func run() async throws -> BenchReport {
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let short = try await measure(events: shortEvents)
+    let long = try await measure(events: longEvents)
+    var report = BenchReport()
+    for (short, long) in zip(short, long) {
+      report.add(Self.part, "\(short.name), \(shortEvents) events", short.milliseconds, "ms")
+      report.add(Self.part, "\(long.name), \(longEvents) events", long.milliseconds, "ms")
+      report.add(Self.part, "\(long.name), ratio", long.milliseconds / short.milliseconds, "x")
+    }
+    return report
+  }
+
+  private func measure(events: Int) async throws -> [(name: String, milliseconds: Double)] {
+    let data = "\(directory)/data"
+    try? FileManager.default.removeItem(atPath: data)
+    try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
+    progress("writing \(events) events")
+    let middle = try await fill(data + "/store", events: events)
+    let pod = ["pod/web", "-n", "bench"]
+    let commands: [(name: String, arguments: [String], expected: String)] = [
+      ("why", ["why"] + pod, "deployments/bench/web"),
+      ("blame", ["blame"] + pod, "round: \"\(Self.versions)\""),
+      (
+        "at", ["at", String(middle), "get"] + pod + ["-o", "yaml"],
+        "round: \"\(Self.versions / 2)\""
+      ),
+    ]
+    progress("querying \(events) events")
+    var results: [(name: String, milliseconds: Double)] = []
+    let server = try await BenchedServer.start(binary: binary, data: data)
+    do {
+      defer { server.stop() }
+      for (name, arguments, expected) in commands {
+        let time = try median(
+          arguments + ["--kubeconfig", data + "/kubeconfig"], printing: expected)
+        results.append(("\(name), API", time))
+      }
+    }
+    for (name, arguments, expected) in commands {
+      let time = try median(arguments + ["--data", data + "/store"], printing: expected)
+      results.append(("\(name), stopped replica", time))
+    }
+    return results
+  }
+
+  /// The median milliseconds from the start of the command's process to its exit.
+  private func median(_ arguments: [String], printing expected: String) throws -> Double {
+    let output = "\(directory)/output"
+    let times = try (0..<runs).map { _ in
+      try? FileManager.default.removeItem(atPath: output)
+      let start = ContinuousClock.now
+      let exit = try ChildProcess.start(
+        [binary, "log"] + arguments, .init(output: .appended(toFile: output))
+      ).wait()
+      let elapsed = nanoseconds(ContinuousClock.now - start)
+      let text = try String(contentsOfFile: output, encoding: .utf8)
+      guard exit == .exited(0), text.contains(expected) else {
+        throw Failure(description: "log \(arguments[0]) did not print \(expected):\n\(text)")
+      }
+      return Double(elapsed) / 1e6
+    }
+    return times.sorted()[runs / 2]
+  }
+
+  /// Writes the history straight to the store of a standalone server.
+  ///
+  /// - Returns: The revision of the measured pod's middle version.
+  private func fill(_ store: String, events: Int) async throws -> Revision {
+    var logger = Logger(label: "bench")
+    logger.logLevel = .error
+    let replica = try await Replica.start(
+      configuration: ReplicaConfiguration(clusterID: 1, id: 1, dataDirectory: store),
+      logger: logger)
+    var middle: Revision = 0
+    do {
+      let others = (0..<Self.otherPods).map { Self.write("Pod", "other-\($0)", round: 0) }
+      let chain = ["Deployment", "ReplicaSet", "Pod"]
+      for round in 1...Self.versions {
+        var cause: Revision = 0
+        for kind in chain {
+          cause = try await Self.commit(Self.write(kind, "web", round: round), cause, to: replica)
+        }
+        if round == Self.versions / 2 { middle = cause }
+        let count = events / Self.versions - chain.count
+        try await withThrowingTaskGroup(of: Void.self) { group in
+          for writer in 0..<Self.writers {
+            group.addTask {
+              for number in stride(from: writer, to: count, by: Self.writers) {
+                _ = try await Self.commit(others[number % others.count], 0, to: replica)
+              }
+            }
+          }
+          try await group.waitForAll()
+        }
+      }
+    } catch {
+      await replica.shutdown()
+      throw error
+    }
+    await replica.shutdown()
+    return middle
+  }
+
+  private static func commit(_ mutation: Mutation, _ cause: Revision, to replica: Replica)
+    async throws -> Revision
+  {
+    let transaction = Transaction(
+      mutations: [mutation], provenance: Provenance(user: "bench", verb: "update", cause: cause),
+      timeMilliseconds: UInt64(Date().timeIntervalSince1970 * 1000))
+    while true {
+      try Task.checkCancellation()
+      do {
+        if case .committed(let revision) = try await replica.commit(transaction) { return revision }
+      } catch StoreError.unavailable {
+        // The projection has fallen behind.
+        try await Task.sleep(for: .milliseconds(20))
+      }
+    }
+  }
+
+  /// The put of an object of about 600 bytes.
+  private static func write(_ kind: String, _ name: String, round: Int) -> Mutation {
+    let group = kind == "Pod" ? "" : "apps"
+    let environment: [JSONValue] = (0..<6).map {
+      ["name": "SETTING_\($0)", "value": "a value of moderate length \($0)"]
+    }
+    let pod: JSONValue = [
+      "containers": [["name": "app", "image": "app:\(round)", "env": .array(environment)]]
+    ]
+    let object: JSONValue = [
+      "kind": .string(kind), "apiVersion": group.isEmpty ? "v1" : "apps/v1",
+      "metadata": ["name": .string(name), "namespace": "bench", "labels": ["round": "\(round)"]],
+      "spec": group.isEmpty ? pod : ["template": ["spec": pod]],
+    ]
+    return .put(
+      key: Key(resource: kind.lowercased() + "s", group: group, namespace: "bench", name: name),
+      value: object.serialized(), revisionOffset: nil)
+  }
+}
