@@ -326,7 +326,7 @@ let package = Package(
       name: "ControllerManagerTests",
       dependencies: [
         "ControllerManager", "Scheduler", "ControlPlane", "KubernetesClient", "KubernetesCore",
-        "JSONDocument", "SeededRuns", x509, crypto, logging, nioLocks,
+        "JSONDocument", "Keyspace", "SeededRuns", x509, crypto, logging, nioLocks,
       ]),
     .testTarget(
       name: "SchedulerTests",

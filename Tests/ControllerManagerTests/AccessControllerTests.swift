@@ -1,6 +1,7 @@
 import Crypto
 import Foundation
 import JSONDocument
+import KubernetesCore
 import Testing
 import X509
 
@@ -114,7 +115,7 @@ import X509
   @Test func whatIsUsedIsKept() {
     func pod(node: String, phase: String) -> JSONValue {
       [
-        "metadata": ["name": "p"],
+        "metadata": ["name": "p", "uid": "u"],
         "spec": [
           "nodeName": .string(node),
           "volumes": [
@@ -124,11 +125,20 @@ import X509
         ], "status": ["phase": .string(phase)],
       ]
     }
-    #expect(StorageProtection.uses(pod(node: "n", phase: "Running"), claim: "c"))
-    #expect(StorageProtection.uses(pod(node: "n", phase: "Running"), claim: "p-e"))
-    #expect(!StorageProtection.uses(pod(node: "n", phase: "Running"), claim: "d"))
-    #expect(!StorageProtection.uses(pod(node: "", phase: "Pending"), claim: "c"))
-    #expect(!StorageProtection.uses(pod(node: "n", phase: "Succeeded"), claim: "c"))
+    func used(by pod: JSONValue, owner: String = "u") -> [String] {
+      ["c", "d", "p-e"].filter { name in
+        let owners: JSONValue = [["uid": .string(owner), "controller": true]]
+        return StorageProtection.uses(
+          CoreV1.Pod(pod), claim: ["metadata": ["name": .string(name), "ownerReferences": owners]])
+      }
+    }
+    var finished = pod(node: "n", phase: "Succeeded")
+    #expect(used(by: pod(node: "", phase: "Pending")) == [])
+    #expect(used(by: pod(node: "n", phase: "Running"), owner: "other") == ["c"])
+    #expect(used(by: finished) == ["c", "p-e"])
+    finished.set("2026-01-01T00:00:00Z", at: "metadata", "deletionTimestamp")
+    finished.set(0, at: "metadata", "deletionGracePeriodSeconds")
+    #expect(used(by: finished) == ["c"])
   }
 
   // MARK: Certificates

@@ -51,8 +51,9 @@ import Testing
     "disruption": [
       "get widgets.example.com/scale", "update poddisruptionbudgets.policy/status", events,
     ],
-    "endpoints": ["create,update,delete endpoints"],
-    "endpointslice": [slices], "endpointslicemirroring": [slices], "clusterdns": [slices],
+    "endpoints": ["get,create,update,delete endpoints"],
+    "endpointslice": [slices, events],
+    "endpointslicemirroring": [slices], "clusterdns": [slices],
     "servicecidr": [
       "update servicecidrs.networking.k8s.io", "update servicecidrs.networking.k8s.io/status",
     ],

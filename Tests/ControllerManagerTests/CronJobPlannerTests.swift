@@ -48,6 +48,29 @@ import Testing
       self.plan(Self.cronJob(["schedule": "x"])).events.map(\.reason) == ["UnparseableSchedule"])
   }
 
+  @Test func anEditOfTheScheduleMakesNoPastTimeDue() {
+    func due(after edit: [String: JSONValue], secondsAgo: Int64) -> String? {
+      var edits = ScheduleEdits()
+      var edited = BatchV1.CronJob(Self.cronJob(edit))
+      edited.metadata.generation = 2
+      edits.observe(BatchV1.CronJob(Self.cronJob()), now: Self.now.adding(seconds: -600))
+      edits.observe(edited, now: Self.now.adding(seconds: -secondsAgo))
+      // A reconcile that still holds the old version changes nothing.
+      let editedAt = edits.observe(BatchV1.CronJob(Self.cronJob()), now: Self.now)
+      return CronJobPlanner(cronJob: edited.json, jobs: [], now: Self.now, editedAt: editedAt)
+        .plan(CronTimetable(parsing: edited.spec.schedule), .utc).due?.rfc3339()
+    }
+    #expect(due(after: ["schedule": "29 * * * *"], secondsAgo: 5) == nil)
+    #expect(due(after: ["timeZone": "Etc/UTC"], secondsAgo: 5) == nil)
+    #expect(due(after: ["schedule": "29 * * * *"], secondsAgo: 90) == "2026-01-01T10:29:00Z")
+    #expect(due(after: ["suspend": false], secondsAgo: 5) == "2026-01-01T10:30:00Z")
+  }
+
+  @Test func anIntervalCountsFromTheLastRun() {
+    let status: JSONValue = ["lastScheduleTime": "2026-01-01T10:30:00Z"]
+    #expect(plan(Self.cronJob(["schedule": "@every 1m"], status: status)).waitMilliseconds == 40_000)
+  }
+
   @Test func theConcurrencyPolicyDecides() {
     let status: JSONValue = ["active": [["name": "old", "uid": "old"]]]
     let jobs = [Self.job("old")]

@@ -97,8 +97,8 @@ import Testing
       names(old, ["type": "RollingUpdate", "rollingUpdate": ["maxUnavailable": "50%"]])
         == ["a", "b"])
     #expect(names([pod("a", on: "a", ready: false)] + old.dropFirst()) == [])
-    // One that does not serve is no loss.
-    #expect(names([old[0], old[1], pod("c", on: "c", hash: "old", ready: false)]) == ["c", "a"])
+    // An unavailable old pod is replaced at once, and counts against maxUnavailable.
+    #expect(names([old[0], old[1], pod("c", on: "c", hash: "old", ready: false)]) == ["c"])
   }
 
   @Test func aNodeThatRefusesPodsHoldsNoUpdateUp() {
@@ -119,7 +119,36 @@ import Testing
     // An old one that fails is deleted once.
     let old = pod("a", on: "a", hash: "old", ready: false, phase: "Failed")
     #expect(
-      plan(["maxUnavailable": 1], [old] + pods.dropFirst()).delete.map(\.meta.name) == ["a", "b"])
+      plan(["maxUnavailable": 1], [old] + pods.dropFirst()).delete.map(\.meta.name) == ["a"])
+  }
+
+  @Test func onlyNodesThatTakePodsCountInAnUpdate() {
+    let nodes = [Self.node("a"), Self.node("t", taints: [["key": "k", "effect": "NoSchedule"]])]
+    let surging = Self.daemonSet(["rollingUpdate": ["maxSurge": 1, "maxUnavailable": 0]])
+    let (old, misplaced) = (pod("a", on: "a", hash: "old"), pod("t", on: "t", hash: "old"))
+    let held = pod("held", on: "a", ready: false, phase: "Failed", deleted: true)
+    let cases: [(daemonSet: JSONValue, pods: [JSONValue], expected: [String])] = [
+      (Self.daemonSet(), [old, pod("x", on: "gone", deleted: true)], ["-a"]),
+      (Self.daemonSet(), [held], ["+a"]),
+      (surging, [pod("a", on: "a"), pod("x", on: "gone", hash: "old")], []),
+      (surging, [pod("a", on: "a", ready: false), misplaced], []),
+      (surging, [pod("a", on: "a"), misplaced], ["-t"]),
+      (surging, [pod("a", on: "a", hash: "old", ready: false), pod("b", on: "a", hash: "mid")], ["-a"]),
+    ]
+    for (daemonSet, pods, expected) in cases {
+      let plan = planner(daemonSet, nodes: nodes, pods: pods).plan()
+      #expect(plan.create.map { "+\($0)" } + plan.delete.map { "-\($0.meta.name)" } == expected)
+    }
+  }
+
+  @Test func aDaemonToleratesAnUnreachableNodeForEver() {
+    let toleration: JSONValue = [
+      "key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute",
+      "tolerationSeconds": 60,
+    ]
+    let daemonSet = Self.daemonSet(spec: ["tolerations": [toleration]])
+    let pod = CoreV1.Pod(DaemonPlacement.template(of: daemonSet, node: "a", hash: "new"))
+    #expect(pod.spec.tolerations.map(\.tolerationSeconds) == Array(repeating: nil, count: 6))
   }
 
   /// As when somebody deletes a revision and makes another of the same template.

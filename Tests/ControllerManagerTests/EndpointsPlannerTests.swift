@@ -41,6 +41,33 @@ import Testing
     return pod
   }
 
+  /// A letter is a node with one CPU or a ready pod in that zone; `-` is one without a zone.
+  @Test(arguments: [
+    ("ab", "aabb", "aabb"), ("ab", "aaaa", "aabb"), ("aab", "bbbbbb", "bbaaaa"),
+    ("ab", "aaaaaab", "aaaabbb"), ("ab", "aab", ""), ("ab", "a", ""),
+    ("aa", "aaaa", ""), ("ab-", "aabb", ""), ("ab", "aab-", ""),
+  ])
+  func automaticHintsFollowTheCPUOfZones(nodes: String, pods: String, expected: String) throws {
+    let service = service { service in
+      service.set("Auto", at: "metadata", "annotations", "service.kubernetes.io/topology-mode")
+      service.set("PreferSameNode", at: "spec", "trafficDistribution")
+    }
+    let pods = pods.enumerated().map { index, zone in
+      var pod = CoreV1.Pod(pod("p\(index)", ip: "10.0.0.\(index)"))
+      pod.spec.nodeName = String(zone)
+      return pod.json
+    }
+    let zones = ["a": "a", "b": "b"]
+    let hints = TopologyHints(
+      endpoints: ServiceEndpoints.find(service, pods: pods), zones: zones,
+      nodes: nodes.map { .init(zone: zones[String($0)] ?? "", milliCPU: 1_000) })
+    let plan = EndpointSlicePlanner.plan(
+      service: service, pods: pods, found: [], zones: zones, hints: hints)
+    let endpoints = DiscoveryV1.EndpointSlice(try #require(plan.create.first)).endpoints
+    #expect(endpoints.flatMap(\.hints.forZones).map(\.name).joined() == expected)
+    #expect(TopologyHints.isRequested(by: service) && (hints.obstacle != nil) == expected.isEmpty)
+  }
+
   @Test func endpointsTellReadyOnesFromOthers() throws {
     let pods = [
       pod("b", ip: "10.0.0.2", ready: false), pod("a", ip: "10.0.0.1"), pod("c", ip: nil),

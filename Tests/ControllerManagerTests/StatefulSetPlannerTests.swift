@@ -92,6 +92,33 @@ import Testing
     #expect(steps(set, Self.pods(states, revisions: revisions)) == expected)
   }
 
+  /// Pod 1 is unready; the current revision is `db-old` and the template's is `db-new`.
+  @Test(
+    arguments: [
+      ("db-abandoned", [:], "-1"), ("db-new", ["phase": "Pending"], ""),
+      // The conformance tests break the readiness of such a pod, and expect the update to wait.
+      ("db-old", ["startTime": "2025-12-31T23:59:00Z"], ""),
+      ("db-old", ["startTime": "2026-01-01T00:00:00Z"], "-1"),
+      ("db-old", ["phase": "Pending"], "-1"),
+      ("db-old", ["containerStatuses": [["state": ["waiting": ["reason": "CrashLoopBackOff"]]]]], "-1"),
+    ] as [(String, JSONValue, String)])
+  func aPodOfABrokenTemplateIsReplaced(revision: String, status: JSONValue, expected: String) {
+    var pods = Self.pods("+-+", revisions: "ooo")
+    pods[1].set(.string(revision), at: "metadata", "labels", "controller-revision-hash")
+    pods[1].set(
+      [["type": "Ready", "status": "False", "lastTransitionTime": "2026-01-01T00:00:00Z"]],
+      at: "status", "conditions")
+    for (key, value) in status.objectValue ?? [:] { pods[1].set(value, at: "status", key) }
+    #expect(steps(Self.set(3), pods) == expected)
+    #expect(steps(Self.set(3, ["updateStrategy": ["type": "OnDelete"]]), pods) == "")
+  }
+
+  @Test func aPodGetsItsIdentityLabelsBack() {
+    let names = StatefulPod(statefulSet: Self.set(1))
+    #expect(names.identityPatch(Self.pods("+")[0])?.meta.label(StatefulPod.nameLabel) == "db-0")
+    #expect(names.identityPatch(names.pod(0, revision: [:])) == nil)
+  }
+
   @Test func podsBelowThePartitionAreMadeOfTheOldTemplate() {
     let plan = planner(
       Self.set(3, ["updateStrategy": ["rollingUpdate": ["partition": 1]]]), [])

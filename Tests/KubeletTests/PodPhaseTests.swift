@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 import Testing
 
 @testable import Kubelet
@@ -147,5 +148,23 @@ import Testing
     observed.containers.append(Sample.exited("i", 0, attempt: 1, created: 7, finished: 8))
     #expect(
       steps(observed) == [.start(container: "a", attempt: 1), .start(container: "b", attempt: 1)])
+
+    // A container that was started just after the exit is restarted too, after the init container.
+    observed = Sample.observed(
+      Sample.exited("i", 0), Sample.exited("a", 42, created: 3, finished: 4),
+      Sample.running("b", created: 5))
+    #expect(steps(observed).map(\.isKill) == [true])
+    observed.containers[2] = Sample.exited("b", 137, created: 5, finished: 6)
+    #expect(steps(observed) == [.start(container: "i", attempt: 1)])
+    observed.containers += [
+      Sample.exited("i", 0, attempt: 1, created: 7, finished: 8),
+      Sample.running("a", attempt: 1, created: 9), Sample.running("b", attempt: 1, created: 9),
+    ]
+    #expect(steps(observed) == [])
+    let status = CoreV1.PodStatus(
+      PodStatusBuilder(pod: pod, observed: observed, hostAddress: "", now: Sample.at(20)).status())
+    #expect(
+      (status.initContainerStatuses + status.containerStatuses).map(\.lastState.terminated.exitCode)
+        == [0, 42, 137])
   }
 }

@@ -9,7 +9,9 @@ enum BootstrapTokenController {
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     {
       repeat {
-        await removeExpired(context)
+        await WriteContext.with(WriteCause(reason: "the bootstrap token expired")) {
+          await removeExpired(context)
+        }
       } while (try? await Task.sleep(for: .milliseconds(periodMilliseconds))) != nil
     }
   }

@@ -134,9 +134,11 @@ struct CertificateController: Sendable {
       for object in objects.list() where CertificatePlanner.isStale(object, nowSeconds: now) {
         do {
           _ = try await ignoringNotFound {
-            try await context.client.delete(
-              Self.requests, namespace: nil, name: object.meta.name,
-              options: DeleteOptions(preconditionUID: object.meta.uid))
+            try await WriteContext.with(WriteCause(reason: "the request's retention period ended")) {
+              try await context.client.delete(
+                Self.requests, namespace: nil, name: object.meta.name,
+                options: DeleteOptions(preconditionUID: object.meta.uid))
+            }
           }
         } catch {
           context.logger.debug("cannot delete CertificateSigningRequest \(object.meta.name): \(error)")

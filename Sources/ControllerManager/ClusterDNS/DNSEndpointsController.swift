@@ -25,7 +25,7 @@ enum DNSEndpointsController {
     slices.addHandler { delta in
       // Mends what somebody else changed or deleted.
       if delta.object.meta.label(EndpointSlicePlanner.managedBy) == DNSEndpointsPlanner.manager {
-        queue.add(service, cause: delta.revision)
+        queue.wake(service, by: delta.revision)
       }
     }
     let controller = Controller(name: context.name, queue: queue, workers: 1) { key in

@@ -10,6 +10,7 @@ struct CronJobController: Sendable {
   private let jobs: Informer
   private let queue = WorkQueue<ObjectKey>()
   private let written = NIOLockedValueBox(WrittenVersions())
+  private let edits: NIOLockedValueBox<ScheduleEdits> = NIOLockedValueBox(ScheduleEdits())
 
   static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     let controller = CronJobController(context)
@@ -22,17 +23,28 @@ struct CronJobController: Sendable {
     jobs = context.informers.informer(.jobs)
     jobs.addIndex(SharedIndex.owner, StandardIndex.ownerUID)
     let queue = queue
-    cronJobs.addHandler { queue.add($0.key, cause: $0.revision) }
+    cronJobs.addHandler { [edits] delta in
+      edits.withLockedValue { edits in
+        guard let new = delta.new else { return edits.forget(delta.key) }
+        edits.observe(BatchV1.CronJob(new), now: .now)
+      }
+      queue.add(delta.key, for: delta)
+    }
     jobs.addHandler { delta in
       guard let owner = delta.object.meta.controller, owner.kind == "CronJob" else { return }
-      queue.add(
-        ObjectKey(namespace: delta.key.namespace, name: owner.name), cause: delta.revision)
+      let key = ObjectKey(namespace: delta.key.namespace, name: owner.name)
+      if delta.new.map({ JobFacts(object: $0).finishedAt != nil }) ?? true {
+        queue.add(key, cause: delta.revision)
+      } else {
+        queue.wake(key, by: delta.revision)
+      }
     }
   }
 
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
     guard let cronJob = cronJobs[key] else {
       written.withLockedValue { $0.forget(key) }
+      edits.withLockedValue { $0.forget(key) }
       return nil
     }
     // Its list of active Jobs would have some that were replaced.
@@ -41,7 +53,8 @@ struct CronJobController: Sendable {
     var known = jobs.list(index: SharedIndex.owner, value: uid)
       .filter { $0.isControlled(by: cronJob) }
     known += try await unseen(cronJob, known: Set(known.map(\.meta.uid)))
-    let planner = CronJobPlanner(cronJob: cronJob, jobs: known, now: .now)
+    let editedAt = edits.withLockedValue { $0.observe(BatchV1.CronJob(cronJob), now: .now) }
+    let planner = CronJobPlanner(cronJob: cronJob, jobs: known, now: .now, editedAt: editedAt)
     let zone =
       cronJob.at("spec", "timeZone")?.stringValue
       .map { ZoneClock(named: $0) } ?? ZoneClock.utc
@@ -53,7 +66,23 @@ struct CronJobController: Sendable {
         about: reference, event.isWarning ? .warning : .normal, reason: event.reason,
         message: event.message)
     }
-    for job in plan.replace + plan.forget { try await delete(job, reference) }
+    let cause = plan.due.map {
+      WriteCause(
+        reason: "schedule \"\(BatchV1.CronJob(cronJob).spec.schedule)\" was due at \($0.rfc3339())")
+    }
+    try await WriteContext.with(cause) { try await carryOut(plan, planner, zone, reference) }
+    // Last, so that a Job that cannot be deleted does not stop the schedule.
+    for job in plan.forget { try await delete(job, reference) }
+    return plan.waitMilliseconds.map { .after(milliseconds: $0) }
+  }
+
+  /// Starts the Job that is due, if any, and writes the status.
+  private func carryOut(
+    _ plan: CronJobPlanner.Plan, _ planner: CronJobPlanner, _ zone: ZoneClock?,
+    _ reference: ObjectReference
+  ) async throws {
+    let (cronJob, uid) = (planner.cronJob, planner.cronJob.meta.uid)
+    for job in plan.replace { try await delete(job, reference) }
     var status = plan.status
     if let due = plan.due, let zone {
       let job = try await create(planner.job(due: due, zone), reference)
@@ -70,7 +99,6 @@ struct CronJobController: Sendable {
       try await context.updateStatus(.cronJobs, of: cronJob, to: status)
     }
     if let updated { written.withLockedValue { $0.wrote(updated) } }
-    return plan.waitMilliseconds.map { .after(milliseconds: $0) }
   }
 
   /// Active Jobs that the informer does not show yet.
@@ -100,6 +128,8 @@ struct CronJobController: Sendable {
       return try await ignoringNotFound {
         try await context.client.get(.jobs, namespace: namespace, name: name)
       }
+    } catch let status as APIStatus where status.saysNamespaceIsTerminating {
+      throw status
     } catch {
       context.recorder.record(
         about: reference, .warning, reason: "FailedCreate",

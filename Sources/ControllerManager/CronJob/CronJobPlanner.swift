@@ -23,6 +23,8 @@ struct CronJobPlanner {
   /// All Jobs that it controls.
   let jobs: [JSONValue]
   let now: Timestamp
+  /// When the schedule was last edited, if known; earlier times are not made up for.
+  var editedAt: Timestamp?
 
   private func time(_ path: String...) -> Timestamp? {
     cronJob.at(path: path)?.stringValue.flatMap { Timestamp(parsing: $0) }
@@ -51,9 +53,12 @@ struct CronJobPlanner {
             + "time difference between two schedules is less than 1 second"))
       return plan
     }
-    plan.waitMilliseconds = max(1, next.milliseconds(since: now))
-    let made = time("metadata", "creationTimestamp") ?? now
-    let earliest = time("status", "lastScheduleTime") ?? made
+    let view = BatchV1.CronJob(cronJob)
+    let last = view.status.lastScheduleTime ?? view.metadata.creationTimestamp ?? now
+    let earliest = max(last, editedAt ?? last)
+    // An `@every` schedule counts from the last run, not from this reconcile.
+    let pending = timetable.next(after: earliest, offset: zone.offset).flatMap { $0 > now ? $0 : nil }
+    plan.waitMilliseconds = max(1, min(next, pending ?? next).milliseconds(since: now))
     if missed(since: earliest, timetable, zone) > Self.maximumMissed {
       plan.events.append(
         .init(
@@ -151,9 +156,9 @@ struct CronJobPlanner {
     ] {
       let finished = jobs.filter { Conditions.isTrue(type, in: $0["status"]) }
         .sorted {
-          let times = ($0.at("status", "startTime"), $1.at("status", "startTime"))
-          return (times.0?.stringValue ?? "", $0.meta.name)
-            < (times.1?.stringValue ?? "", $1.meta.name)
+          // A Job without a start time counts as the newest.
+          (BatchV1.Job($0).status.startTime ?? now, $0.meta.name)
+            < (BatchV1.Job($1).status.startTime ?? now, $1.meta.name)
         }
       let kept = Int(clamping: cronJob.at("spec", key)?.intValue ?? limit)
       plan.forget += finished.prefix(max(0, finished.count - kept))

@@ -60,7 +60,11 @@ struct DaemonPlacement {
         "key": .string("node.kubernetes.io/\(key)"), "operator": "Exists",
         "effect": .string(effect),
       ]
-      if !tolerations.contains(toleration) { tolerations.append(toleration) }
+      // The template's own is replaced, because its `tolerationSeconds` would get the pod evicted.
+      let own = tolerations.firstIndex { other in
+        ["key", "operator", "effect"].allSatisfy { other[$0] == toleration[$0] }
+      }
+      if let own { tolerations[own] = toleration } else { tolerations.append(toleration) }
     }
     return tolerations
   }

@@ -18,11 +18,11 @@ struct DaemonSetController: Sendable {
 
   private init(_ context: ControllerContext) {
     self.context = context
-    members = OwnedPods(.daemonSet, context)
-    revisions = Revisions(.daemonSet, context, queue: members.queue)
     nodes = context.informers.informer(.nodes)
-    let (queue, daemonSets) = (members.queue, members.owners)
-    nodes.addHandler { delta in
+    members = OwnedPods(.daemonSet, context, others: [nodes])
+    revisions = Revisions(.daemonSet, context, queue: members.queue)
+    let (queue, daemonSets, causes) = (members.queue, members.owners, members.causes)
+    nodes.addHandler { [nodes] delta in
       // Heartbeats move no pod.
       if let old = delta.old, let new = delta.new,
         old.meta.labelObject == new.meta.labelObject,
@@ -30,7 +30,14 @@ struct DaemonSetController: Sendable {
       {
         return
       }
-      for daemonSet in daemonSets.list() { queue.add(daemonSet.key, cause: delta.revision) }
+      // The first list has the revisions of heartbeats, and every DaemonSet is reconciled after it.
+      guard nodes.isSynced else { return }
+      for daemonSet in daemonSets.list() {
+        let placement = DaemonPlacement(daemonSet)
+        guard delta.old.map(placement.verdict) != delta.new.map(placement.verdict) else { continue }
+        causes.update(daemonSet.key) { $0.slotChanged(delta.key.name, at: delta.revision) }
+        queue.wake(daemonSet.key, by: delta.revision)
+      }
     }
   }
 
@@ -48,7 +55,7 @@ struct DaemonSetController: Sendable {
       return nil
     }
     let isSettled = members.isSettled(key)
-    let pods = try await members.claim(for: daemonSet)
+    let pods = try await members.claim(for: daemonSet) { _ in true }
     guard let history = try await revisions.history(of: daemonSet), let present = history.present
     else { return nil }
     let planner = DaemonSetPlanner(
@@ -63,7 +70,7 @@ struct DaemonSetController: Sendable {
       try await revisions.trim(history, pods: pods)
     }
     if let status = planner.status() {
-      try await context.updateStatusIfPresent(.daemonSets, of: daemonSet, to: status)
+      try await members.updateStatus(of: daemonSet, to: status)
     }
     if let failure { throw failure }
     return [wait, planner.nextAvailability()].compactMap { $0 }.min()

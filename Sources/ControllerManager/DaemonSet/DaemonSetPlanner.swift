@@ -32,7 +32,10 @@ struct DaemonSetPlanner {
     self.nodes = nodes.map { ($0.meta.name, placement.verdict(on: $0)) }.sorted { $0.0 < $1.0 }
     var byNode: [String: [JSONValue]] = [:]
     for pod in pods.sorted(by: Self.isOlder) {
-      guard let node = DaemonPlacement.node(of: pod) else { continue }
+      // A finished pod that only a finalizer keeps does not occupy its node.
+      guard let node = DaemonPlacement.node(of: pod),
+        !(pod.meta.isBeingDeleted && CoreV1.Pod(pod).isTerminal)
+      else { continue }
       byNode[node, default: []].append(pod)
     }
     self.pods = byNode
@@ -48,7 +51,9 @@ struct DaemonSetPlanner {
       < (right.meta.creationText, right.meta.name)
   }
 
-  private var minReadySeconds: Int64 { daemonSet.at("spec", "minReadySeconds")?.intValue ?? 0 }
+  private var spec: AppsV1.DaemonSetSpec { AppsV1.DaemonSet(daemonSet).spec }
+  private var minReadySeconds: Int64 { spec.minReadySeconds ?? 0 }
+  private var isRolling: Bool { spec.updateStrategy.type != "OnDelete" }
   /// By the template's hash or by its generation: revisions that somebody has exchanged by hand
   /// replace no pod.
   private func isPresent(_ pod: JSONValue) -> Bool {
@@ -57,7 +62,8 @@ struct DaemonSetPlanner {
       || generation != nil && pod.meta.label(DaemonPlacement.generationLabel) == generation
   }
   private func isAvailable(_ pod: JSONValue) -> Bool {
-    CoreV1.Pod(pod).isAvailable(minReadySeconds: minReadySeconds, now: now)
+    let pod = CoreV1.Pod(pod)
+    return !pod.isTerminal && pod.isAvailable(minReadySeconds: minReadySeconds, now: now)
   }
 
   // MARK: One pod on each node
@@ -65,20 +71,21 @@ struct DaemonSetPlanner {
   func plan() -> Plan {
     if daemonSet.meta.isBeingDeleted { return Plan() }
     var plan = Plan(delete: stranded)
-    for node in nodes { keepOne(on: node.name, node.verdict, &plan) }
+    let maxSurge = maxSurge
+    for node in nodes { keepOne(on: node.name, node.verdict, maySurge: maxSurge > 0, &plan) }
     // What is missing comes first; what is outdated is replaced when all are there. Pods that fail
     // may do so for ever where a node refuses them: they count as unavailable, and no more.
-    guard plan.create.isEmpty, plan.delete.count == plan.failed.count,
-      daemonSet.at("spec", "updateStrategy", "type") != "OnDelete"
-    else { return plan }
-    let update = maxSurge > 0 ? surge() : replace()
+    guard plan.create.isEmpty, plan.delete.count == plan.failed.count, isRolling else { return plan }
+    let update = maxSurge > 0 ? surge(by: maxSurge) : replace()
     let failed = Set(plan.failed.map(\.meta.uid))
     plan.create = update.create
     plan.delete += update.delete.filter { !failed.contains($0.meta.uid) }
     return plan
   }
 
-  private func keepOne(on node: String, _ verdict: DaemonPlacement.Verdict, _ plan: inout Plan) {
+  private func keepOne(
+    on node: String, _ verdict: DaemonPlacement.Verdict, maySurge: Bool, _ plan: inout Plan
+  ) {
     let mine = pods[node] ?? []
     let staying = mine.filter { !$0.meta.isBeingDeleted }
     guard verdict != .leaves else {
@@ -92,8 +99,12 @@ struct DaemonSetPlanner {
     let ended = staying.filter { CoreV1.Pod($0).isTerminal }
     plan.delete += ended
     plan.failed += ended
-    let running = staying.filter { !CoreV1.Pod($0).isTerminal }
-    guard maxSurge > 0 else {
+    var running = staying.filter { !CoreV1.Pod($0).isTerminal }
+    // Of several pods, an available one is kept before an older one.
+    if running.count > 1 {
+      running = running.filter(isAvailable) + running.filter { !isAvailable($0) }
+    }
+    guard maySurge else {
       plan.delete += running.dropFirst()
       return
     }
@@ -111,15 +122,12 @@ struct DaemonSetPlanner {
 
   private var wantedCount: Int { nodes.count { $0.verdict == .runs } }
 
-  private func budget(_ key: String, default value: IntOrString) -> Int {
-    let given = IntOrString(daemonSet.at("spec", "updateStrategy", "rollingUpdate", key)) ?? value
-    return max(0, given.scaled(of: wantedCount, roundUp: true) ?? 0)
+  private func scaled(_ value: IntOrString?) -> Int {
+    max(0, value?.scaled(of: wantedCount, roundUp: true) ?? 0)
   }
 
-  private var maxSurge: Int {
-    daemonSet.at("spec", "updateStrategy", "type") == "OnDelete"
-      ? 0 : budget("maxSurge", default: .int(0))
-  }
+  private var maxSurge: Int { isRolling ? scaled(spec.updateStrategy.rollingUpdate.maxSurge) : 0 }
+  private var maxUnavailable: Int { max(1, scaled(spec.updateStrategy.rollingUpdate.maxUnavailable)) }
 
   /// The pods of a node by template; nil where there are several of one kind.
   private func pair(on node: String) -> (new: JSONValue?, old: JSONValue?)? {
@@ -129,39 +137,53 @@ struct DaemonSetPlanner {
     return new.count > 1 || old.count > 1 ? nil : (new.first, old.first)
   }
 
-  /// Deletes old pods as far as enough others serve; new ones come when they are gone.
+  /// Deletes unavailable old pods, and available ones within `maxUnavailable`. New pods are created
+  /// when these are gone.
   private func replace() -> Plan {
     var unavailable = 0
     var broken: [JSONValue] = []
     var serving: [JSONValue] = []
-    for node in pods.keys.sorted() {
+    for (node, verdict) in nodes where verdict != .leaves {
+      var isServed = false
       switch pair(on: node) {
-      case (let new?, nil)?: if !isAvailable(new) { unavailable += 1 }
+      case (let new?, nil)?: isServed = isAvailable(new)
       case (nil, let old?)?:
-        if isAvailable(old) { serving.append(old) } else { broken.append(old) }
-      default: unavailable += 1
+        isServed = isAvailable(old)
+        if isServed { serving.append(old) } else { broken.append(old) }
+      default: break
       }
+      if !isServed, verdict == .runs { unavailable += 1 }
     }
-    let room = max(0, max(1, budget("maxUnavailable", default: .int(1))) - unavailable)
-    return Plan(delete: broken + serving.prefix(room))
+    return Plan(delete: broken + serving.prefix(max(0, maxUnavailable - unavailable)))
   }
 
-  /// Makes new pods beside old ones, and deletes these once the new ones serve.
-  private func surge() -> Plan {
+  /// Creates new pods beside old ones, and deletes the old ones once the new ones are available.
+  private func surge(by maxSurge: Int) -> Plan {
     var plan = Plan()
     var surging = 0
+    var available = 0
     var candidates: [String] = []
-    for node in pods.keys.sorted() {
-      switch pair(on: node) {
-      case (nil, let old?)?:
-        if isAvailable(old) { candidates.append(node) } else { plan.create.append(node) }
-      case (let new?, let old?)?:
+    var misplaced: [JSONValue] = []
+    for (node, verdict) in nodes where verdict != .leaves {
+      guard let (new, old) = pair(on: node) else {
+        surging += 1
+        continue
+      }
+      if [new, old].contains(where: { $0.map(isAvailable) == true }) { available += 1 }
+      guard let old else { continue }
+      if let new {
         if isAvailable(new) { plan.delete.append(old) } else { surging += 1 }
-      case (_, nil)?: break
-      case nil: surging += 1
+      } else if verdict == .runs {
+        if isAvailable(old) { candidates.append(node) } else { plan.create.append(node) }
+      } else if isAvailable(old) {
+        misplaced.append(old)
+      } else {
+        plan.delete.append(old)
       }
     }
     plan.create += candidates.prefix(max(0, maxSurge - surging))
+    // A pod on a node that takes no new one stays until enough others are available.
+    plan.delete += misplaced.prefix(max(0, available - wantedCount))
     return plan
   }
 

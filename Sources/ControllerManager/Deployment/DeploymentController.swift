@@ -9,6 +9,7 @@ struct DeploymentController: Sendable {
   private let replicaSets: OwnedObjects
   private let pods: Informer
   private let queue = WorkQueue<ObjectKey>()
+  private let causes: CauseTracker
 
   static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     let controller = DeploymentController(context)
@@ -22,12 +23,19 @@ struct DeploymentController: Sendable {
     pods = context.informers.informer(.pods)
     pods.addIndex(SharedIndex.owner, StandardIndex.ownerUID)
     deployments.addIndex(SharedIndex.namespace, StandardIndex.namespace)
-    let (queue, deployments, replicaSets) = (queue, deployments, replicaSets.informer)
-    deployments.addHandler { queue.add($0.key, cause: $0.revision) }
+    causes = CauseTracker(owners: deployments, dependents: [replicaSets.informer])
+    let (queue, deployments, replicaSets, causes) = (queue, deployments, replicaSets.informer, causes)
+    deployments.addHandler { queue.add($0.key, for: $0) }
     replicaSets.addHandler { delta in
       for object in [delta.new, delta.old] {
         guard let owner = PodOwnerKind.deployment.owner(of: object) else { continue }
-        queue.add(owner, cause: delta.revision)
+        causes.update(owner) {
+          $0.progressed(at: delta.revision)
+          if delta.old != nil, delta.changesDesiredState {
+            $0.slotChanged(delta.key.name, at: delta.revision)
+          }
+        }
+        queue.wake(owner, by: delta.revision)
       }
       guard let orphan = delta.new, orphan.meta.controller == nil else { return }
       for deployment in deployments.list(
@@ -42,7 +50,7 @@ struct DeploymentController: Sendable {
         let owner = PodOwnerKind.replicaSet.owner(of: delta.object),
         let deployment = PodOwnerKind.deployment.owner(of: replicaSets[owner])
       else { return }
-      queue.add(deployment, cause: delta.revision)
+      queue.wake(deployment, by: delta.revision)
     }
   }
 
@@ -68,11 +76,38 @@ struct DeploymentController: Sendable {
     var versions = Dictionary(
       owned.map { ($0.meta.name, $0.meta.resourceVersion) }, uniquingKeysWith: { $1 })
     for action in planner.plan() {
-      guard try await carryOut(action, on: &current, &versions, planner: planner) else {
-        return nil
+      let holds = try await WriteContext.with(await cause(of: action, deployment)) {
+        try await carryOut(action, on: &current, &versions, planner: planner)
       }
+      guard holds else { return nil }
     }
     return planner.recheckMilliseconds.map { .after(milliseconds: $0) }
+  }
+
+  /// Attributes every step of a rollout to the spec change that began it, and a repair to the edit
+  /// or deletion of the ReplicaSet.
+  private func cause(of action: DeploymentAction, _ object: JSONValue) async -> WriteCause {
+    func progress(_ status: JSONValue?) -> JSONValue? {
+      Conditions.find("Progressing", in: status)?["reason"]
+    }
+    let deployment = AppsV1.Deployment(object)
+    let before = progress(deployment.status.json)
+    switch action {
+    case .createReplicaSet(let replicaSet):
+      return await causes.causes(of: object).cause(of: replicaSet.meta.name)
+    case .patchReplicaSet(let name, _, _):
+      let isRolledOut =
+        before == "NewReplicaSetAvailable"
+        && deployment.status.observedGeneration == deployment.metadata.generation
+      return await causes.causes(of: object).cause(of: isRolledOut ? name : nil)
+    case .deleteReplicaSet, .rollBack: return await causes.causes(of: object).spec
+    case .updateStatus(let status, _):
+      if progress(status) == "ProgressDeadlineExceeded", progress(status) != before {
+        let seconds = deployment.spec.progressDeadlineSeconds ?? 600
+        return WriteCause(reason: "no progress for progressDeadlineSeconds (\(seconds) s)")
+      }
+      return await causes.cause(ofStatus: status, of: object)
+    }
   }
 
   /// - Parameter versions: of the ReplicaSets that the plan was made from, by name.

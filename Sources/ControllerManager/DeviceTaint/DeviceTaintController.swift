@@ -27,7 +27,7 @@ struct DeviceTaintController: Sendable {
     let (queue, claims) = (queue, claims)
     claims.addHandler { delta in
       if delta.new?.at("status", "allocation") != nil {
-        queue.add(delta.key, cause: delta.revision)
+        queue.wake(delta.key, by: delta.revision)
       }
     }
     slices.addHandler { delta in
@@ -49,8 +49,7 @@ struct DeviceTaintController: Sendable {
         + (status?["resourceClaimStatuses"]?.arrayValue ?? [])
         + (status?["extendedResourceClaimStatus"].map { [$0] } ?? [])
       for name in entries.compactMap({ $0["resourceClaimName"]?.stringValue }) {
-        queue.add(
-          ObjectKey(namespace: delta.key.namespace, name: name), cause: delta.revision)
+        queue.wake(ObjectKey(namespace: delta.key.namespace, name: name), by: delta.revision)
       }
     }
   }
@@ -76,9 +75,12 @@ struct DeviceTaintController: Sendable {
       context.recorder.record(
         about: ObjectReference(apiVersion: "v1", kind: "Pod", object: pod),
         reason: "DeviceTaintManagerEviction", message: "Marking for deletion")
-      try await context.remove(
-        pod, reason: "DeletionByDeviceTaintManager",
-        message: "Device Taint manager: deleting due to NoExecute taint", now: now)
+      let reason = "a NoExecute taint on a device of claim \(key.name) is not tolerated any longer"
+      try await WriteContext.with(WriteCause(revision: WriteContext.cause, reason: reason)) {
+        try await context.remove(
+          pod, reason: "DeletionByDeviceTaintManager",
+          message: "Device Taint manager: deleting due to NoExecute taint", now: now)
+      }
     }
     return nil
   }

@@ -31,7 +31,7 @@ struct DisruptionController: Sendable {
     budgets.addIndex(SharedIndex.namespace, StandardIndex.namespace)
     pods.addIndex(SharedIndex.namespace, StandardIndex.namespace)
     let (queue, budgets) = (queue, budgets)
-    budgets.addHandler { queue.add($0.key, cause: $0.revision) }
+    budgets.addHandler { queue.add($0.key, for: $0) }
     pods.addHandler { delta in
       var names: [String] = []
       for budget in budgets.list(index: SharedIndex.namespace, value: delta.key.namespace) {
@@ -39,7 +39,11 @@ struct DisruptionController: Sendable {
         let isMember = selector.matches(delta.object.meta.labelObject)
         if isMember { names.append(budget.meta.name) }
         if isMember || delta.old.map({ selector.matches($0.meta.labelObject) }) ?? false {
-          queue.add(budget.key, cause: delta.revision)
+          if delta.old.map({ CoreV1.Pod($0).isReady }) != delta.new.map({ CoreV1.Pod($0).isReady }) {
+            queue.add(budget.key, cause: delta.revision)
+          } else {
+            queue.add(budget.key, for: delta)
+          }
         }
       }
       // The server evicts no pod of which several budgets speak.

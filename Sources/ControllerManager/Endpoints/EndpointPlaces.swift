@@ -9,10 +9,13 @@ struct EndpointPlaces {
   private let zones: [String: String]
   private let prefersZone: Bool
   private let prefersNode: Bool
+  private let allocated: TopologyHints?
 
   /// - Parameter zones: of nodes, by their names.
-  init(_ service: JSONValue, zones: [String: String]) {
+  /// - Parameter allocated: The hints of `topology-mode: Auto`, which override `trafficDistribution`.
+  init(_ service: JSONValue, zones: [String: String], allocated: TopologyHints? = nil) {
     self.zones = zones
+    self.allocated = allocated
     let wanted = service.at("spec", "trafficDistribution")?.stringValue
     prefersNode = wanted == "PreferSameNode"
     prefersZone = prefersNode || wanted == "PreferSameZone" || wanted == "PreferClose"
@@ -23,6 +26,9 @@ struct EndpointPlaces {
   /// Nil: it is for all.
   func hints(for endpoint: ServiceEndpoint) -> JSONValue? {
     guard endpoint.isReady else { return nil }
+    if let allocated {
+      return allocated.zones[endpoint.podUID].map { ["forZones": [["name": .string($0)]]] }
+    }
     var hints: JSONValue = [:]
     if prefersZone, let zone = zone(of: endpoint) {
       hints["forZones"] = [["name": .string(zone)]]

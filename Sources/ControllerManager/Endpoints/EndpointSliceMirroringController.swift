@@ -21,10 +21,10 @@ enum EndpointSliceMirroringController {
     }
     slices.addIndex(sourceIndex) { source($0).map { [$0.description] } ?? [] }
     slices.addHandler { delta in
-      if let key = source(delta.object) { queue.add(key, cause: delta.revision) }
+      if let key = source(delta.object) { queue.wake(key, by: delta.revision) }
     }
     services.addHandler { delta in
-      if endpoints[delta.key] != nil { queue.add(delta.key, cause: delta.revision) }
+      if endpoints[delta.key] != nil { queue.add(delta.key, for: delta) }
     }
     endpoints.addHandler { queue.add($0.key, cause: $0.revision) }
     return {

@@ -46,9 +46,11 @@ enum EndpointSlicePlanner {
   ///
   /// - Parameter zones: of nodes, by their names.
   static func plan(
-    service: JSONValue, pods: [JSONValue], found: [JSONValue], zones: [String: String] = [:]
+    service: JSONValue, pods: [JSONValue], found: [JSONValue], zones: [String: String] = [:],
+    hints: TopologyHints? = nil
   ) -> Plan {
-    let shape = Shape(labels: labels(of: service), places: EndpointPlaces(service, zones: zones))
+    let shape = Shape(
+      labels: labels(of: service), places: EndpointPlaces(service, zones: zones, allocated: hints))
     var groups: [[ServiceEndpoint.Port]: [ServiceEndpoint]] = [:]
     for endpoint in ServiceEndpoints.find(service, pods: pods) {
       groups[endpoint.ports, default: []].append(endpoint)

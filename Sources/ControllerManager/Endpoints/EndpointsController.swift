@@ -12,7 +12,7 @@ enum EndpointsController {
       // Mends what somebody else changed or deleted. And a service may go while its endpoints are
       // written: they are seen only after its end, and nothing else would ask for them again.
       if services.services[delta.key] != nil || EndpointsPlanner.isOwn(delta.object) {
-        services.queue.add(delta.key, cause: delta.revision)
+        services.queue.wake(delta.key, by: delta.revision)
       }
     }
     let times = NIOLockedValueBox(TriggerTimes())
@@ -30,7 +30,13 @@ enum EndpointsController {
         }
         return nil
       }
-      guard ServiceEndpoints.isManaged(service), !service.meta.isBeingDeleted else { return nil }
+      guard !service.meta.isBeingDeleted else { return nil }
+      guard ServiceEndpoints.isManaged(service) else {
+        if let found, EndpointsPlanner.isOwn(found), found["subsets"] != nil {
+          try await removeStaleAddresses(key, context.client)
+        }
+        return nil
+      }
       let pods = services.pods(of: service)
       let time = times.withLockedValue { $0.next(service, pods: pods) }
       guard let plan = EndpointsPlanner.plan(service: service, pods: pods, found: found) else {
@@ -47,17 +53,41 @@ enum EndpointsController {
     }
     return { await controller.run() }
   }
+
+  /// Empties the Endpoints of a Service that lost its selector, which would otherwise be mirrored.
+  ///
+  /// The object stays, for a client that is about to patch it. Informers drop `managedFields`.
+  private static func removeStaleAddresses(_ key: ObjectKey, _ client: any KubernetesClient)
+    async throws
+  {
+    var endpoints = try await client.get(.endpoints, namespace: key.namespace, name: key.name)
+    guard EndpointsPlanner.hasOwnAddresses(endpoints) else { return }
+    endpoints["subsets"] = nil
+    _ = try await client.update(
+      .endpoints, namespace: key.namespace, name: key.name, object: endpoints)
+  }
 }
 
 /// Writes the EndpointSlices of each service with a selector.
 enum EndpointSliceController {
   private static let serviceIndex = "service"
+  private static let hintsIndex: String = "topology-hints"
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     let services = ServiceQueue(context)
     let slices = context.informers.informer(.endpointSlices)
     let nodes = context.informers.informer(.nodes)
+    services.services.addIndex(hintsIndex) { TopologyHints.isRequested(by: $0) ? [""] : [] }
+    let capacities = NIOLockedValueBox<[String: TopologyHints.NodeCapacity]>([:])
     nodes.addHandler { delta in
+      let capacity = delta.new.flatMap { TopologyHints.NodeCapacity(CoreV1.Node($0)) }
+      let isChanged = capacities.withLockedValue { capacities in
+        defer { capacities[delta.key.name] = capacity }
+        return capacities[delta.key.name] != capacity
+      }
+      for service in isChanged ? services.services.list(index: hintsIndex, value: "") : [] {
+        services.queue.add(service.key, cause: delta.revision)
+      }
       // Of a new node there are no endpoints yet.
       guard let old = delta.old, let new = delta.new, zone(of: old) != zone(of: new) else { return }
       for service in services.services.list() {
@@ -74,8 +104,7 @@ enum EndpointSliceController {
       guard delta.object.meta.label(EndpointSlicePlanner.managedBy) == EndpointSlicePlanner.manager,
         let name = delta.object.meta.label(EndpointSlicePlanner.serviceName)
       else { return }
-      services.queue.add(
-        ObjectKey(namespace: delta.key.namespace, name: name), cause: delta.revision)
+      services.queue.wake(ObjectKey(namespace: delta.key.namespace, name: name), by: delta.revision)
     }
     let times = NIOLockedValueBox(TriggerTimes())
     let controller = Controller(
@@ -85,14 +114,27 @@ enum EndpointSliceController {
       var plan = EndpointSlicePlanner.Plan(delete: found)
       if services.services[key] == nil { times.withLockedValue { $0.forget(key) } }
       if let service = services.services[key], !service.meta.isBeingDeleted {
-        guard ServiceEndpoints.isManaged(service) else { return nil }
+        guard ServiceEndpoints.isManaged(service) else {
+          // Slices from the time when it had a selector would keep attracting traffic.
+          plan.delete = found.filter { $0.isControlled(by: service) }
+          try await carryOut(plan, key: key, found: found, client: context.client)
+          return nil
+        }
         let pods = services.pods(of: service)
         var zones: [String: String] = [:]
         for name in Set(pods.map { CoreV1.Pod($0).spec.nodeName }) where !name.isEmpty {
           zones[name] = nodes.get(name: name).flatMap(zone)
         }
+        var hints: TopologyHints?
+        if TopologyHints.isRequested(by: service) {
+          let allocated = TopologyHints(
+            endpoints: ServiceEndpoints.find(service, pods: pods), zones: zones,
+            nodes: capacities.withLockedValue { Array($0.values) })
+          report(allocated, of: service, found: found, to: context.recorder)
+          hints = allocated
+        }
         plan = EndpointSlicePlanner.plan(
-          service: service, pods: pods, found: found, zones: zones)
+          service: service, pods: pods, found: found, zones: zones, hints: hints)
         let time = times.withLockedValue { $0.next(service, pods: pods) }
         plan.create = plan.create.map { TriggerTimes.stamp($0, time) }
         plan.update = plan.update.map { TriggerTimes.stamp($0, time) }
@@ -101,6 +143,23 @@ enum EndpointSliceController {
       return nil
     }
     return { await controller.run() }
+  }
+
+  /// Records why a Service gets no hints, or that it gets them from now on.
+  private static func report(
+    _ hints: TopologyHints, of service: JSONValue, found: [JSONValue], to recorder: EventRecorder
+  ) {
+    let reference = ObjectReference(apiVersion: "v1", kind: "Service", object: service)
+    let family = ", addressType: \(ServiceEndpoints.isIPv6(service) ? "IPv6" : "IPv4")"
+    let endpoints = found.lazy.flatMap { DiscoveryV1.EndpointSlice($0).endpoints }
+    if let obstacle = hints.obstacle {
+      recorder.record(
+        about: reference, .warning, reason: "TopologyAwareHintsDisabled", message: obstacle + family)
+    } else if !endpoints.contains(where: \.hints.isPresent) {
+      recorder.record(
+        about: reference, reason: "TopologyAwareHintsEnabled",
+        message: "Topology Aware Hints has been enabled" + family)
+    }
   }
 
   private static func zone(of node: JSONValue) -> String? {

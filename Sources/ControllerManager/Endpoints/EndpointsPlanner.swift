@@ -12,6 +12,12 @@ enum EndpointsPlanner {
   /// Whether an Endpoints object was made from a service, and not by hand.
   static func isOwn(_ endpoints: JSONValue) -> Bool { endpoints.meta.label(managedBy) != nil }
 
+  /// Whether the controller was the last to write the addresses, according to `managedFields`.
+  static func hasOwnAddresses(_ endpoints: JSONValue) -> Bool {
+    let owners = endpoints.meta.managedFields.filter { $0.fieldsV1?["f:subsets"] != nil }
+    return owners.map(\.manager) == ["kube-controller-manager"]
+  }
+
   /// The object to write, or nil where `found` is so already.
   static func plan(service: JSONValue, pods: [JSONValue], found: JSONValue?) -> JSONValue? {
     let publishesAll = service.at("spec", "publishNotReadyAddresses")?.boolValue ?? false

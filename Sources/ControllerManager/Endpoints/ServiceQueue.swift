@@ -16,7 +16,7 @@ struct ServiceQueue: Sendable {
     services.addIndex(SharedIndex.namespace, StandardIndex.namespace)
     pods.addIndex(SharedIndex.namespace, StandardIndex.namespace)
     let (queue, services) = (queue, services)
-    services.addHandler { queue.add($0.key, cause: $0.revision) }
+    services.addHandler { queue.add($0.key, for: $0) }
     pods.addHandler { delta in
       let old = delta.old?.meta.labelObject
       let new = delta.new?.meta.labelObject
@@ -24,7 +24,12 @@ struct ServiceQueue: Sendable {
       for service in services.list(index: SharedIndex.namespace, value: delta.key.namespace) {
         let selector = ServiceEndpoints.selector(service)
         if selector.matches(old) && delta.old != nil || selector.matches(new) && delta.new != nil {
-          queue.add(service.key, cause: delta.revision)
+          // A pod without an address is no endpoint yet.
+          if CoreV1.Pod(delta.object).status.podIP.isEmpty {
+            queue.wake(service.key, by: delta.revision)
+          } else {
+            queue.add(service.key, cause: delta.revision)
+          }
         }
       }
     }

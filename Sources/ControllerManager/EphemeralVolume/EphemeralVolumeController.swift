@@ -54,7 +54,7 @@ struct EphemeralVolumeController: Sendable {
     let queue = queue
     pods.addHandler { delta in
       guard let pod = delta.new, !EphemeralClaims.wanted(by: pod).isEmpty else { return }
-      queue.add(delta.key, cause: delta.revision)
+      queue.add(delta.key, for: delta)
     }
     claims.addHandler { delta in
       guard delta.new == nil, let owner = delta.object.meta.controller, owner.kind == "Pod" else {

@@ -30,12 +30,15 @@ extension GarbageCollector {
     guard let meta = found?.meta, let owner = meta.ownerReferences.first, owner.kind == "Node",
       try await state(of: owner, namespace: meta.namespace) == .absent
     else { return nil }
+    let cause = WriteContext.cause == 0 ? WriteCause(reason: "node \(name) no longer exists") : nil
     _ = try await ignoringNotFound {
-      try await context.client.delete(
-        .leases, namespace: Self.leaseNamespace, name: name,
-        // Whoever renews it meanwhile may be such a node: then it is looked at again.
-        options: DeleteOptions(
-          preconditionUID: meta.uid, preconditionResourceVersion: meta.resourceVersion))
+      try await WriteContext.with(cause) {
+        try await context.client.delete(
+          .leases, namespace: Self.leaseNamespace, name: name,
+          // Whoever renews it meanwhile may be such a node: then it is looked at again.
+          options: DeleteOptions(
+            preconditionUID: meta.uid, preconditionResourceVersion: meta.resourceVersion))
+      }
     }
     return nil
   }

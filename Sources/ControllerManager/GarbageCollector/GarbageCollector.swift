@@ -85,7 +85,7 @@ struct GarbageCollector: Sendable {
         guard let new = delta.new else { return graph.remove(delta.object.meta.uid) }
         return graph.observe(new, of: resource, revision: delta.revision)
       }
-      for uid in affected { queue.add(uid, cause: delta.revision) }
+      for uid in affected { queue.add(uid, for: delta) }
     }
   }
 

@@ -44,7 +44,14 @@ struct HorizontalPodAutoscalerController: Sendable {
 
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
     guard let autoscaler = autoscalers[key], !autoscaler.meta.isBeingDeleted else { return nil }
-    let again = Requeue.after(milliseconds: Self.periodMilliseconds)
+    // A requeue would keep the cause of this pass, and later ones are caused by the clock.
+    queue.add(key, cause: 0, afterMilliseconds: Self.periodMilliseconds)
+    let cause = WriteContext.cause == 0 ? WriteCause(reason: "periodic autoscaler reading") : nil
+    try await WriteContext.with(cause) { try await scale(autoscaler, key) }
+    return nil
+  }
+
+  private func scale(_ autoscaler: JSONValue, _ key: ObjectKey) async throws {
     let reference = OwnerReference(autoscaler.at("spec", "scaleTargetRef") ?? [:])
     let now = Timestamp.now
     let target: GroupVersionResource
@@ -56,7 +63,7 @@ struct HorizontalPodAutoscalerController: Sendable {
         autoscaler, "FailedGetScale",
         "the HPA controller was unable to get the target's current scale: \(error.message)",
         event: error.message, now: now)
-      return again
+      return
     }
     let planner = AutoscalerPlanner(
       autoscaler: autoscaler,
@@ -75,15 +82,18 @@ struct HorizontalPodAutoscalerController: Sendable {
     report(metrics, plan, on: autoscaler)
     let isRescaled = plan.replicas != planner.currentReplicas
     if isRescaled {
+      let cause = planner.cause(of: plan, metrics, specRevision: WriteContext.cause)
       do {
-        try await rescale(scale, of: target, reference.name, to: plan.replicas)
+        try await WriteContext.with(cause) {
+          try await rescale(scale, of: target, reference.name, to: plan.replicas)
+        }
       } catch let error as APIStatus {
         try await fail(
           autoscaler, "FailedUpdateScale",
           "the HPA controller was unable to update the target scale: \(error.message)",
           event: "New size: \(plan.replicas); reason: \(plan.reason); error: \(error.message)",
           eventReason: "FailedRescale", now: now)
-        return again
+        return
       }
       histories.withLockedValue {
         $0[autoscaler.meta.uid]?.change(
@@ -97,7 +107,6 @@ struct HorizontalPodAutoscalerController: Sendable {
     try await context.updateStatusIfPresent(
       .horizontalPodAutoscalers, of: autoscaler,
       to: planner.status(after: plan, isRescaled: isRescaled))
-    return again
   }
 
   /// - Throws: `AutoscalerPlanner.Problem` where it is not clear which pods are meant.

@@ -19,12 +19,15 @@ enum FinishedJobController {
         let rest = end.adding(seconds: seconds).milliseconds(since: .now)
         if rest > 0 { return .after(milliseconds: rest) }
         // With the version: one whose time was extended meanwhile stays.
+        let cause = WriteCause(reason: "ttlSecondsAfterFinished (\(seconds) s) ran out")
         _ = try await ignoringNotFound {
-          try await context.client.delete(
-            .jobs, namespace: key.namespace, name: key.name,
-            options: DeleteOptions(
-              propagationPolicy: "Foreground", preconditionUID: job.meta.uid,
-              preconditionResourceVersion: job.meta.resourceVersion))
+          try await WriteContext.with(cause) {
+            try await context.client.delete(
+              .jobs, namespace: key.namespace, name: key.name,
+              options: DeleteOptions(
+                propagationPolicy: "Foreground", preconditionUID: job.meta.uid,
+                preconditionResourceVersion: job.meta.resourceVersion))
+          }
         }
         return nil
       }

@@ -33,7 +33,7 @@ struct JobController: Sendable {
     let (orphans, backoffs) = (orphans, backoffs)
     members.pods.addHandler { delta in
       guard let pod = delta.new, Self.isOrphan(pod) else { return }
-      orphans.add(delta.key, cause: delta.revision)
+      orphans.add(delta.key, for: delta)
     }
     members.owners.addHandler { delta in
       guard delta.new == nil else { return }
@@ -86,25 +86,44 @@ struct JobController: Sendable {
       backoff: backoffs.withLockedValue { $0[job.meta.uid] }, now: .now)
     var plan = planner.plan()
     var failure: (any Error)?
+    let ending = await cause(ofEnding: job, status: plan.status)
     do {
-      try await carryOut(plan, planner)
+      try await carryOut(plan, planner, ending: ending)
     } catch {
       failure = error
       plan.status = planner.plan(isCarriedOut: false).status
     }
+    var cause = await members.causes.causes(of: job).progress
+    if let ending, JobEnding.known(job) == nil { cause = ending }
     if let status = plan.status {
-      let updated = try await context.updateStatus(.jobs, of: job, to: status)
+      let updated = try await WriteContext.with(cause) {
+        try await context.updateStatus(.jobs, of: job, to: status)
+      }
       written.withLockedValue { $0.wrote(updated) }
       backoffs.withLockedValue { $0[job.meta.uid] = plan.backoff }
     }
-    for event in plan.events {
-      context.recorder.record(
-        about: members.kind.eventReference(to: job), event.isWarning ? .warning : .normal,
-        reason: event.reason, message: event.message)
+    await WriteContext.with(cause) {
+      for event in plan.events {
+        context.recorder.record(
+          about: members.kind.eventReference(to: job), event.isWarning ? .warning : .normal,
+          reason: event.reason, message: event.message)
+      }
     }
     try await members.removeFinalizer(from: plan.release)
     if let failure { throw failure }
     return plan.waitMilliseconds.map { .after(milliseconds: $0 + 1) }
+  }
+
+  /// Returns the cause of a Job's ending: its deadline or its last pod event. Nil if it is not ending.
+  ///
+  /// - Parameter status: The planned status, if it differs.
+  private func cause(ofEnding job: JSONValue, status: JSONValue?) async -> WriteCause? {
+    guard let ending = JobEnding.known(status.map { ["status": $0] } ?? job) else { return nil }
+    guard ending.reason == "DeadlineExceeded" else {
+      return await members.causes.causes(of: job).progress
+    }
+    let seconds = BatchV1.Job(job).spec.activeDeadlineSeconds ?? 0
+    return WriteCause(reason: "activeDeadlineSeconds (\(seconds) s) ran out")
   }
 
   /// Whether the informer has yet to show the Job as it is after its last status.
@@ -119,10 +138,12 @@ struct JobController: Sendable {
     return written.withLockedValue { $0.isOutdated(job) }
   }
 
-  private func carryOut(_ plan: JobPlanner.Plan, _ planner: JobPlanner) async throws {
+  private func carryOut(_ plan: JobPlanner.Plan, _ planner: JobPlanner, ending: WriteCause?)
+    async throws
+  {
     let job = planner.job
     try await members.removeFinalizer(from: plan.discard)
-    try await members.delete(plan.discard + plan.end, for: job)
+    try await members.delete(plan.discard + plan.end, for: job, cause: ending)
     let (kind, create) = (members.kind, plan.create)
     try await members.create(create.count, for: job) { position in
       let new = create[position]

@@ -31,7 +31,7 @@ struct LoadBalancerController: Sendable {
     slices.addIndex(Self.index) { ["\(Self.service(of: $0))"] }
     pods.addIndex(Self.index) { Self.hasHostPorts($0) ? [""] : [] }
     let replan: Informer.Handler = { [queue] in queue.add(Self.everything, cause: $0.revision) }
-    services.addHandler(replan)
+    services.addHandler { [queue] in queue.add(Self.everything, for: $0) }
     slices.addHandler { [services] delta in
       let service = services[Self.service(of: delta.object)].map { CoreV1.Service($0) }
       if service?.spec.type == "LoadBalancer" { replan(delta) }

@@ -35,7 +35,7 @@ struct LocalPathController: Sendable {
     let queue = queue
     claims.addHandler { delta in
       guard let claim = delta.new, LocalPathPlanner.isAsked(by: claim) else { return }
-      queue.add(.claim(delta.key), cause: delta.revision)
+      queue.add(.claim(delta.key), for: delta)
     }
     volumes.addHandler { delta in
       guard delta.new != nil else { return }

@@ -21,7 +21,7 @@ struct NamespaceController: Sendable {
     let queue = queue
     namespaces.addHandler { delta in
       guard let namespace = delta.new, namespace.meta.isBeingDeleted else { return }
-      queue.add(delta.key.name, cause: delta.revision)
+      queue.add(delta.key.name, for: delta)
     }
   }
 

@@ -24,7 +24,7 @@ final class NodeIPAMController: Sendable {
       // A deleted node frees a range for those that wait.
       for node in delta.new.map({ [$0] }) ?? nodes.list()
       where CoreV1.Node(node).spec.podCIDR.isEmpty {
-        queue.add(node.key, cause: delta.revision)
+        queue.add(node.key, for: delta)
       }
     }
   }

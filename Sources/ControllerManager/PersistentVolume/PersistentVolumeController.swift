@@ -55,15 +55,15 @@ struct PersistentVolumeController: Sendable {
     volumes.addIndex(Self.claimed, Self.claimants)
     let (queue, claims) = (queue, claims)
     claims.addHandler { delta in
-      queue.add(.claim(delta.key), cause: delta.revision)
+      queue.add(.claim(delta.key), for: delta)
       let name = ClaimFacts(delta.object).volumeName
       if delta.new == nil, !name.isEmpty { queue.add(.volume(name), cause: delta.revision) }
     }
     volumes.addHandler { delta in
-      queue.add(.volume(delta.key.name), cause: delta.revision)
+      queue.add(.volume(delta.key.name), for: delta)
       let facts = VolumeFacts(delta.object)
       if let claim = facts.claimKey {
-        queue.add(.claim(claim), cause: delta.revision)
+        queue.add(.claim(claim), for: delta)
       } else if delta.new != nil {
         for claim in claims.list(index: Self.unbound, value: facts.className) {
           queue.add(.claim(claim.key), cause: delta.revision)
@@ -170,7 +170,7 @@ struct PersistentVolumeController: Sendable {
       switch step {
       case .setPhase(let phase): present = try await setPhase(phase, of: present)
       case .wakeClaim:
-        if let key = VolumeFacts(volume).claimKey { queue.add(.claim(key), cause: 0) }
+        if let key = VolumeFacts(volume).claimKey { queue.wake(.claim(key), by: WriteContext.cause) }
       case .unbind:
         present = try await update(.persistentVolumes, VolumeBinding.unbound(present))
         present = try await setPhase("Available", of: present)

@@ -1,6 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import NIOConcurrencyHelpers
 
 /// Removes pods that no kubelet will ever remove.
 struct PodGarbageController: Sendable {
@@ -9,6 +10,15 @@ struct PodGarbageController: Sendable {
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     let pods = context.informers.informer(.pods)
     let nodes = context.informers.informer(.nodes)
+    // The revisions that deleted nodes; bounded, because a standby never consumes them.
+    let deletions = NIOLockedValueBox<[String: UInt64]>([:])
+    nodes.addHandler { delta in
+      guard delta.new == nil else { return }
+      deletions.withLockedValue { deletions in
+        if deletions.count >= 10_000 { deletions = [:] }
+        deletions[delta.key.name] = delta.revision
+      }
+    }
     return {
       var planner = PodGarbagePlanner()
       while (try? await Task.sleep(for: .milliseconds(periodMilliseconds))) != nil {
@@ -20,7 +30,10 @@ struct PodGarbageController: Sendable {
         for node in missing where await isGone(node, context) { gone.insert(node) }
         let garbage = PodGarbagePlanner.garbage(
           pods: all, goneNodes: gone, outOfService: PodGarbagePlanner.outOfService(known))
-        for item in garbage { await remove(item, context) }
+        for item in garbage {
+          let deletion = deletions.withLockedValue { $0[CoreV1.Pod(item.pod).spec.nodeName] }
+          await remove(item, item.cause(nodeDeletion: deletion ?? 0), context)
+        }
       }
     }
   }
@@ -35,13 +48,13 @@ struct PodGarbageController: Sendable {
     }
   }
 
-  private static func remove(_ garbage: PodGarbagePlanner.Garbage, _ context: ControllerContext)
-    async
-  {
+  private static func remove(
+    _ garbage: PodGarbagePlanner.Garbage, _ cause: WriteCause, _ context: ControllerContext
+  ) async {
     let meta = garbage.pod.meta
     do {
       _ = try await ignoringNotFound {
-        try await WriteContext.$cause.withValue(UInt64(meta.resourceVersion) ?? 0) {
+        try await WriteContext.with(cause) {
           if let status = PodGarbagePlanner.failure(of: garbage, now: Timestamp.now.rfc3339()) {
             _ = try await context.client.patch(
               .pods, namespace: meta.namespace, name: meta.name,

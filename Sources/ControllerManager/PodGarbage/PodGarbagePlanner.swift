@@ -15,6 +15,19 @@ struct PodGarbagePlanner {
     var pod: JSONValue
     /// Its node is no more.
     var isOrphan = false
+
+    /// - Parameter nodeDeletion: The revision that deleted the pod's node, or 0.
+    func cause(nodeDeletion: UInt64) -> WriteCause {
+      let node = CoreV1.Pod(pod).spec.nodeName
+      if isOrphan {
+        let seconds = PodGarbagePlanner.quarantineMilliseconds / 1_000
+        return WriteCause(revision: nodeDeletion, reason: "node \(node) has been gone for \(seconds) s")
+      }
+      guard pod.meta.isBeingDeleted else {
+        return WriteCause(reason: "more than \(PodGarbagePlanner.maximumFinished) pods have finished")
+      }
+      return WriteCause(versionOf: pod, reason: node.isEmpty ? "" : "node \(node) is out of service")
+    }
   }
 
   /// When each node was first missed, in milliseconds of a monotonic clock.

@@ -12,7 +12,7 @@ enum PolicyStatusController {
     let policies = context.informers.informer(policies)
     let definitions = context.informers.informer(ServedDefinition.definitions)
     let queue = WorkQueue<ObjectKey>()
-    policies.addHandler { queue.add($0.key, cause: $0.revision) }
+    policies.addHandler { queue.add($0.key, for: $0) }
     definitions.addHandler { delta in
       // Policies may come before the kinds that they are about, and stay when these change.
       guard let group = (delta.new ?? delta.old)?.at("spec", "group")?.stringValue else { return }

@@ -34,7 +34,7 @@ struct ResourceQuotaController: Sendable {
     definitions = context.informers.informer(ServedDefinition.definitions)
     let queue = queue
     quotas.addHandler { delta in
-      if delta.new != nil { queue.add(delta.key, cause: delta.revision) }
+      if delta.new != nil { queue.add(delta.key, for: delta) }
     }
     // A quota may be older than the definition of what it counts.
     definitions.addHandler { delta in
@@ -86,15 +86,20 @@ struct ResourceQuotaController: Sendable {
       of: quota, objects: objects, deviceClasses: deviceClasses,
       nowSeconds: Timestamp.now.seconds)
     if let status {
+      let cause = WriteContext.cause == 0 ? WriteCause(reason: "periodic recount of usage") : nil
       do {
-        try await context.updateStatusIfPresent(Self.quotas, of: quota, to: status)
+        try await WriteContext.with(cause) {
+          try await context.updateStatusIfPresent(Self.quotas, of: quota, to: status)
+        }
       } catch let status as APIStatus where status.code == 409 {
         // Something was admitted meanwhile.
         return .after(milliseconds: 10)
       }
     }
     let isWatched = resources.allSatisfy { Self.watched.contains($0) }
-    return isWatched ? nil : .after(milliseconds: Self.pollMilliseconds)
+    // A requeue would keep this cause.
+    if !isWatched { queue.add(key, cause: 0, afterMilliseconds: Self.pollMilliseconds) }
+    return nil
   }
 }
 

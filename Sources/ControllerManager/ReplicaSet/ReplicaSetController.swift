@@ -51,7 +51,7 @@ struct ReplicaSetController: Sendable {
       return (isCreation ? "FailedCreate" : "FailedDelete", error.apiMessage)
     }
     if let status = planner.status(active: active, failure: reason) {
-      try await context.updateStatusIfPresent(members.kind.resource, of: replicaSet, to: status)
+      try await members.updateStatus(of: replicaSet, to: status)
     }
     if let failure { throw failure }
     return planner.nextAvailability(active: active).map { .after(milliseconds: $0 + 1) }

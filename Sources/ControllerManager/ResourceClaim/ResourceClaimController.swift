@@ -33,7 +33,7 @@ struct ResourceClaimController: Sendable {
       // For devices that it asks for as resources.
       let extended = delta.object.at("status", "extendedResourceClaimStatus")
       guard !entries.isEmpty || extended != nil else { return }
-      if delta.new != nil { queue.add(.pod(delta.key), cause: delta.revision) }
+      if delta.new != nil { queue.add(.pod(delta.key), for: delta) }
       guard delta.new.map({ CoreV1.Pod($0).isTerminal }) ?? true else { return }
       let made = delta.object.at("status", "resourceClaimStatuses")?.arrayValue ?? []
       for name in (entries + made + (extended.map { [$0] } ?? [])).compactMap({
@@ -44,7 +44,7 @@ struct ResourceClaimController: Sendable {
       }
     }
     claims.addHandler { delta in
-      if delta.new != nil { queue.add(.claim(delta.key), cause: delta.revision) }
+      if delta.new != nil { queue.add(.claim(delta.key), for: delta) }
     }
   }
 

@@ -24,7 +24,15 @@ struct ClusterRoleAggregationController: Sendable {
     roles.addHandler { delta in
       // Any role may be part of any union.
       for role in roles.list() where RoleAggregation.isUnion(role) {
-        queue.add(role.meta.name, cause: delta.revision)
+        let labels = delta.object.meta.labelObject
+        let selectors = role.at("aggregationRule", "clusterRoleSelectors")?.arrayValue ?? []
+        if delta.old == nil && delta.key == role.key
+          || selectors.contains(where: { LabelSelector(object: $0).matches(labels) })
+        {
+          queue.add(role.meta.name, cause: delta.revision)
+        } else {
+          queue.wake(role.meta.name, by: delta.revision)
+        }
       }
     }
   }

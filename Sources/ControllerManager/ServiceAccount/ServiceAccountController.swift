@@ -25,7 +25,13 @@ struct NamespacedObjectKeeper: Sendable {
     objects = context.informers.informer(resource)
     let queue = queue
     namespaces.addHandler { delta in
-      if delta.new != nil { queue.add(delta.key.name, cause: delta.revision) }
+      if delta.new != nil {
+        if delta.old == nil {
+          queue.add(delta.key.name, cause: delta.revision)
+        } else {
+          queue.wake(delta.key.name, by: delta.revision)
+        }
+      }
     }
     objects.addHandler { delta in
       if delta.key.name == name { queue.add(delta.key.namespace, cause: delta.revision) }

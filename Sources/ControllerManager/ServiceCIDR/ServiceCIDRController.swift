@@ -31,7 +31,7 @@ struct ServiceCIDRController: Sendable {
       }
     }
     ranges.addHandler { delta in
-      queue.add(delta.key, cause: delta.revision)
+      queue.add(delta.key, for: delta)
       if delta.old == nil { addLeaving(delta.revision) }
     }
     addresses.addHandler { delta in

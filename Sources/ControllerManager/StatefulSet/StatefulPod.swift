@@ -30,6 +30,14 @@ struct StatefulPod {
     return Int(digits)
   }
 
+  /// Returns a patch that restores the labels by which Services select this pod; nil if it has them.
+  func identityPatch(_ pod: JSONValue) -> JSONValue? {
+    guard let ordinal = ordinal(of: pod), CoreV1.Pod(pod).isActive else { return nil }
+    let labels = [Self.nameLabel: pod.meta.name, Self.indexLabel: String(ordinal)]
+    guard labels.contains(where: { pod.meta.label($0.key) != $0.value }) else { return nil }
+    return ["metadata": ["uid": .string(pod.meta.uid), "labels": JSONValue(strings: labels)]]
+  }
+
   /// - Parameter revision: the ControllerRevision whose template the pod is made of.
   func pod(_ ordinal: Int, revision: JSONValue) -> JSONValue {
     let name = name(ordinal)

@@ -48,9 +48,7 @@ struct StatefulSetController: Sendable {
     }
     let names = StatefulPod(statefulSet: statefulSet)
     let isSettled = members.isSettled(key)
-    let pods = try await members.claim(for: statefulSet) {
-      CoreV1.Pod($0).isActive && names.ordinal(of: $0) != nil
-    }
+    let pods = try await members.claim(for: statefulSet) { names.ordinal(of: $0) != nil }
     guard let history = try await revisions.history(of: statefulSet), let update = history.present
     else {
       return nil
@@ -67,6 +65,7 @@ struct StatefulSetController: Sendable {
         // Before pods are deleted: some claims are to go with them.
         for pod in pods {
           try await carryOut(names.claimSteps(pod) { claims[$0] }, pod.meta.name, names)
+          try await restoreIdentity(of: pod, names)
         }
         for step in planner.steps() {
           if let rest = self.pause(step, statefulSet) {
@@ -82,11 +81,22 @@ struct StatefulSetController: Sendable {
       try await revisions.trim(history, pods: pods, keeping: current.meta.name)
     }
     if let status = planner.status() {
-      try await context.updateStatusIfPresent(.statefulSets, of: statefulSet, to: status)
+      try await members.updateStatus(of: statefulSet, to: status)
     }
     if let failure { throw failure }
     return [planner.nextAvailability(), pause].compactMap { $0 }.min()
       .map { .after(milliseconds: $0 + 1) }
+  }
+
+  private func restoreIdentity(of pod: JSONValue, _ names: StatefulPod) async throws {
+    guard let patch = names.identityPatch(pod) else { return }
+    _ = try await ignoringNotFound {
+      try await WriteContext.with(WriteCause(versionOf: pod)) {
+        try await context.client.patch(
+          .pods, namespace: pod.meta.namespace, name: pod.meta.name, patch: patch, type: .merge,
+          subresource: nil)
+      }
+    }
   }
 
   /// How long a pod that failed stays yet.
@@ -109,7 +119,10 @@ struct StatefulSetController: Sendable {
       // The set hears of it when the claim has gone.
       if names.hasLeavingClaim(ordinal, { claims[$0] }) { return }
       let missing = names.missingClaims(ordinal) { claims[$0] }
-      try await carryOut(missing.map { .create($0) }, names.name(ordinal), names)
+      let cause = await members.causes.causes(of: statefulSet).cause(of: names.name(ordinal))
+      try await WriteContext.with(cause) {
+        try await carryOut(missing.map { .create($0) }, names.name(ordinal), names)
+      }
       let pod = names.pod(ordinal, revision: revision(ordinal))
       try await members.create(1, for: statefulSet) { _ in pod }
     case .delete(let pod, _): try await members.delete([pod], for: statefulSet)

@@ -36,15 +36,13 @@ struct StatefulSetPlanner {
 
   private var wanted: Range<Int> { StatefulPod(statefulSet: statefulSet).wanted }
   private var replicas: Int { wanted.count }
-  private var isOrdered: Bool { statefulSet.at("spec", "podManagementPolicy") != "Parallel" }
-  private var minReadySeconds: Int64 { statefulSet.at("spec", "minReadySeconds")?.intValue ?? 0 }
-  private var isRolling: Bool { statefulSet.at("spec", "updateStrategy", "type") != "OnDelete" }
+  private var spec: AppsV1.StatefulSetSpec { AppsV1.StatefulSet(statefulSet).spec }
+  private var isOrdered: Bool { spec.podManagementPolicy != "Parallel" }
+  private var minReadySeconds: Int64 { spec.minReadySeconds ?? 0 }
+  private var isRolling: Bool { spec.updateStrategy.type != "OnDelete" }
   /// The first number that an update reaches.
   private var partition: Int {
-    wanted.lowerBound
-      + Int(
-        count: statefulSet.at("spec", "updateStrategy", "rollingUpdate", "partition")?.intValue
-          ?? 0)
+    wanted.lowerBound + Int(count: spec.updateStrategy.rollingUpdate.partition ?? 0)
   }
 
   private func serves(_ pod: JSONValue) -> Bool {
@@ -61,6 +59,24 @@ struct StatefulSetPlanner {
     isRolling && ordinal < partition ? current : update
   }
 
+  /// Whether a pod is unready because of a template that its replacement would not have.
+  ///
+  /// A pod of the current revision that was ready and now only fails its readiness probe does not
+  /// count: the update waits for it, as in Kubernetes.
+  private func isStuck(_ object: JSONValue, _ ordinal: Int) -> Bool {
+    let pod = CoreV1.Pod(object)
+    guard isRolling, pod.isActive, !pod.isReady,
+      ![update, revision(of: ordinal)].contains(revision(object))
+    else { return false }
+    if revision(object) != current || pod.status.phase != "Running" { return true }
+    let containers = pod.status.initContainerStatuses + pod.status.containerStatuses
+    if containers.contains(where: { $0.state.waiting.isPresent }) { return true }
+    // A pod that has never been ready has had its condition since it started.
+    guard let start = pod.status.startTime, let since = pod.condition("Ready")?.lastTransitionTime
+    else { return false }
+    return since <= start
+  }
+
   func steps() -> [Step] {
     if statefulSet.meta.isBeingDeleted { return [] }
     var steps: [Step] = []
@@ -74,7 +90,7 @@ struct StatefulSetPlanner {
         if !pod.meta.isBeingDeleted { steps.append(.delete(pod, isScaledAway: false)) }
         if isOrdered { return steps }
       } else if isOrdered, !serves(pod) {
-        return steps
+        return isStuck(pod, ordinal) ? [.delete(pod, isScaledAway: false)] : []
       }
     }
     let surplus = pods.filter { !wanted.contains($0.key) }.sorted { $0.key > $1.key }
@@ -84,7 +100,8 @@ struct StatefulSetPlanner {
         if isOrdered { return steps }
         continue
       }
-      if isOrdered, !serves(pod), ordinal != firstIdle { return steps }
+      let isHopeless = CoreV1.Pod(pod).isTerminal || isStuck(pod, ordinal)
+      if isOrdered, !serves(pod), ordinal != firstIdle, !isHopeless { return steps }
       steps.append(.delete(pod, isScaledAway: true))
       if isOrdered { return steps }
     }
@@ -93,15 +110,20 @@ struct StatefulSetPlanner {
 
   /// The next old pod to replace, from the last to the partition, once those after it serve. One at a
   /// time: `maxUnavailable` is behind a feature gate that upstream's default leaves off.
+  ///
+  /// A pod that serves is deleted only while all others do. Only a parallel set gets here otherwise;
+  /// it replaces its unavailable old pods first.
   private func outdated() -> [Step] {
-    for ordinal in wanted.reversed() where ordinal >= partition {
-      guard let pod = pods[ordinal] else { return [] }
-      if revision(pod) != update, !pod.meta.isBeingDeleted {
-        return [.delete(pod, isScaledAway: false)]
+    var serving: JSONValue?
+    for ordinal in wanted.reversed() {
+      guard let pod = pods[ordinal], !pod.meta.isBeingDeleted else { return [] }
+      let isOutdated = ordinal >= partition && revision(pod) != update
+      guard serves(pod) else {
+        return isOutdated || isStuck(pod, ordinal) ? [.delete(pod, isScaledAway: false)] : []
       }
-      if !serves(pod) { return [] }
+      if isOutdated, serving == nil { serving = pod }
     }
-    return []
+    return serving.map { [.delete($0, isScaledAway: false)] } ?? []
   }
 
   // MARK: Status

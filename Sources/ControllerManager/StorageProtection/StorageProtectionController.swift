@@ -5,7 +5,17 @@ import KubernetesCore
 /// Lets go of claims, volumes and classes of volume attributes that are to be deleted once nobody
 /// uses them.
 struct StorageProtectionController: Sendable {
-  enum Kind: Sendable, Hashable { case claim, volume, attributesClass }
+  enum Kind: Sendable, Hashable {
+    case claim, volume, attributesClass
+
+    var finalizer: String {
+      switch self {
+      case .claim: "kubernetes.io/pvc-protection"
+      case .volume: "kubernetes.io/pv-protection"
+      case .attributesClass: "kubernetes.io/vac-protection"
+      }
+    }
+  }
 
   struct Item: Sendable, Hashable {
     var kind: Kind
@@ -32,12 +42,14 @@ struct StorageProtectionController: Sendable {
       (Kind.claim, Self.claims), (.volume, Self.volumes), (.attributesClass, Self.classes),
     ] {
       context.informers.informer(resource).addHandler { delta in
-        guard let new = delta.new, new.meta.isBeingDeleted else { return }
+        guard let new = delta.new?.meta,
+          new.isBeingDeleted == new.finalizers.contains(kind.finalizer)
+        else { return }
         queue.add(Item(kind: kind, key: delta.key), cause: delta.revision)
       }
     }
     context.informers.informer(.pods).addHandler { delta in
-      guard let old = delta.old, delta.new.map(StorageProtection.isFinished) ?? true else { return }
+      guard let old = delta.old, delta.new.map(StorageProtection.isShutDown) ?? true else { return }
       for name in StorageProtection.claims(of: old) {
         let key = ObjectKey(namespace: delta.key.namespace, name: name)
         queue.add(Item(kind: .claim, key: key), cause: delta.revision)
@@ -46,24 +58,28 @@ struct StorageProtectionController: Sendable {
   }
 
   @Sendable private func reconcile(_ item: Item) async throws -> Requeue? {
-    let (resource, finalizer) =
+    let finalizer = item.kind.finalizer
+    let resource =
       switch item.kind {
-      case .claim: (Self.claims, "kubernetes.io/pvc-protection")
-      case .volume: (Self.volumes, "kubernetes.io/pv-protection")
-      case .attributesClass: (Self.classes, "kubernetes.io/vac-protection")
+      case .claim: Self.claims
+      case .volume: Self.volumes
+      case .attributesClass: Self.classes
       }
     let namespace = item.kind == .claim ? item.key.namespace : nil
     let found = try await ignoringNotFound {
       try await context.client.get(resource, namespace: namespace, name: item.key.name)
     }
-    guard var object = found, object.meta.isBeingDeleted,
-      object.meta.finalizers.contains(finalizer)
+    guard var object = found,
+      object.meta.isBeingDeleted == object.meta.finalizers.contains(finalizer)
     else { return nil }
-    // Only the latest state tells that nobody uses it.
-    if try await isUsed(object, item) {
+    var others = object.meta.finalizers.filter { $0 != finalizer }
+    if !object.meta.isBeingDeleted {
+      // Admission adds the finalizer, but `kubectl replace` drops it.
+      others.append(finalizer)
+    } else if try await isUsed(object, item) {
+      // Only the latest state tells that nobody uses it.
       return item.kind == .attributesClass ? .after(milliseconds: 5_000) : nil
     }
-    let others = object.meta.finalizers.filter { $0 != finalizer }
     object.set(.array(others.map { .string($0) }), at: "metadata", "finalizers")
     let released = object
     do {
@@ -82,7 +98,7 @@ struct StorageProtectionController: Sendable {
     case .claim:
       let pods = try await context.client.list(
         .pods, namespace: item.key.namespace, options: ListOptions())
-      return pods.items.contains { StorageProtection.uses($0, claim: item.key.name) }
+      return pods.items.contains { StorageProtection.uses(CoreV1.Pod($0), claim: object) }
     case .volume: return object.at("status", "phase")?.stringValue == "Bound"
     case .attributesClass:
       for resource in [Self.claims, Self.volumes] {
@@ -111,10 +127,24 @@ enum StorageProtection {
     }
   }
 
-  /// A pod that no node has yet will not be started with a claim that goes.
-  static func uses(_ pod: JSONValue, claim: String) -> Bool {
-    !(pod.at("spec", "nodeName")?.stringValue ?? "").isEmpty && !isFinished(pod)
-      && claims(of: pod).contains(claim)
+  /// Whether the kubelet has stopped the pod for good, or the pod was force-deleted.
+  static func isShutDown(_ pod: JSONValue) -> Bool {
+    pod.meta.isBeingDeleted && pod.meta.deletionGracePeriodSeconds == 0
+  }
+
+  /// Whether a pod keeps a claim from being deleted.
+  ///
+  /// An unbound pod does not, because no node starts it with a terminating claim. A finished pod does,
+  /// because its volume may still be mounted. An ephemeral volume's claim is released once its pod
+  /// is shut down, because a foreground deletion of the pod waits for the claim.
+  static func uses(_ pod: CoreV1.Pod, claim: JSONValue) -> Bool {
+    let name = claim.meta.name
+    return !pod.spec.nodeName.isEmpty
+      && pod.spec.volumes.contains { volume in
+        volume.persistentVolumeClaim.claimName == name
+          || volume.ephemeral.isPresent && "\(pod.metadata.name)-\(volume.name)" == name
+            && claim.isControlled(by: pod.json) && !isShutDown(pod.json)
+      }
   }
 
   static func names(_ object: JSONValue, class name: String) -> Bool {

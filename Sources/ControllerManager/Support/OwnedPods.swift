@@ -10,10 +10,12 @@ struct OwnedPods: Sendable {
   let owners: Informer
   let pods: Informer
   let queue = WorkQueue<ObjectKey>()
+  let causes: CauseTracker
   private let context: ControllerContext
   private let pending = NIOLockedValueBox(PendingPods())
 
-  init(_ kind: PodOwnerKind, _ context: ControllerContext) {
+  /// - Parameter others: Further informers whose handlers update `causes`.
+  init(_ kind: PodOwnerKind, _ context: ControllerContext, others: [Informer] = []) {
     self.kind = kind
     self.context = context
     owners = context.informers.informer(kind.resource)
@@ -21,23 +23,29 @@ struct OwnedPods: Sendable {
     pods.addIndex(SharedIndex.owner, StandardIndex.ownerUID)
     pods.addIndex(SharedIndex.orphans, SharedIndex.withoutController)
     owners.addIndex(SharedIndex.namespace, StandardIndex.namespace)
-    let (queue, pending, owners) = (queue, pending, owners)
+    causes = CauseTracker(owners: owners, dependents: [pods] + others)
+    let (queue, pending, owners, causes) = (queue, pending, owners, causes)
+    let changes = NIOLockedValueBox(PodChanges())
     owners.addHandler { delta in
       if delta.new == nil { pending.withLockedValue { $0.forget(delta.key) } }
-      queue.add(delta.key, cause: delta.revision)
+      queue.add(delta.key, for: delta)
     }
     pods.addHandler { delta in
-      Self.podChanged(delta, kind, queue: queue, pending: pending, owners: owners)
+      let (oldOwner, newOwner) = (kind.owner(of: delta.old), kind.owner(of: delta.new))
+      if oldOwner != nil || newOwner != nil {
+        changes.withLockedValue { causes.record(delta, from: oldOwner, to: newOwner, kind, &$0) }
+      }
+      Self.podChanged(
+        delta, from: oldOwner, to: newOwner, kind, queue: queue, pending: pending, owners: owners)
     }
   }
 
   private static func podChanged(
-    _ delta: InformerDelta, _ kind: PodOwnerKind, queue: WorkQueue<ObjectKey>,
-    pending: NIOLockedValueBox<PendingPods>, owners: Informer
+    _ delta: InformerDelta, from oldOwner: ObjectKey?, to newOwner: ObjectKey?,
+    _ kind: PodOwnerKind, queue: WorkQueue<ObjectKey>, pending: NIOLockedValueBox<PendingPods>,
+    owners: Informer
   ) {
     let object = delta.object
-    let newOwner = kind.owner(of: delta.new)
-    let oldOwner = kind.owner(of: delta.old)
     if let key = newOwner ?? oldOwner {
       pending.withLockedValue { pending in
         if delta.new != nil, delta.old == nil { pending.created(delta.key.name, for: key) }
@@ -47,14 +55,14 @@ struct OwnedPods: Sendable {
         }
       }
     }
-    if let newOwner { queue.add(newOwner, cause: delta.revision) }
-    if let oldOwner, oldOwner != newOwner { queue.add(oldOwner, cause: delta.revision) }
+    if let newOwner { queue.wake(newOwner, by: delta.revision) }
+    if let oldOwner, oldOwner != newOwner { queue.wake(oldOwner, by: delta.revision) }
     guard let pod = delta.new, pod.meta.controller == nil, !pod.meta.isBeingDeleted else { return }
     // An orphan: whoever selects it may adopt it.
     let labels = pod.meta.labelObject
     for owner in owners.list(index: SharedIndex.namespace, value: delta.key.namespace)
     where kind.selector(of: owner).matches(labels) {
-      queue.add(owner.key, cause: delta.revision)
+      queue.wake(owner.key, by: delta.revision)
     }
   }
 
@@ -98,7 +106,9 @@ struct OwnedPods: Sendable {
     for pod in claims.adopt {
       var metadata: JSONValue = ["ownerReferences": [kind.reference(to: owner).json]]
       if let finalizer = kind.finalizer { metadata["finalizers"] = [.string(finalizer)] }
-      try await patch(pod, metadata)
+      var cause = await causes.causes(of: owner).spec
+      cause.revision = max(cause.revision, WriteCause(versionOf: pod).revision)
+      try await WriteContext.with(cause) { try await patch(pod, metadata) }
     }
     for pod in claims.release {
       var metadata: JSONValue = [
@@ -107,7 +117,7 @@ struct OwnedPods: Sendable {
       if let finalizer = kind.finalizer {
         metadata["$deleteFromPrimitiveList/finalizers"] = [.string(finalizer)]
       }
-      try await patch(pod, metadata)
+      try await WriteContext.with(WriteCause(versionOf: pod)) { try await patch(pod, metadata) }
     }
   }
 
@@ -122,7 +132,8 @@ struct OwnedPods: Sendable {
       let pod = kept[position]
       var metadata: JSONValue = ["$deleteFromPrimitiveList/finalizers": [.string(finalizer)]]
       if ifUnchanged { metadata["resourceVersion"] = .string(pod.meta.resourceVersion) }
-      try await patch(pod, metadata)
+      let cause = CoreV1.Pod(pod).isActive ? nil : WriteCause(versionOf: pod)
+      try await WriteContext.with(cause) { try await patch(pod, metadata) }
     }
   }
 
@@ -152,57 +163,92 @@ struct OwnedPods: Sendable {
   private func make(
     _ count: Int, for owner: JSONValue, _ pod: @escaping @Sendable (Int) -> JSONValue
   ) async throws {
+    guard count > 0 else { return }
     let key = owner.key
-    let reference = kind.eventReference(to: owner)
+    let known = await causes.causes(of: owner)
+    let vacancies = kind.hasInterchangeablePods ? known.newestSlots(count) : []
     try await inGrowingBatches(count) { position in
-      guard let known = owners[key], known.meta.uid == owner.meta.uid, !known.meta.isBeingDeleted
+      guard let present = owners[key], present.meta.uid == owner.meta.uid,
+        !present.meta.isBeingDeleted
       else { return }
       let pod = pod(position)
-      let name = pod.meta.name
-      pending.withLockedValue {
-        $0.willCreate(name, for: key, now: MonotonicClock.nowNanoseconds)
-      }
-      do {
-        _ = try await context.client.create(.pods, namespace: key.namespace, object: pod)
+      let slot = kind.hasInterchangeablePods ? vacancies.dropFirst(position).first : kind.slot(of: pod)
+      let cause = known.cause(of: slot)
+      try await WriteContext.with(cause) { try await create(pod, for: owner) }
+      if let slot { causes.update(key) { $0.filled(slot, for: cause) } }
+    }
+  }
+
+  private func create(_ pod: JSONValue, for owner: JSONValue) async throws {
+    let (key, name) = (owner.key, pod.meta.name)
+    let reference = kind.eventReference(to: owner)
+    pending.withLockedValue {
+      $0.willCreate(name, for: key, now: MonotonicClock.nowNanoseconds)
+    }
+    do {
+      _ = try await context.client.create(.pods, namespace: key.namespace, object: pod)
+      context.recorder.record(
+        about: reference, reason: "SuccessfulCreate",
+        message: kind.message(.create, name, of: owner))
+    } catch {
+      pending.withLockedValue { $0.created(name, for: key) }
+      if (error as? APIStatus)?.saysNamespaceIsTerminating != true {
         context.recorder.record(
-          about: reference, reason: "SuccessfulCreate",
-          message: kind.message(.create, name, of: owner))
-      } catch {
-        pending.withLockedValue { $0.created(name, for: key) }
-        if (error as? APIStatus)?.saysNamespaceIsTerminating != true {
-          context.recorder.record(
-            about: reference, .warning, reason: "FailedCreate",
-            message: kind.message(.create, name, of: owner, error: error.apiMessage))
-        }
-        throw error
+          about: reference, .warning, reason: "FailedCreate",
+          message: kind.message(.create, name, of: owner, error: error.apiMessage))
+      }
+      throw error
+    }
+  }
+
+  /// - Parameter cause: The cause of the deletions; by default that of each pod's slot.
+  func delete(_ pods: [JSONValue], for owner: JSONValue, cause: WriteCause? = nil) async throws {
+    guard !pods.isEmpty else { return }
+    let known = await causes.causes(of: owner)
+    try await inGrowingBatches(pods.count) { position in
+      let pod = pods[position]
+      try await WriteContext.with(cause ?? known.cause(of: kind.slot(of: pod))) {
+        try await delete(pod: pod, for: owner)
       }
     }
   }
 
-  func delete(_ pods: [JSONValue], for owner: JSONValue) async throws {
-    let key = owner.key
+  private func delete(pod: JSONValue, for owner: JSONValue) async throws {
+    let (key, uid) = (owner.key, pod.meta.uid)
     let reference = kind.eventReference(to: owner)
-    try await inGrowingBatches(pods.count) { position in
-      let pod = pods[position]
-      let uid = pod.meta.uid
-      pending.withLockedValue {
-        $0.willDelete(uid: uid, for: key, now: MonotonicClock.nowNanoseconds)
-      }
-      do {
-        try await context.client.delete(
-          .pods, namespace: key.namespace, name: pod.meta.name,
-          options: DeleteOptions(preconditionUID: uid))
-        context.recorder.record(
-          about: reference, reason: "SuccessfulDelete",
-          message: kind.message(.delete, pod.meta.name, of: owner))
-      } catch {
-        pending.withLockedValue { $0.deleted(uid: uid, for: key) }
-        if (error as? APIStatus)?.code == 404 { return }
-        context.recorder.record(
-          about: reference, .warning, reason: "FailedDelete",
-          message: kind.message(.delete, pod.meta.name, of: owner, error: error.apiMessage))
-        throw error
-      }
+    pending.withLockedValue {
+      $0.willDelete(uid: uid, for: key, now: MonotonicClock.nowNanoseconds)
+    }
+    do {
+      try await context.client.delete(
+        .pods, namespace: key.namespace, name: pod.meta.name,
+        options: DeleteOptions(preconditionUID: uid))
+      context.recorder.record(
+        about: reference, reason: "SuccessfulDelete",
+        message: kind.message(.delete, pod.meta.name, of: owner))
+    } catch {
+      pending.withLockedValue { $0.deleted(uid: uid, for: key) }
+      if (error as? APIStatus)?.code == 404 { return }
+      context.recorder.record(
+        about: reference, .warning, reason: "FailedDelete",
+        message: kind.message(.delete, pod.meta.name, of: owner, error: error.apiMessage))
+      throw error
+    }
+  }
+
+  // MARK: Status
+
+  /// Writes an owner's status, unless the owner is gone.
+  func updateStatus(of owner: JSONValue, to status: JSONValue) async throws {
+    var cause = await causes.cause(ofStatus: status, of: owner)
+    let field = kind == .daemonSet ? "numberAvailable" : "availableReplicas"
+    if let seconds = owner.at("spec", "minReadySeconds")?.intValue, seconds > 0,
+      status[field]?.intValue ?? 0 > owner.at("status", field)?.intValue ?? 0
+    {
+      cause.reason = "a pod has been ready for minReadySeconds (\(seconds) s)"
+    }
+    try await WriteContext.with(cause) {
+      try await context.updateStatusIfPresent(kind.resource, of: owner, to: status)
     }
   }
 }

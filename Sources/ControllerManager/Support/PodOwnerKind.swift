@@ -33,6 +33,14 @@ struct PodOwnerKind: Sendable, Equatable {
     return ObjectKey(namespace: object.meta.namespace, name: controller.name)
   }
 
+  /// Whether any new pod can replace any lost one.
+  var hasInterchangeablePods: Bool { name != "DaemonSet" && name != "StatefulSet" }
+
+  /// Returns a pod's slot in `WorkloadCauses`.
+  func slot(of pod: JSONValue) -> String {
+    name == "DaemonSet" ? DaemonPlacement.node(of: pod) ?? "" : pod.meta.name
+  }
+
   func reference(to owner: JSONValue) -> OwnerReference {
     OwnerReference(controlledBy: owner, apiVersion: resource.apiVersion, kind: name)
   }

@@ -48,11 +48,13 @@ struct PodInstances: Sendable {
     return observed.sandboxes.filter { $0.id != sandbox && !needed.contains($0.id) }
   }
 
-  /// The last instance and the one before it are kept, for `lastState` and `logs --previous`.
+  /// The last instance and the one before it are kept, for `lastState` and `logs --previous`. So is
+  /// the first instance after a restart of all containers, which separates the runs.
   var outdated: [ObservedPod.Container] {
-    pod.allContainers.flatMap { container in
+    let firsts = observed.restartsOfAll(pod).map(\.first)
+    return pod.allContainers.flatMap { container in
       observed.instances(of: container.name).filter { $0.sandboxID == sandbox }
-        .dropFirst(2).filter { $0.state == .exited }
+        .dropFirst(2).filter { $0.state == .exited && !firsts.contains($0.id) }
     }
   }
 }

@@ -174,6 +174,9 @@ struct PodWorker: Sendable {
           || current.runsAgain(previous, container)
       {
         restart(container, after: previous, current, run.now, &plan)
+      } else if let previous, previous.state == .created {
+        plan.steps.append(.removeContainer(id: previous.id))
+        plan.steps.append(.start(container: name, attempt: previous.attempt))
       } else if previous == nil {
         plan.steps.append(.start(container: name, attempt: current.nextAttempt(name)))
       }

@@ -39,20 +39,33 @@ extension PodSpecification {
 }
 
 extension ObservedPod {
-  /// When an exit last asked for all containers to begin anew: what is older has had its day.
-  func lastRestartOfAll(_ pod: PodSpecification) -> Timestamp? {
+  /// The creation time up to which instances belong to an earlier run of the pod; nil if no exit has
+  /// restarted all containers.
+  func lastRestartOfAll(_ pod: PodSpecification) -> Timestamp? { restartsOfAll(pod).last?.end }
+
+  /// Returns each restart of all containers: the end of the run before it, and the ID of the first
+  /// instance of the next run, once that exists.
+  ///
+  /// A run lasts until the next begins, not only until the exit. Containers that were started just
+  /// after the exit would otherwise keep running, and the init containers would be skipped.
+  func restartsOfAll(_ pod: PodSpecification) -> [(end: Timestamp, first: String?)] {
     let ends = containers.filter { $0.state == .exited }
       .sorted { $0.endedAt < $1.endedAt }
-    var last: Timestamp?
+    var restarts: [(end: Timestamp, first: String?)] = []
     for end in ends {
       // What ended because all began anew asks for nothing itself.
-      if let last, end.createdAt <= last { continue }
+      if let last = restarts.last, end.createdAt <= last.end { continue }
       guard let container = pod.container(named: end.name),
         pod.consequence(of: end.exitCode, in: container) == .restartAll
       else { continue }
-      last = end.endedAt
+      let firstName = pod.initContainers.first?.name
+      let first = containers.filter { next in
+        next.createdAt > end.endedAt && (firstName.map { $0 == next.name } ?? (next.attempt > 0))
+      }.min { $0.createdAt < $1.createdAt }
+      let time = first.map { $0.createdAt.microseconds - 1 } ?? .max
+      restarts.append((Timestamp(microseconds: time), first?.id))
     }
-    return last
+    return restarts
   }
 
   /// Whether a container will run again after its end.
