@@ -36,6 +36,7 @@ public struct RevertReader: Sendable {
       guard write.previous?.object?.meta.isBeingDeleted != true else { continue }
       var subject = Self.subject(reference, target: write.previous, current: current)
       subject.scope = .write(written)
+      subject.isWrittenBySystem = write.event.provenance.user.hasPrefix("system:")
       subject.withheldReason = subject.withheldReason ?? Self.withheldReason(of: write.event)
       input.subjects.append(subject)
 

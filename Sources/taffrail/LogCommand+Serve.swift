@@ -46,6 +46,8 @@ extension LogCommand {
       logger.logLevel = .error
       // Installed first, so that an early signal also removes the credentials.
       let stop = Task { await Signals.waitForStop() }
+      // So does closing the terminal, unless nohup has set the signal to be ignored.
+      if let ignored = signal(SIGHUP, { _ in kill(getpid(), SIGTERM) }) { signal(SIGHUP, ignored) }
       let server = try await PastServer.start(
         state, namespace: namespace ?? contextNamespace,
         redactionAdvice: showSecrets

@@ -88,6 +88,15 @@ struct RevertPlannerTests {
       subject("pods/p", was: owned, wrote: .some(nil), now: nil),
       gives: "pods/shop/p: ReplicaSet r controls it"),
     Case(
+      "a person's edit of a controller's pod",
+      subject("pods/p", was: owned, wrote: "\(owned),\(a1)", now: "\(owned),\(a1)"),
+      gives: "update pods/shop/p|data"),
+    Case(
+      "a controller's edit of its pod",
+      subject("pods/p", was: owned, wrote: "\(owned),\(a1)", now: "\(owned),\(a1)"),
+      gives: "pods/shop/p: ReplicaSet r controls it"
+    ) { $0.subjects[0].isWrittenBySystem = true },
+    Case(
       "Secret values stay out of the plan", subject("secrets/s", was: a1, wrote: a2, now: a2),
       gives: "update secrets/shop/s|data.a$"),
   ]

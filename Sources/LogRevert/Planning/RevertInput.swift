@@ -19,6 +19,8 @@ struct RevertSubject: Sendable {
   var current: JSONValue?
   /// Why one of the versions lacks its Secret values. Such a subject is never written.
   var withheldReason: String?
+  /// Whether a service account or a component made the write of `scope`, rather than a person.
+  var isWrittenBySystem: Bool = false
 
   func content(_ object: JSONValue) -> JSONValue {
     Manifest.content(of: object, resource: reference.resource)

@@ -130,10 +130,11 @@ struct RevertPlanner {
   private mutating func noteTakenAddresses(_ subject: RevertSubject, _ target: JSONValue) {
     let wanted = ServiceAddresses.held(by: target)
     for other in input.services where other.meta.uid != target.meta.uid {
-      let isDeleted = input.subjects.contains {
-        $0.target == nil && $0.current?.meta.uid == other.meta.uid
-      }
-      for address in ServiceAddresses.held(by: other) where wanted.contains(address) && !isDeleted {
+      for address in ServiceAddresses.held(by: other) where wanted.contains(address) {
+        let isDeletedFirst = input.subjects.contains {
+          $0.target == nil && $0.current?.meta.uid == other.meta.uid
+        }
+        if isDeletedFirst, !isNamespaceReplaced { continue }
         note(
           subject,
           "\(address) now belongs to services/\(other.meta.namespace)/\(other.meta.name); "
@@ -153,6 +154,7 @@ struct RevertPlanner {
     guard fields(written) != fields(target) else {
       return note(subject, "the write changed only its status or fields of the control plane")
     }
+    if subject.isWrittenBySystem, leaveToController(subject) { return }
     guard let current = subject.current else {
       return conflict(subject, "it was deleted later; revert the deletion first")
     }
