@@ -148,8 +148,9 @@ public struct LogBench: Sendable {
       try Task.checkCancellation()
       do {
         if case .committed(let revision) = try await replica.commit(transaction) { return revision }
-      } catch StoreError.unavailable {
-        // The projection has fallen behind.
+      } catch {
+        // The store is unavailable while the projection catches up.
+        guard case .unavailable = error else { throw error }
         try await Task.sleep(for: .milliseconds(20))
       }
     }
