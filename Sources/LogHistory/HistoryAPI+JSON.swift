@@ -28,12 +28,16 @@ extension JSONValue {
   }
 
   fileprivate static func unsigned(_ value: UInt64) -> JSONValue { .int(Int64(clamping: value)) }
-  fileprivate static func time(_ value: UInt64?) -> JSONValue? { value.map { .string(rfc3339($0)) } }
+  fileprivate static func time(_ value: UInt64?) -> JSONValue? {
+    value.map { .string(rfc3339($0)) }
+  }
   fileprivate static func nonEmpty(_ text: String?) -> JSONValue? {
     text.flatMap { $0.isEmpty ? nil : .string($0) }
   }
 
-  fileprivate func unsigned(_ name: String) -> UInt64 { UInt64(clamping: self[name]?.intValue ?? 0) }
+  fileprivate func unsigned(_ name: String) -> UInt64 {
+    UInt64(clamping: self[name]?.intValue ?? 0)
+  }
   fileprivate func string(_ name: String) -> String { self[name]?.stringValue ?? "" }
   fileprivate func time(_ name: String) -> UInt64? { milliseconds(ofRFC3339: string(name)) }
   fileprivate func list(_ name: String) -> [JSONValue] { self[name]?.arrayValue ?? [] }
@@ -87,6 +91,7 @@ extension Change {
         "metadata": .present([
           "name": .string(String(event.revision)), "namespace": members["namespace"],
           "resourceVersion": .string(String(event.revision)),
+          "creationTimestamp": members["time"],
         ])
       ])
     for (name, value) in members.objectValue ?? [:] { result[name] = value }

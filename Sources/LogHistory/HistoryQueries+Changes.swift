@@ -64,7 +64,7 @@ extension HistoryQueries {
       return range.contains(next) ? next : nil
     }
     var chunk: [LoggedEvent] = []
-    var chunkSize = firstChunk
+    var (chunkSize, chunkBytes) = (firstChunk, 0)
     var examined: Revision = 0
     while true {
       try Task.checkCancellation()
@@ -72,12 +72,14 @@ extension HistoryQueries {
       for (index, event) in headers.enumerated() {
         if access.permits(event.key, at: event.revision), query.filter.matches(event) {
           chunk.append(event)
+          chunkBytes += event.storedBytes
         }
         let endsTransaction =
           index + 1 == headers.count || headers[index + 1].revision != event.revision
-        guard endsTransaction, chunk.count >= chunkSize else { continue }
+        guard endsTransaction, chunk.count >= chunkSize || chunkBytes >= limits.pageBytes / 4
+        else { continue }
         chunkSize = try await visit(chunk)
-        chunk = []
+        (chunk, chunkBytes) = ([], 0)
         if chunkSize <= 0 { return next(after: event.revision) }
       }
       examined += Revision(headers.count)

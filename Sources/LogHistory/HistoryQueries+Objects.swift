@@ -27,10 +27,10 @@ extension HistoryQueries {
         for case let event? in try await session.events(of: chunk) {
           bytes += event.storedBytes
           if let object = Self.selected(presented(event), by: query) { page.objects.append(object) }
-        }
-        guard page.objects.count < limit, bytes < limits.pageBytes else {
-          page.next = chunk.last?.key
-          return page
+          guard page.objects.count < limit, bytes < limits.pageBytes else {
+            page.next = event.key
+            return page
+          }
         }
       }
       guard batch.count == Self.keyBatch, let last = batch.last else { return page }

@@ -53,6 +53,8 @@ public struct LogFilter: Sendable {
     }
     for path in [
       ["spec", "renewTime"], ["metadata", "resourceVersion"], ["metadata", "managedFields"],
+      // A fenced leader repeats the renew time here.
+      ["metadata", "annotations", "taffrail.dev/fenced-renewal"],
     ] {
       new.set(nil, path: path[...])
       old.set(nil, path: path[...])

@@ -11,6 +11,8 @@ public final class DirectoryHistory: RefreshableHistoryStore {
   /// Findings from opening, such as an incomplete last write.
   public let notes: [String]
 
+  private static let queue: BlockingQueue = BlockingQueue(label: "taffrail.history.open")
+
   /// Whether a running server keeps the projection current, so that the log needs no replay.
   private let isLive: Bool
   private let current: Mutex<ProjectionSession>
@@ -32,23 +34,27 @@ public final class DirectoryHistory: RefreshableHistoryStore {
     current = Mutex(session)
   }
 
+  /// Opens the readable directory with the newest revision, off the cooperative pool.
+  public static func open(furthestOf directories: [String]) async throws -> DirectoryHistory {
+    try await queue.run { try furthest(of: directories) }
+  }
+
   /// Opens the directory of a running server, once its projection holds `revision`.
   public static func live(directory: String, revision: Revision, timeout: Duration) async throws
     -> DirectoryHistory
   {
     let deadline = ContinuousClock.now + timeout
-    while let session = try? liveSession(directory) {
+    while let session = try? await queue.run({ try liveSession(directory) }) {
       if session.newestRevision >= revision {
         return DirectoryHistory(session, directory: directory, notes: [], isLive: true)
       }
       guard ContinuousClock.now < deadline else { break }
       try await Task.sleep(for: .milliseconds(20))
     }
-    return try DirectoryHistory(directory: directory)
+    return try await open(furthestOf: [directory])
   }
 
-  /// Opens the readable directory with the newest revision.
-  public static func furthest(of directories: [String]) throws -> DirectoryHistory {
+  private static func furthest(of directories: [String]) throws -> DirectoryHistory {
     var best: DirectoryHistory?
     var failure: (any Error)?
     for directory in directories {
@@ -70,8 +76,7 @@ public final class DirectoryHistory: RefreshableHistoryStore {
   public func openHistory() -> any HistorySession { session }
 
   public func refresh() async throws {
-    let session = try await BlockingQueue(label: "taffrail.history.open").run {
-      [directory, isLive] in
+    let session = try await Self.queue.run { [directory, isLive] in
       if isLive { return try Self.liveSession(directory) }
       let history = try Self.replay(directory)
       return ProjectionSession(reader: history.reader, directory: directory, replayed: history)

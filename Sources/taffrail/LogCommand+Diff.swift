@@ -1,4 +1,5 @@
 import ArgumentParser
+import Keyspace
 import LogTools
 
 extension LogCommand {
@@ -40,16 +41,25 @@ extension LogCommand {
         showsSecrets: redaction.showSecrets, namespace: filters.namedNamespace(resources))
       let source = opened.source
       let filter = try await filters.filter(resources, in: opened)
-      let start = try await Position.resolve(from, in: source)
-      var end = start.retained.upperBound
-      if let to { end = try await Position.resolve(to, in: source).revision }
-      guard start.revision <= end else {
-        throw ValidationError("FROM (revision \(start.revision)) is after TO (\(end)); swap them")
+      let retained = try await source.moment(.latest).retained
+      var (start, end): (Revision, Revision) = (0, retained.upperBound)
+      do {
+        start = try await Position.resolve(from, in: source).revision
+      } catch let error as LogToolError where error.kind == .compacted && retained.lowerBound == 1 {
+        LogOutput.note("FROM is before the first event; comparing with an empty cluster.")
+      }
+      if let to {
+        end = try await Position.resolve(to, in: source).revision
+      } else {
+        end = max(start, end)
+      }
+      guard start <= end else {
+        throw LogOutput.usageError("FROM (revision \(start)) is after TO (\(end)); swap them")
       }
       var diff = RangeDiff()
       var isRedacted = false
       try await source.forEachPage(
-        ChangeQuery(filter, after: start.revision, through: end, includesValues: true)
+        ChangeQuery(filter, after: start, through: end, includesValues: true)
       ) { changes in
         for change in changes { diff.add(change) }
         isRedacted = isRedacted || changes.contains { $0.event.isRedacted }
@@ -64,7 +74,7 @@ extension LogCommand {
         }
       }
       if objects.isEmpty {
-        LogOutput.note("No differences between revisions \(start.revision) and \(end).")
+        LogOutput.note("No differences between revisions \(start) and \(end).")
       }
       redaction.report(isRedacted: isRedacted)
     }

@@ -50,7 +50,7 @@ struct LogFilterOptions: ParsableArguments {
   /// - Parameter arguments: `TYPE[,TYPE]`, `TYPE NAME` or `TYPE/NAME`, as for `kubectl get`.
   func filter(_ arguments: [String], in log: OpenedLog) async throws -> LogFilter {
     guard arguments.isEmpty || object == nil && kind == nil else {
-      throw ValidationError("name resources either as arguments or with --object and --kind")
+      throw LogOutput.usageError("name resources either as arguments or with --object and --kind")
     }
     return try await LogOutput.checkingNames {
       let names = ResourceNames(source: log.source)

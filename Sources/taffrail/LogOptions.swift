@@ -36,7 +36,7 @@ struct LogOptions: ParsableArguments {
   ///   the context's namespace.
   func open(showsSecrets: Bool = false, namespace: String? = nil) async throws -> OpenedLog {
     if let data {
-      let history = try DirectoryHistory(directory: data)
+      let history = try await DirectoryHistory.open(furthestOf: [data])
       return OpenedLog(source: history.source(showsSecrets: showsSecrets), directory: history)
     }
     let kubeconfig: KubeConfiguration
@@ -120,7 +120,7 @@ struct LogOptions: ParsableArguments {
     }
     let furthest = running.filter { local.contains($0.id) }.max { $0.revision < $1.revision }
     guard let furthest, furthest.revision > 0 else {
-      return try DirectoryHistory.furthest(of: local.map(home.serverFolder))
+      return try await DirectoryHistory.open(furthestOf: local.map(home.serverFolder))
     }
     return try await DirectoryHistory.live(
       directory: home.serverFolder(furthest.id), revision: running.map(\.revision).max() ?? 0,
@@ -175,10 +175,16 @@ enum LogOutput {
     FileHandle.standardError.write(Data((text + "\n").utf8))
   }
 
+  /// Reports a usage error that is found only after the history is open.
+  static func usageError(_ message: String) -> ExitCode {
+    note("Error: \(TerminalText.escaped(message))")
+    return .validationFailure
+  }
+
   /// Reports an unknown resource or a malformed object name as a usage error.
   static func checkingNames<Value>(_ body: () async throws -> Value) async throws -> Value {
     do { return try await body() } catch let error as ResourceNames.Unknown {
-      throw ValidationError(error.description)
+      throw usageError(error.description)
     }
   }
 }

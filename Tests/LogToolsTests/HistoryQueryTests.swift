@@ -112,7 +112,8 @@ struct HistoryQueryTests {
       try await history.write("pods/b/z", cause: 1)
       try await history.write("pods/a/loop", cause: 9)
       func shape(_ text: String) -> [String] {
-        text.replacing(#/  \d\d:.*update  |: created/#, with: "|").split(separator: "\n").map(String.init)
+        text.replacing(#/  \d\d:.*update  |: created/#, with: "|").split(separator: "\n").map(
+          String.init)
       }
       let tenant = history.source(TestHistory.Tenant(namespace: "a"))
       let hidden = "└─ 3  (hidden: you may not list this object)"
@@ -157,7 +158,10 @@ struct HistoryQueryTests {
       for (holder, time) in [("a", "1"), ("a", "2"), ("b", "3"), ("b", "4")] {
         try await history.write(
           "leases.coordination.k8s.io/a/l",
-          value: ["spec": ["holderIdentity": "\(holder)", "renewTime": "\(time)"]])
+          value: [
+            "metadata": ["annotations": ["taffrail.dev/fenced-renewal": "\(time)"]],
+            "spec": ["holderIdentity": "\(holder)", "renewTime": "\(time)"],
+          ])
       }
       var filter = LogFilter()
       filter.includesLeaseRenewals = false

@@ -189,6 +189,7 @@ import Testing
       ("list --object widgets/default", 0, "widgets/default/w"),
       ("blame wg/w", 0, #"color: "blue\u001b[2J""#), ("show \(patched)", 0, "- color: red"),
       ("diff \(created) \(patched) wg", 0, #"color: "red" → "blue"#),
+      ("diff 1h ns", 0, "created namespaces/default"),
       ("list gadgets", 64, "unknown resource"), ("list -l =", 64, "invalid label selector"),
       ("diff \(patched) \(created)", 64, "swap them"), ("at 99999 get po", 1, "not in this log"),
     ]
