@@ -92,6 +92,17 @@ let package = Package(
         "CLZ4", "CMalloc", "TLSCredentials", nio, nioPosix, nioSSL, x509, logging, nioLocks, nioTLS,
       ]),
 
+    // The store on an etcd cluster.
+    .target(
+      name: "EtcdStore",
+      dependencies: [
+        "EventStore", "GRPCSupport", "JSONDocument", "Keyspace", "MetricFamilies", nio, nioPosix,
+        nioSSL, logging, protobuf,
+        .product(name: "GRPCCore", package: "grpc-swift-2"),
+        .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
+        .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
+      ]),
+
     // Requests and connections that are passed on to another server.
     .target(name: "HTTPRelay", dependencies: [nio, nioPosix, nioSSL, nioHTTP1, nioTLS]),
 
@@ -212,9 +223,9 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
-        "ProjectionHistory",
+        "LogHistory", "ProjectionHistory",
         "KubernetesCore", "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies",
-        "EventStore", "APIServer", "ControllerManager", "Scheduler", "KubernetesClient",
+        "EtcdStore", "EventStore", "APIServer", "ControllerManager", "Scheduler", "KubernetesClient",
         "ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesRules", "Raft",
         "TLSCredentials", logging,
       ]),
@@ -255,7 +266,7 @@ let package = Package(
       dependencies: [
         "SecretEncryption", "ChildProcesses", "ControlPlane", "ClusterConfiguration",
         "KubernetesClient", "KubernetesCore", "JSONDocument", "EventStore", "EventLog", "Keyspace",
-        "Raft", "HostEnrollment", logging,
+        "EtcdStore", "Raft", "HostEnrollment", logging,
       ]),
     // Benchmarks, fuzzers and the torture test.
     .target(
@@ -264,14 +275,14 @@ let package = Package(
         "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EventLog",
         "EventStore", "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesSchema",
         "KubernetesCore", "KubernetesClient", "Linearizability", "Raft", "SeededRuns",
-        "ServiceProxy", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
+        "EtcdStore", "ServiceProxy", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
       ]),
     .executableTarget(
       name: "taffrail",
       dependencies: [
         "KubernetesCore", "HostAgent", "HostEnrollment", "ConnectionLimits", "SecretEncryption",
         "DevelopmentTools", "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane",
-        "LocalCluster", "Kubelet", "EventStore", "EventLog", "StoreSimulation",
+        "LocalCluster", "Kubelet", "EtcdStore", "EventStore", "EventLog", "StoreSimulation",
         "ClusterConfiguration", "KubernetesClient", "APIServer", "JSONDocument", "Keyspace", "Raft",
         logging,
         "LogRevert", "PastAPI",

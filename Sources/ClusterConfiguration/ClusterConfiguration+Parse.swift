@@ -84,7 +84,9 @@ extension ClusterConfiguration {
       DNSLabel.isValid($0) ? $0 : nil
     }
     let folder = reader.text(top, "dataFolder", expected: "a directory", required: false)
-    let servers = readServers(top, reader: &reader)
+    var settings = defaults
+    settings.read(top, reader: &reader)
+    let servers = readServers(top, areReplicas: !settings.etcd.isEnabled, reader: &reader)
     let endpoint = reader.value(top, "endpointAddress", expected: expectedAddress) {
       HostPort($0)
     }
@@ -96,8 +98,6 @@ extension ClusterConfiguration {
       reader.report(endpoint, "\(endpoint.value) is already the peerAddress of server \(taken.id)")
     }
     let ranges = readRanges(top, reader: &reader)
-    var settings = defaults
-    settings.read(top, reader: &reader)
     let nodes = readNodes(
       top, podRange: ranges?.pod, nodeNetwork: ranges?.node, reader: &reader)
     let hollow = reader.value(
@@ -115,16 +115,16 @@ extension ClusterConfiguration {
   }
 
   private static func readServers(
-    _ top: ConfigurationReader.Section, reader: inout ConfigurationReader
+    _ top: ConfigurationReader.Section, areReplicas: Bool, reader: inout ConfigurationReader
   ) -> [Server] {
     typealias Found = ConfigurationReader.Found
     let expected = "a list of servers, each with id, peerAddress and apiAddress"
     let elements = reader.elements(top, "servers", expected: expected, required: true)
     if let entry = top.entries["servers"], case .sequence = entry.value {
-      if elements.isEmpty || elements.count > maximumServers {
+      if elements.isEmpty || areReplicas && elements.count > maximumServers {
         reader.report(
           entry, "\(elements.count) servers; expected 1 to \(maximumServers) (3 or 5 recommended)")
-      } else if elements.count.isMultiple(of: 2) {
+      } else if areReplicas, elements.count.isMultiple(of: 2) {
         reader.warn(
           entry.line, entry.key,
           "\(elements.count) servers tolerate no more failures than \(elements.count - 1)")

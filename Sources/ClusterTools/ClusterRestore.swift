@@ -2,6 +2,7 @@ import ClusterConfiguration
 import ControlPlane
 import EventStore
 import Foundation
+import Keyspace
 import SecretEncryption
 
 /// Replaces a stopped cluster by a new one, whose servers begin with the state of a backup or of
@@ -9,6 +10,8 @@ import SecretEncryption
 public struct ClusterRestore {
   public struct Report: Sendable {
     public var restore: StoreRestore
+    /// The new cluster's first revision.
+    public var revision: Revision
     /// The new folders.
     public var folders: [String]
     /// Where the old ones are now.
@@ -16,6 +19,17 @@ public struct ClusterRestore {
     /// For people: what could not be read, and who knows more.
     public var notes: [String]
   }
+
+  /// A source that has been read and verified.
+  struct Prepared {
+    var source: String
+    var restore: StoreRestore
+    var keys: BackupKeys
+    var known: [(folder: String, knowledge: StoreRestore.Knowledge)]
+  }
+
+  /// Ends the name of a server's directory until it is complete.
+  static let makingSuffix: String = ".restoring"
 
   public var configuration: ClusterConfiguration
   public var home: TaffrailHome
@@ -34,29 +48,75 @@ public struct ClusterRestore {
   public func run(
     from source: String, at moment: StoreRestore.Moment, keys: RestoreKeys = RestoreKeys()
   ) throws -> Report {
-    let servers = configuration.servers.map { (id: $0.id, folder: home.serverFolder($0.id)) }
+    try requireStopped()
+    return try installReplicas(
+      try prepare(from: source, at: moment, keys: keys, beyond: nil) { _ in
+        StoreRestore.revisionMargin
+      })
+  }
+
+  var servers: [(id: Int, folder: String)] {
+    configuration.servers.map { (id: $0.id, folder: home.serverFolder($0.id)) }
+  }
+
+  func requireStopped() throws {
     for server in servers where StoreRestore.isInUse(server.folder) {
       throw BackupError(
         "server \(server.id) is running on \(server.folder): stop the cluster first with "
           + "`taffrail down`")
+    }
+  }
+
+  /// Changes no file.
+  ///
+  /// - Parameter revision: A revision of the old cluster that no replica's directory shows.
+  func prepare(
+    from source: String, at moment: StoreRestore.Moment, keys: RestoreKeys,
+    beyond revision: Revision?, margin: (UInt64) -> Revision
+  ) throws -> Prepared {
+    if isFolder(source), try EtcdDirectory.record(in: source) != nil {
+      throw BackupError("\(source) holds no data, because its server ran on etcd; restore a backup")
     }
     let known = servers.compactMap { server in
       StoreRestore.knowledge(of: server.folder).map { (folder: server.folder, knowledge: $0) }
     }
     let restore = try StoreRestore(
       from: source, at: moment, clusterID: UInt64.random(in: 1 ... .max),
-      beyond: known.map(\.knowledge.revision).max() ?? 0)
+      beyond: max(known.map(\.knowledge.revision).max() ?? 0, revision ?? 0), margin: margin)
     let found = try keys.collect(
       for: restore, dataDirectories: (isFolder(source) ? [source] : []) + servers.map(\.folder))
-    try home.prepare()
-    let keptKeys = try PKIFiles.install(found.pki, in: home.pkiFolder)
-    let files = FileManager.default
-    for server in servers {
-      let making = server.folder + ".restoring"
-      try? files.removeItem(atPath: making)
-      try restore.makeFolder(making, replicaID: UInt64(server.id))
-      if !found.keyring.ids.isEmpty { try found.keyring.write(to: Keyring.file(in: making)) }
+    return Prepared(source: source, restore: restore, keys: found, known: known)
+  }
+
+  func installReplicas(_ prepared: Prepared) throws -> Report {
+    let keptKeys = try stage(prepared) { folder, id in
+      try prepared.restore.makeFolder(folder, replicaID: UInt64(id))
     }
+    return try activate(prepared, keptKeys: keptKeys)
+  }
+
+  /// Installs the CAs and creates the new directories beside the old ones.
+  ///
+  /// - Returns: The keys of the `pki` directory that differ from the source's.
+  func stage(_ prepared: Prepared, makeFolder: (String, _ serverID: Int) throws -> Void) throws
+    -> [String]
+  {
+    try home.prepare()
+    let keptKeys = try PKIFiles.install(prepared.keys.pki, in: home.pkiFolder)
+    let keyring = prepared.keys.keyring
+    for server in servers {
+      let making = server.folder + Self.makingSuffix
+      try? FileManager.default.removeItem(atPath: making)
+      try makeFolder(making, server.id)
+      if !keyring.ids.isEmpty { try keyring.write(to: Keyring.file(in: making)) }
+    }
+    return keptKeys
+  }
+
+  /// Replaces the old directories by the new ones.
+  func activate(_ prepared: Prepared, keptKeys: [String]) throws -> Report {
+    let (source, restore, known) = (prepared.source, prepared.restore, prepared.known)
+    let files = FileManager.default
     // From here on an interruption leaves a cluster that refuses to start, since its number is
     // not that of the old folders; a further restore then makes it whole.
     try home.replaceClusterIdentifier(by: restore.clusterID)
@@ -71,7 +131,7 @@ public struct ClusterRestore {
         kept.append(old)
         places[server.folder] = old
       }
-      try move(server.folder + ".restoring", to: server.folder)
+      try move(server.folder + Self.makingSuffix, to: server.folder)
     }
     var notes = restore.notes
     if !keptKeys.isEmpty {
@@ -89,7 +149,8 @@ public struct ClusterRestore {
         "\(place) has newer data: revision \(best.knowledge.revision), while \(source) ends at "
           + "\(restore.source.revision). To include it, restore again with --from \(place)")
     }
-    return Report(restore: restore, folders: servers.map(\.folder), kept: kept, notes: notes)
+    return Report(
+      restore: restore, revision: restore.revision, folders: servers.map(\.folder), kept: kept, notes: notes)
   }
 
   private func isFolder(_ path: String) -> Bool {

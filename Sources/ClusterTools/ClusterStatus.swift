@@ -34,7 +34,8 @@ public struct ClusterStatus: Sendable {
   /// The certificates in the local PKI directory; read only if no server reports any.
   var localCertificates: [JSONValue] = []
 
-  public var leader: Replica? { replicas.first { $0.role == "leader" } }
+  /// The Raft leader, or the coordinator of a cluster on etcd.
+  public var leader: Replica? { replicas.first { ["leader", "coordinator"].contains($0.role) } }
 
   /// Entries of the log that a replica is behind the furthest one.
   public func lag(of replica: Replica) -> Int64? {
@@ -46,7 +47,7 @@ public struct ClusterStatus: Sendable {
   /// What a server is to the store, by the word of the leader where there is one: who is down, or was
   /// removed meanwhile, doesn't know.
   public func part(of replica: Replica) -> String {
-    guard leader?.answer?["members"] != nil else {
+    guard leader?.answer?["members"] != nil, !usesEtcd else {
       return replica.answer?["member"]?.stringValue ?? "-"
     }
     return member(replica.id) ?? "none"
@@ -54,7 +55,7 @@ public struct ClusterStatus: Sendable {
 
   /// Members that `cluster.conf` doesn't name count for majorities all the same.
   mutating func addUnnamedMembers() {
-    for member in leader?.answer?["members"]?.arrayValue ?? [] {
+    for member in leader?.answer?["members"]?.arrayValue ?? [] where !usesEtcd {
       guard let id = member["id"]?.intValue.map({ Int($0) }),
         !replicas.contains(where: { $0.id == id })
       else { continue }
@@ -94,13 +95,13 @@ public struct ClusterStatus: Sendable {
         notes.append("replica \(replica.id): corruption: \(damage.stringValue ?? damage.text)")
       }
     }
-    notes += backupNotes + certificateNotes(now: .now)
+    notes += etcdNotes + backupNotes + certificateNotes(now: .now)
     if replicas.allSatisfy({ $0.answer == nil }) {
       let advice =
         source == .file
         ? "start the cluster with `taffrail up`" : "check `systemctl status taffrail` on their hosts"
       notes.append("no server responds; \(advice)")
-    } else if leader == nil {
+    } else if leader == nil, !usesEtcd {
       notes.append(
         "no leader: writes need a quorum of voters. If quorum is permanently lost, run "
           + "`taffrail cluster restore` on the data directory of a surviving replica")

@@ -52,7 +52,7 @@ public struct ClusterWatchView: Sendable {
 
   private func headline(_ status: ClusterStatus) -> String {
     let running = status.replicas.count { $0.answer != nil }
-    let leader = status.leader.map { "server \($0.id) is the leader" } ?? "no leader"
+    let leader = status.leader.map { "server \($0.id) is the \($0.role)" } ?? "no leader"
     return "cluster \(name): \(running) of \(status.replicas.count) servers responding, \(leader)"
   }
 

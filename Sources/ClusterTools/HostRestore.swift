@@ -1,5 +1,6 @@
 import ClusterConfiguration
 import ControlPlane
+import EtcdStore
 import EventStore
 import HostEnrollment
 import JSONDocument
@@ -19,14 +20,17 @@ public struct HostRestore: Sendable {
   private let keys: BackupKeys
 
   /// Reads and verifies `source`, a backup or a replica's directory. Changes no file.
-  public init(from source: String, at moment: StoreRestore.Moment, keys: RestoreKeys) throws {
+  public init(
+    from source: String, at moment: StoreRestore.Moment, keys: RestoreKeys, margin: Revision? = nil
+  ) throws {
     let omittedKeys = [Self.settingsKey, Self.systemKey("configmaps", ServerDirectory.objectName)]
     let omittedPrefixes = [HostRecord.objectName(host: ""), "bootstrap-token-"].map {
       Self.systemKey("secrets", $0)
     }
-    restore = try StoreRestore(from: source, at: moment, clusterID: .random(in: 1 ... .max)) {
-      omittedKeys.contains($0) || omittedPrefixes.contains(where: $0.hasPrefix)
-    }
+    restore = try StoreRestore(
+      from: source, at: moment, clusterID: .random(in: 1 ... .max),
+      omitting: { omittedKeys.contains($0) || omittedPrefixes.contains(where: $0.hasPrefix) },
+      margin: { _ in margin ?? StoreRestore.revisionMargin })
     self.keys = try keys.collect(for: restore, dataDirectories: restore.isDirectory ? [source] : [])
   }
 
@@ -60,10 +64,20 @@ public struct HostRestore: Sendable {
   }
 
   /// Writes the cluster ID, the CAs and the replica of server `id` into a new data directory.
-  public func install(in home: TaffrailHome, serverID id: Int) throws {
+  /// On etcd, the objects go into the prefix instead, which must hold no cluster.
+  public func install(in home: TaffrailHome, serverID id: Int, etcd: ServerSettings.Etcd)
+    async throws
+  {
     try home.replaceClusterIdentifier(by: restore.clusterID)
     _ = try PKIFiles.install(keys.pki, in: home.pkiFolder)
-    try restore.makeFolder(home.serverFolder(id), replicaID: UInt64(id))
+    if etcd.isEnabled {
+      let target = try EtcdRestoreTarget(etcd, home: home)
+      guard try await target.cluster.clusterID() == nil else { throw target.occupied }
+      _ = try await target.prepare(restore) { print($0) }()
+      try target.makeDirectory(home.serverFolder(id), clusterID: restore.clusterID)
+    } else {
+      try restore.makeFolder(home.serverFolder(id), replicaID: UInt64(id))
+    }
     if !keys.keyring.ids.isEmpty {
       try keys.keyring.write(to: Keyring.file(in: home.serverFolder(id)))
     }

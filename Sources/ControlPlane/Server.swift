@@ -10,8 +10,8 @@ import Logging
 import Scheduler
 import SecretEncryption
 
-/// One server of a cluster: a replica of the store, an API server on it, and the controllers and
-/// the scheduler, which wait until they hold their Leases.
+/// One server of a cluster: a replica of the store or a client of etcd, an API server on it, and
+/// the controllers and the scheduler, which wait until they hold their Leases.
 public struct Server: Sendable {
   public var configuration: ClusterConfiguration
   public var home: TaffrailHome
@@ -57,7 +57,7 @@ public struct Server: Sendable {
     let apiConfiguration = try apiConfiguration(keys: keys)
     let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
     let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
-    let (replica, encryption, api, hosts, operations) = try await start(
+    let (store, encryption, api, hosts, operations) = try await start(
       replicaConfiguration, apiConfiguration, renewer)
     let hosting = Task { await hosts?.run(api: api) }
     let operating = Task { await operations.run() }
@@ -81,7 +81,7 @@ public struct Server: Sendable {
       metadata: ["address": "\(api.boundAddresses.map(\.url).joined(separator: ", "))"])
     let leaving = Task {
       for await _ in removals {
-        guard await replica.isLeaving() else { continue }
+        guard case .builtIn(let replica) = store, await replica.isLeaving() else { continue }
         logger.notice("this server was removed from the cluster; clients must use the other servers")
         await Self.stopServing(api, reconcilers)
         return true
@@ -95,7 +95,7 @@ public struct Server: Sendable {
     removal.finish()
     if await !leaving.value { await Self.stopServing(api, reconcilers) }
     await encryption.stop()
-    await replica.shutdown()
+    await store.shutdown()
   }
 
   private static func stopServing(_ api: APIServer, _ reconcilers: Task<Void, Never>) async {
@@ -110,31 +110,38 @@ public struct Server: Sendable {
   private func start(
     _ replicaConfiguration: ReplicaConfiguration, _ apiConfiguration: APIServerConfiguration,
     _ renewer: CertificateRenewer
-  ) async throws -> (Replica, KeyCoordinator, APIServer, HostService?, ServerOperations) {
-    var started: Replica?
+  ) async throws -> (ServerStore, KeyCoordinator, APIServer, HostService?, ServerOperations) {
+    var started: ServerStore?
     var startedEncryption: KeyCoordinator?
     do {
-      let replica = try await Replica.start(configuration: replicaConfiguration, logger: logger)
-      started = replica
-      let encryption = try await KeyCoordinator.start(on: replica, logger: logger)
+      let store = try await ServerStore.start(
+        replicaConfiguration, memberID: UInt64(id), settings: configuration.settings, home: home,
+        logger: logger)
+      started = store
+      let encryption = try await KeyCoordinator.start(on: store, logger: logger)
       startedEncryption = encryption
       let hosts = try HostService(
-        configuration: configuration, home: home, replica: replica, logger: logger)
+        configuration: configuration, home: home, store: store, logger: logger)
       let operations = ServerOperations(
-        replica: replica, settings: configuration.settings, home: home,
+        store: store, settings: configuration.settings, home: home,
         configuration: configuration, logger: logger)
       let api = try await APIServer.start(
         configuration: apiConfiguration, store: encryption.store,
         clusterStatus: {
-          let status = renewer.adding(to: await encryption.status(of: replica))
+          let status = renewer.adding(to: await encryption.status(of: store))
           return operations.adding(to: hosts?.adding(to: status) ?? status)
         },
         serverMetrics: {
-          await ServerMetrics.families(of: replica) + renewer.metrics + operations.metrics
+          await store.metrics() + renewer.metrics + operations.metrics
         },
-        clusterChange: { await encryption.respond(to: $0, on: replica) },
-        routes: operations.routes + (hosts?.routes ?? []), logger: logger)
-      return (replica, encryption, api, hosts, operations)
+        clusterChange: { body in
+          if let response = await hosts?.removeStoppedServer(body) { return response }
+          return await encryption.respond(to: body, on: store)
+        },
+        routes: operations.routes + (hosts?.routes ?? []),
+        history: store.history(secrets: encryption.store), logger: logger)
+      if let server = configuration.server(id: id) { await store.advertise(server.apiAddress) }
+      return (store, encryption, api, hosts, operations)
     } catch {
       await startedEncryption?.stop()
       await started?.shutdown()

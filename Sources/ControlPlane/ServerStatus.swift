@@ -7,7 +7,7 @@ import Raft
 /// What a server says of its replica at `/taffrail/status`.
 public enum ServerStatus {
   /// Lets a client verify that `pid` names this process on its own host before signalling it.
-  private static let process: String =
+  static let process: String =
     ProcessIdentity.running(pid: getpid())?.text.trimmingCharacters(in: .newlines) ?? ""
 
   public static func json(of replica: Replica) async -> JSONValue {

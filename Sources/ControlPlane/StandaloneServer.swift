@@ -46,10 +46,10 @@ public struct StandaloneServer: Sendable {
   /// What runs.
   public struct Running: Sendable {
     public var api: APIServer
-    public var replica: Replica
     public var keys: StandalonePKI
     /// The path of the administrator's kubeconfig.
     public var kubeconfig: String
+    let store: ServerStore
     let encryption: KeyCoordinator
     let renewing: Task<Void, Never>
     let operating: Task<Void, Never>
@@ -63,7 +63,7 @@ public struct StandaloneServer: Sendable {
       await reconcilers.value
       await api.shutdown()
       await encryption.stop()
-      await replica.shutdown()
+      await store.shutdown()
     }
   }
 
@@ -85,7 +85,11 @@ public struct StandaloneServer: Sendable {
       // There is no follower to send entries to.
       logMemoryBytes: 4 << 20)
     replicaConfiguration.apply(settings)
-    let replica = try await Replica.start(configuration: replicaConfiguration, logger: logger)
+    let home = TaffrailHome(path: dataDirectory)
+    let store = try await ServerStore.start(
+      replicaConfiguration,
+      memberID: EtcdDirectory.standaloneID(directory: home.path, address: "\(host):\(port)"),
+      settings: settings, home: home, logger: logger)
     var configuration = APIServerConfiguration(
       addresses: [.init(host: host, port: port)], certificatePath: keys.api.certificate,
       keyPath: keys.api.key, clientCAPath: keys.authority,
@@ -99,19 +103,19 @@ public struct StandaloneServer: Sendable {
     configuration.frontProxyCAPath = keys.frontProxyAuthority
     var startedEncryption: KeyCoordinator?
     do {
-      let encryption = try await KeyCoordinator.start(on: replica, logger: logger)
+      let encryption = try await KeyCoordinator.start(on: store, logger: logger)
       startedEncryption = encryption
       let operations = ServerOperations(
-        replica: replica, settings: settings, home: TaffrailHome(path: dataDirectory),
-        configuration: nil, logger: logger)
+        store: store, settings: settings, home: home, configuration: nil, logger: logger)
       let api = try await APIServer.start(
         configuration: configuration, store: encryption.store,
-        clusterStatus: { operations.adding(to: renewer.adding(to: await encryption.status(of: replica))) },
-        serverMetrics: { await ServerMetrics.families(of: replica) + renewer.metrics + operations.metrics },
-        clusterChange: { await encryption.respond(to: $0, on: replica) },
-        routes: operations.routes, logger: logger)
+        clusterStatus: { operations.adding(to: renewer.adding(to: await encryption.status(of: store))) },
+        serverMetrics: { await store.metrics() + renewer.metrics + operations.metrics },
+        clusterChange: { await encryption.respond(to: $0, on: store) },
+        routes: operations.routes, history: store.history(secrets: encryption.store), logger: logger)
       await api.waitUntilReady()
       let address = api.boundAddresses.first ?? .init(host: host, port: port)
+      await store.advertise(HostPort(host: address.host, port: address.port))
       let path = "\(dataDirectory)/kubeconfig"
       let kubeconfig = try keys.kubeconfig(server: address.url)
       try kubeconfig.write(to: path)
@@ -121,15 +125,16 @@ public struct StandaloneServer: Sendable {
         authority: keys.authority, credential: keys.admin)
       ProgramPages.giveBack()
       return Running(
-        api: api, replica: replica, keys: keys, kubeconfig: path, encryption: encryption,
+        api: api, keys: keys, kubeconfig: path, store: store, encryption: encryption,
         renewing: Task { [certificates] in await renewer.run(certificates) },
         operating: Task { await operations.run() },
         reconcilers: runReconcilers(
-          api, rootCertificate: rootCertificate,
+          api, identity: settings.etcd.isEnabled ? "standalone-\(store.memberID)" : "standalone",
+          rootCertificate: rootCertificate,
           authorityKey: try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)))
     } catch {
       await startedEncryption?.stop()
-      await replica.shutdown()
+      await store.shutdown()
       guard case APIServerError.listen(let message, isInUse: true) = error,
         let holder = PortCheck.holder(of: HostPort(host: host, port: port))
       else { throw error }
@@ -140,10 +145,10 @@ public struct StandaloneServer: Sendable {
   }
 
   private func runReconcilers(
-    _ api: APIServer, rootCertificate: String, authorityKey: String?
+    _ api: APIServer, identity: String, rootCertificate: String, authorityKey: String?
   ) -> Task<Void, Never> {
     let reconcilers = Reconcilers(
-      api: api, identity: "standalone", rootCertificate: rootCertificate,
+      api: api, identity: identity, rootCertificate: rootCertificate,
       clientAuthority: authorityKey.map { .init(certificatePEM: rootCertificate, keyPEM: $0) },
       settings: settings, logger: logger)
     return Task { await reconcilers.run() }

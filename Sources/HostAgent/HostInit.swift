@@ -5,7 +5,7 @@ import LocalCluster
 /// `taffrail init`: makes this host the first server of a new cluster.
 public struct HostInit: Sendable {
   /// Writes the cluster ID, CAs and replica of a backup into a new data directory.
-  public typealias Restore = @Sendable (TaffrailHome, _ serverID: Int) throws -> Void
+  public typealias Restore = @Sendable (TaffrailHome, _ serverID: Int) async throws -> Void
 
   private let home: TaffrailHome
   private let options: HostOptions
@@ -72,7 +72,7 @@ public struct HostInit: Sendable {
       _ = try directory.beginSetup()
       do {
         try home.replaceClusterIdentifier(by: .random(in: 1 ... .max))
-        try restore?(home, host.serverID ?? 1)
+        try await restore?(home, host.serverID ?? 1)
         try ClusterPKI.ensure(configuration: configuration, home: home).serviceAccountKeys
           .complete()
         try directory.commit(host, view: view)

@@ -51,9 +51,11 @@ struct HostStart: Sendable {
   private func waitUntilReady() async throws {
     let client = host.client()
     if let server = host.serverProcessName {
-      try await wait("Waiting for the server to catch up and vote", log: server) {
+      let goal = host.configuration.settings.etcd.isEnabled ? "load from etcd" : "catch up and vote"
+      try await wait("Waiting for the server to \(goal)", log: server) {
         let member = try await client.send(host.request(.status), retrySeconds: 0).member
-        return member == "voter" ? nil : "its membership is \(member ?? "none")"
+        return member == "voter" || member == "stateless"
+          ? nil : "its membership is \(member ?? "none")"
       }
       try await wait("Waiting for the API at https://\(host.host.proxyAddress)", log: server) {
         let api = try HTTPSClient(

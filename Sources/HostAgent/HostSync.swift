@@ -67,7 +67,7 @@ final class HostSync {
       try credentials.install(certificates, cluster: configuration.name)
       log("renewed the node's certificates")
     }
-    if let state = response.member, state != member {
+    if let state = response.member, state != member, !configuration.settings.etcd.isEnabled {
       member = state
       log(
         state == "voter" || state == "learner"

@@ -87,7 +87,7 @@ public struct JoinPolicy: Sendable {
       throw EnrollmentError(409, "\(overlap); remove or renumber that network, then join again")
     }
     if request.isServer {
-      guard members.count < Self.maximumServers,
+      guard members.count < Self.maximumServers || configuration.settings.etcd.isEnabled,
         let id = own?.host.serverID ?? directory.nextID(members: members)
       else {
         throw EnrollmentError(409, "the cluster has no room for another server; join as a worker")

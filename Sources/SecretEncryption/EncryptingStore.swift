@@ -85,6 +85,12 @@ public final class EncryptingStore: EventStore {
 
   func dropCachedPlaintext() { events.removeAll() }
 
+  /// Returns the value of a stored entry: decrypted if it is a Secret, or an `UnreadableValue`.
+  public func readableValue(of entry: Entry) -> [UInt8] {
+    guard entry.key.hasPrefix(SecretCipher.prefix) else { return entry.value }
+    do { return try decrypt(entry).value } catch { return error.value }
+  }
+
   func decrypt(_ entry: Entry) throws(UnreadableValue) -> Entry {
     var entry = entry
     entry.value = try decrypt(entry.value, key: entry.key, revision: entry.modRevision)

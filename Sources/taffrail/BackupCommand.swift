@@ -1,6 +1,8 @@
 import ArgumentParser
+import ClusterConfiguration
 import ClusterTools
 import ControlPlane
+import EtcdStore
 import EventStore
 import Foundation
 import KubernetesClient
@@ -36,7 +38,8 @@ struct BackupCommand: AsyncParsableCommand {
         Without --passphrase-file, anyone who can read it has full access to the cluster.
 
         With a kubeconfig, the backup is downloaded from a running server; otherwise it is read \
-        from a data directory on this machine. \(ClusterTarget.discussion)
+        from a data directory on this machine, or from the etcd that the directory names. A backup \
+        from etcd has no history. \(ClusterTarget.discussion)
         """)
 
     @OptionGroup var cluster: ClusterTarget
@@ -58,10 +61,13 @@ struct BackupCommand: AsyncParsableCommand {
     private func make(passphrase: [UInt8]?) async throws -> (made: Backup.Made, newest: UInt64) {
       let source: DirectoryHistory
       if let data {
+        if let made = try await makeFromEtcd([data], passphrase: passphrase) { return (made, 0) }
         source = try DirectoryHistory(directory: data)
       } else {
         switch try cluster.resolve() {
         case .local(let configuration, let home):
+          let folders = configuration.servers.map { home.serverFolder($0.id) }
+          if let made = try await makeFromEtcd(folders, passphrase: passphrase) { return (made, 0) }
           source = try await LogOptions.open(configuration, home)
         case .remote(let kubeconfig):
           let clients = try await ClusterClients(kubeconfig: kubeconfig, userAgent: "taffrail-backup")
@@ -75,6 +81,26 @@ struct BackupCommand: AsyncParsableCommand {
       let newest = max(1, source.session.newestRevision)
       let backup = ClusterBackup(dataDirectory: source.directory, passphrase: passphrase)
       return (try backup.make(to: target, since: since), newest)
+    }
+
+    /// Reads the state from etcd and the keys from the first directory that has all of them.
+    /// Returns nil if no directory belongs to a server on etcd.
+    private func makeFromEtcd(_ directories: [String], passphrase: [UInt8]?) async throws
+      -> Backup.Made?
+    {
+      var failure: (any Error)?
+      var state: StoredCluster.State?
+      for directory in directories {
+        guard let record = try EtcdDirectory.record(in: directory) else { continue }
+        guard since == nil else { throw ClusterBackup.incrementalOnEtcd }
+        if state == nil { state = try await StoredCluster(EtcdConfiguration(record.etcd)).state() }
+        do {
+          let backup = ClusterBackup(dataDirectory: directory, passphrase: passphrase)
+          return try state.map { try backup.make(to: target, of: $0) }
+        } catch { failure = error }
+      }
+      if let failure { throw failure }
+      return nil
     }
 
     func run() async throws {

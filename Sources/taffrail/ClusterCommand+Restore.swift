@@ -17,6 +17,9 @@ extension ClusterCommand {
         CAs and service account keys from the backup are installed if the pki directory has none. \
         If a Secret's encryption key is missing, the command fails and changes nothing.
 
+        If cluster.conf or --etcd-servers names an etcd cluster, the objects are restored into its \
+        prefix. A backup of either store can be restored into the other.
+
         To restore onto hosts, use `taffrail init --restore` instead.
         """)
 
@@ -24,23 +27,35 @@ extension ClusterCommand {
     @Option(help: "A backup file or a server's data directory.")
     var from: String
     @OptionGroup var restore: RestoreOptions
+    @OptionGroup(title: "etcd") var etcd: EtcdOptions
 
     func run() async throws {
-      let (configuration, home) = try options.loadLocal()
+      var (configuration, home) = try options.loadLocal()
+      configuration.settings = try etcd.applied(to: configuration.settings)
       guard !FileManager.default.fileExists(atPath: home.hostFile) else {
         throw BackupError(
           "a cluster of hosts is restored with `taffrail init --restore FILE` on a new host, or on "
             + "this one after `taffrail reset`. To save this host's data first, stop its service "
             + "and run `taffrail backup FILE`")
       }
-      let report = try ClusterRestore(configuration: configuration, home: home)
-        .run(from: from, at: try restore.moment(), keys: try restore.restoreKeys())
+      let report = try await ClusterRestore(configuration: configuration, home: home)
+        .runOnConfiguredStore(
+          from: from, at: try restore.moment(), keys: try restore.restoreKeys(),
+          margin: restore.revisionMargin
+        ) { line in
+          print(line)
+          fflush(nil)
+        }
+      let store = configuration.settings.etcd
+      let target =
+        store.isEnabled
+        ? "the etcd prefix \(store.prefix)" : "\(report.folders.count) data directories"
       for note in report.notes { print("note: \(note)") }
       for folder in report.kept { print("kept: \(folder)") }
       print(
         "restored revision \(report.restore.restored), \(report.restore.keyCount) objects, into "
-          + "\(report.folders.count) data directories; the new cluster begins with revision "
-          + "\(report.restore.revision). Start it with `taffrail up`")
+          + "\(target); the new cluster begins with revision "
+          + "\(report.revision). Start it with `taffrail up`")
     }
   }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import ClusterTools
+import ControlPlane
 import Foundation
 import JSONDocument
 import LogTools
@@ -34,6 +35,7 @@ struct ClusterCommand: AsyncParsableCommand {
       case .table:
         print(
           ColumnText.render(header: ClusterStatus.header, rows: status.rows), terminator: "")
+        if let summary = status.etcdSummary { print(summary) }
         if let summary = status.certificateSummary { print(summary) }
         if let summary = status.backupSummary { print(summary) }
         for note in status.notes { print(note) }
@@ -80,6 +82,7 @@ struct ClusterCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+      try await target.requireBuiltInStore(or: MemberRequest.etcdLeaderMessage)
       let clients = try await target.connect(userAgent: "taffrail-drill")
       defer { clients.shutDown() }
       let (times, writers, silent) = (times, writers, silent)

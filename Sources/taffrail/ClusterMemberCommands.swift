@@ -151,6 +151,8 @@ struct MemberChange {
     reaching goal: (id: Int, votes: Bool)?,
     request: (ClusterTarget.Resolved) throws -> MemberRequest
   ) async throws {
+    // A removal goes to the server, because on etcd it deletes a stopped host from the server list.
+    if goal != nil { try await target.requireBuiltInStore(or: MemberRequest.etcdMembershipMessage) }
     let request = try request(try target.resolve())
     let clients = try await target.connect()
     defer { clients.shutDown() }
@@ -163,6 +165,7 @@ struct MemberChange {
   }
 
   func run(leading id: Int) async throws {
+    try await target.requireBuiltInStore(or: MemberRequest.etcdLeaderMessage)
     let clients = try await target.connect()
     defer { clients.shutDown() }
     let status = await clients.status()

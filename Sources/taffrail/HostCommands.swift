@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterConfiguration
 import ClusterTools
+import ControlPlane
+import EtcdStore
 import Foundation
 import HostAgent
 import HostEnrollment
@@ -72,25 +74,39 @@ struct InitCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard restore != nil || restoring.isEmpty else {
-      throw ValidationError("--at, --passphrase-file and --keys require --restore")
+      throw ValidationError(
+        "--at, --passphrase-file, --keys and --revision-margin require --restore")
     }
   }
 
   func run() async throws {
     let backup = try restore.map {
-      try HostRestore(from: $0, at: try restoring.moment(), keys: try restoring.restoreKeys())
+      try HostRestore(
+        from: $0, at: try restoring.moment(), keys: try restoring.restoreKeys(),
+        margin: restoring.revisionMargin)
     }
     let defaults = try ClusterConfiguration.parse(settings: "", path: "")
     var requested =
       try config.map(ClusterConfiguration.load(settingsFile:))
       ?? ClusterConfiguration.parse(settings: backup?.settings ?? "", path: "the backup's settings")
+    // The store is always chosen explicitly: the backup's etcd may still serve the old cluster.
+    if config == nil { requested.settings.etcd = ServerSettings.Etcd() }
     requested.settings = try overrides.applied(to: requested.settings)
     if let error = requested.settings.controllerError { throw ValidationError(error) }
     for warning in requested.settings.warnings { print("warning: \(warning)") }
     let settings = try requested.settingsText(podRange: podRange, serviceRange: serviceRange)
     try backup?.checkRanges(of: try ClusterConfiguration.parse(settings: settings, path: ""))
     var install: HostInit.Restore?
-    if let backup { install = { try backup.install(in: $0, serverID: $1) } }
+    let etcd = requested.settings.etcd
+    if let backup { install = { try await backup.install(in: $0, serverID: $1, etcd: etcd) } }
+    if etcd.isEnabled, try HostConfiguration.load(home: .host()) == nil {
+      let cluster = StoredCluster(try EtcdConfiguration(etcd.resolved(in: .host())))
+      guard try await cluster.clusterID() == nil else {
+        throw ClusterAccessError(
+          "\(cluster.name) already holds a cluster; add this host to it with `taffrail join "
+            + "--server`, or choose another --etcd-prefix")
+      }
+    }
     try await HostInit(
       home: .host(), options: host.options, settings: settings,
       hasCustomSettings: settings != defaults.settingsText(), restore: install

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ControlPlane
 import LogTools
 
 extension LogCommand {
@@ -9,15 +10,20 @@ extension LogCommand {
 
     @OptionGroup var log: LogOptions
 
-    func validate() throws {
-      guard !log.cluster.namesKubeconfig else {
-        throw ValidationError("verify reads log files; run it on a server host, or pass --data")
-      }
-    }
+    private static let etcdMessage: String =
+      "this cluster runs on etcd, so its servers have no log segments; compare etcd's members with "
+      + "`etcdctl endpoint hashkv --cluster`, and check a snapshot with `etcdutl snapshot status`"
 
     func run() async throws {
+      if log.cluster.namesKubeconfig {
+        try await log.cluster.requireBuiltInStore(or: Self.etcdMessage)
+        throw ValidationError("verify reads log files; run it on a server host, or pass --data")
+      }
       var isIntact = true
       let directories = try log.directories()
+      guard try directories.compactMap(EtcdDirectory.record(in:)).isEmpty else {
+        throw LogToolError(Self.etcdMessage)
+      }
       guard !directories.isEmpty else {
         throw LogToolError("no server data directory found; name one with --data")
       }

@@ -9,10 +9,24 @@ struct RestoreOptions: ParsableArguments {
   @OptionGroup var passphrase: PassphraseOptions
   @Option(help: "A secret-keys file with encryption keys that the source lacks.")
   var keys: String?
+  @Option(
+    help: ArgumentHelp(
+      """
+      Revisions to skip; must exceed the number of writes that the old cluster made after the \
+      backup (default: 1000000, or 1000 when moving a cluster whose last revision is known).
+      """, valueName: "count"))
+  var revisionMargin: UInt64?
 
-  var isEmpty: Bool { at == nil && passphrase.passphraseFile == nil && keys == nil }
+  var isEmpty: Bool {
+    at == nil && passphrase.passphraseFile == nil && keys == nil && revisionMargin == nil
+  }
 
-  func validate() throws { _ = try moment() }
+  func validate() throws {
+    _ = try moment()
+    if let revisionMargin, !(2...1 << 40).contains(revisionMargin) {
+      throw ValidationError("--revision-margin must be 2 to \(1 << 40), not \(revisionMargin)")
+    }
+  }
 
   func moment() throws -> StoreRestore.Moment {
     guard let at else { return .newest }

@@ -33,6 +33,8 @@ struct SettingsOptions: ParsableArguments {
       """, valueName: "KEY=VALUE"))
   var set: [String] = []
 
+  @OptionGroup var etcd: EtcdOptions
+
   func validate() throws {
     if let error = try applied(to: ServerSettings()).controllerError {
       throw ValidationError("--controllers: \(error)")
@@ -54,7 +56,7 @@ struct SettingsOptions: ParsableArguments {
       overrides.append(
         (nil, String(assignment[..<equals]), String(assignment[equals...].dropFirst())))
     }
-    var settings = settings
+    var settings = try etcd.applied(to: settings)
     for case (let flag, let key, let text?) in overrides {
       do { try settings.set(key, to: text, flag: flag) } catch { throw ValidationError("\(error)") }
     }

@@ -24,6 +24,9 @@ struct ServerSettingsTests {
       "backups.directory": "null", "backups.passphraseFile": "/a b/'\"#: c",
       "logRetention.time": "2d", "logRetention.bytes": "20000000", "quota.objects": "1000",
       "quota.bytes": "512MiB", "leaseReads": "true", "certificateLifetime": "10m",
+      "etcd.servers": "https://a:2379,https://[::1]:2379", "etcd.caFile": "ca.crt",
+      "etcd.certFile": "/c.crt", "etcd.keyFile": "/c.key", "etcd.prefix": "/a b",
+      "etcd.compaction": "false", "etcd.quotaBytes": "8GiB",
     ]
     var settings = ServerSettings()
     for (key, text) in values { try settings.set(key, to: text) }

@@ -87,6 +87,24 @@ struct ServerSetting: Sendable {
       "Lifetime of serving and client certificates. Each is renewed at half of it.",
       expected: RenewalPolicy.expectedLifetime,
       parse: { RenewalPolicy.lifetimeSeconds(parsing: $0) }, format: { Quantity.text(seconds: $0) }),
+    list(
+      "etcd.servers", \.etcd.servers,
+      "Client URLs of an etcd cluster to use instead of the built-in store.",
+      expected: "a list of URLs such as https://10.0.0.1:2379"
+    ) { $0.allSatisfy { $0.hasPrefix("http://") || $0.hasPrefix("https://") } },
+    path("etcd.caFile", \.etcd.caFile, mayBeEmpty: true, "CA bundle used to verify etcd."),
+    path("etcd.certFile", \.etcd.certFile, mayBeEmpty: true, "Client certificate for etcd."),
+    path("etcd.keyFile", \.etcd.keyFile, mayBeEmpty: true, "Key of the client certificate."),
+    path("etcd.prefix", \.etcd.prefix, mayBeEmpty: false, "Prefix of the cluster's keys in etcd."),
+    flag(
+      "etcd.compaction", \.etcd.compaction,
+      "Compact etcd by logRetention. This discards the history of all its prefixes."),
+    scalar(
+      "etcd.quotaBytes", \.etcd.quotaBytes,
+      "The --quota-backend-bytes of etcd. History is compacted at half of it.",
+      expected: "a size of at least 16MiB, such as 8GiB",
+      parse: { number(Quantity.bytes($0), in: (16 << 20)...Int.max) },
+      format: { Quantity.text(bytes: $0) }),
   ]
 
   /// The key up to its first dot.

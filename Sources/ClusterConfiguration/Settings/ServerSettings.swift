@@ -15,6 +15,24 @@ public struct ServerSettings: Sendable, Hashable {
     public var passphraseFile: String = ""
   }
 
+  /// An etcd cluster in place of the built-in store. Paths are relative to the data directory.
+  public struct Etcd: Sendable, Hashable, Codable {
+    /// Client URLs. If empty, the server uses the built-in store.
+    public var servers: [String] = []
+    public var caFile: String = ""
+    public var certFile: String = ""
+    public var keyFile: String = ""
+    public var prefix: String = "/taffrail"
+    /// Whether the servers compact etcd by `logRetention`.
+    public var compaction: Bool = true
+    /// etcd's `--quota-backend-bytes`, which its API does not report.
+    public var quotaBytes: Int = 2 << 30
+
+    public init() {}
+
+    public var isEnabled: Bool { !servers.isEmpty }
+  }
+
   /// `all`, `none`, or names to enable; a name prefixed with `-` is disabled.
   public var controllers: [String] = ["all"]
   public var disabledAdmissionPlugins: [String] = []
@@ -35,6 +53,7 @@ public struct ServerSettings: Sendable, Hashable {
   public var leaseReads: Bool = false
   /// The lifetime of the leaf certificates that the cluster issues for itself.
   public var certificateLifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds
+  public var etcd: Etcd = Etcd()
 
   /// Creates the defaults of `cluster.conf` and of a standalone server.
   public init() {}

@@ -10,7 +10,7 @@ extension HostService {
   /// first runs, so an interrupted join never changes the membership.
   func join(_ request: JoinRequest) async throws -> JoinResponse {
     let objects = try objects()
-    try requireLeader(try await status())
+    try requireLeader(try await self.members())
     try JoinPolicy.authenticate(
       request, token: try await objects.token(id: request.tokenID), now: Date())
     guard !isAdmitting.exchange(true, ordering: .acquiring) else {
@@ -18,14 +18,14 @@ extension HostService {
     }
     defer { isAdmitting.store(false, ordering: .releasing) }
     let (records, nodes) = (try await objects.records(), try await objects.nodeNames())
-    let membership = try await status().membership
+    let members = try await members()
     let admission = try JoinPolicy(
-      configuration: configuration, records: records, nodes: nodes, members: membership.staying,
+      configuration: configuration, records: records, nodes: nodes, members: members.staying,
       directory: directory, now: Date()
     ).admit(request)
     let joining = admission.record.host
     var response = JoinResponse(
-      clusterID: String(replica.configuration.clusterID, radix: 16), view: view(membership))
+      clusterID: String(store.clusterID, radix: 16), view: view(members))
     if joining.serverID != nil {
       response.serverID = joining.serverID
       response.sharedFiles = try sharedFiles()
@@ -64,10 +64,10 @@ extension HostService {
       try await objects.delete(record)
       logger.notice("removed a host", metadata: ["name": "\(request.name)"])
     }
-    let membership = try await status().membership
+    let members = try await members()
     var response = HostResponse(
-      view: view(membership),
-      member: record.host.serverID.map { ServerStatus.member(UInt64($0), membership) })
+      view: view(members),
+      member: record.host.serverID.map(members.state))
     if request.action == .status, record.host.runsNode {
       response.nodeNotReady = Self.notReadyReason(try await objects.node(name: request.name))
     }
@@ -83,9 +83,9 @@ extension HostService {
   private func noteStart(of record: HostRecord, _ objects: HostObjects) async throws {
     guard record.phase != .started else { return }
     if let server = record.host.server {
-      let status = try await status()
-      if !status.membership.staying.contains(server.id) {
-        try requireLeader(status)
+      let members = try await members()
+      if case .builtIn(let replica) = store, !members.staying.contains(server.id) {
+        try requireLeader(members)
         _ = try await replica.changeMembership(
           .add(
             server: ReplicaID(server.id), host: server.address, port: server.peerPort, votes: true))
@@ -99,12 +99,12 @@ extension HostService {
 
   /// Returns only when another server leads and no quorum depends on the host's server any more.
   private func removeServer(of record: HostRecord) async throws {
-    guard let id = record.host.serverID else { return }
-    let status = try await status()
-    try requireLeader(status)
-    if status.membership.staying.contains(id) {
+    guard let id = record.host.serverID, case .builtIn(let replica) = store else { return }
+    let members = try await members()
+    try requireLeader(members)
+    if members.staying.contains(id) {
       _ = try await replica.changeMembership(.remove(server: ReplicaID(id)))
-    } else if !status.membership.isJoint, status.id != ReplicaID(id) {
+    } else if members.membership?.isJoint == false, store.memberID != ReplicaID(id) {
       return
     }
     throw EnrollmentError(503, "server \(id) is being removed")

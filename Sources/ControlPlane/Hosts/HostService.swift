@@ -22,7 +22,7 @@ final class HostService: Sendable {
   let configuration: ClusterConfiguration
   let host: HostConfiguration
   let home: TaffrailHome
-  let replica: Replica
+  let store: ServerStore
   let logger: Logger
   /// Set while a join is in flight, because its checks and writes are not one transaction.
   let isAdmitting: Atomic<Bool> = Atomic(false)
@@ -31,7 +31,7 @@ final class HostService: Sendable {
   private let settings: Mutex<Settings>
 
   /// Returns nil unless the server runs on a host.
-  init?(configuration: ClusterConfiguration, home: TaffrailHome, replica: Replica, logger: Logger)
+  init?(configuration: ClusterConfiguration, home: TaffrailHome, store: ServerStore, logger: Logger)
     throws
   {
     guard let host = configuration.host else { return nil }
@@ -40,7 +40,7 @@ final class HostService: Sendable {
     self.configuration = configuration
     self.host = host
     self.home = home
-    self.replica = replica
+    self.store = store
     self.logger = logger
   }
 
@@ -104,17 +104,10 @@ final class HostService: Sendable {
     return objects
   }
 
-  func status() async throws(EnrollmentError) -> ReplicaStatus {
-    guard let status = await replica.status() else {
-      throw EnrollmentError(503, "server \(host.name) is stopping")
-    }
-    return status
-  }
-
   /// Throws a redirect to the leader unless this server leads.
-  func requireLeader(_ status: ReplicaStatus) throws(EnrollmentError) {
-    guard status.role != .leader else { return }
-    guard let leader = directory[Int(status.leader)] else {
+  func requireLeader(_ members: HostMembers) throws(EnrollmentError) {
+    guard !members.isLeader else { return }
+    guard let leader = directory[members.leader] else {
       throw EnrollmentError(503, "the cluster has no leader; a quorum of its servers must be up")
     }
     throw EnrollmentError(
@@ -124,15 +117,15 @@ final class HostService: Sendable {
   /// The directory as this replica has applied it, which needs no quorum to read.
   var directory: ServerDirectory { ServerDirectory(object: configMap(ServerDirectory.objectName)) }
 
-  func view(_ membership: Membership) -> ClusterView {
-    let members = membership.staying
-    return ClusterView(
-      settings: validSettings(), servers: directory.servers.filter { members.contains($0.id) })
+  func view(_ members: HostMembers) -> ClusterView {
+    ClusterView(
+      settings: validSettings(),
+      servers: directory.servers.filter { members.staying.contains($0.id) })
   }
 
   private func configMap(_ name: String) -> JSONValue? {
     let key = Key(resource: "configmaps", group: "", namespace: HostObjects.namespace, name: name)
-    return replica.current().get(key).flatMap { try? JSONValue(parsing: $0.value) }
+    return store.base.current().get(key).flatMap { try? JSONValue(parsing: $0.value) }
   }
 
   /// Returns the settings in the log, or the previous ones if an edit made them invalid.
@@ -144,7 +137,11 @@ final class HostService: Sendable {
       let source = "ConfigMap \(HostObjects.namespace)/\(ClusterSettingsObject.name)"
       do {
         let edited = try ClusterConfiguration.parse(settings: text, path: source)
-        if (edited.podRange, edited.serviceRange)
+        let (etcd, original) = (edited.settings.etcd, configuration.settings.etcd)
+        if etcd.isEnabled != original.isEnabled || etcd.isEnabled && etcd.prefix != original.prefix
+        {
+          logger.error("ignoring \(source): only a restore can change the store or its prefix")
+        } else if (edited.podRange, edited.serviceRange)
           == (configuration.podRange, configuration.serviceRange)
         {
           settings.text = text
@@ -166,7 +163,8 @@ final class HostService: Sendable {
     guard let server = host.server,
       registered.withLock({ $0 == nil }) || directory[server.id] != server
     else { return }
-    if try await status().membership.staying.contains(server.id) {
+    let members = try await members()
+    if members.membership == nil || members.staying.contains(server.id) {
       try await objects.seedSettings(validSettings())
       try await objects.modifyDirectory { $0.insert(server) }
       if let secret = try AtomicFile.read(home.hostSecretFile) {
@@ -179,15 +177,12 @@ final class HostService: Sendable {
   }
 
   private func publishEndpoints(_ live: inout LiveServers, with objects: HostObjects) async throws {
-    guard let status = await replica.status(), status.role == .leader else {
+    guard let members = try? await members(), members.isLeader else {
       live = LiveServers()
       return
     }
-    let peers = status.peers.filter { $0.isResponsive && $0.match > 0 && $0.snapshot == nil }
     guard
-      let endpoints = live.observe(
-        responsive: Set((peers.map(\.id) + [status.id]).map { Int($0) }),
-        servers: view(status.membership).servers)
+      let endpoints = live.observe(responsive: members.responsive, servers: view(members).servers)
     else { return }
     try await objects.publishEndpoints(addresses: endpoints.addresses, port: endpoints.port)
   }

@@ -33,6 +33,10 @@ public final class BackupRoute: Sendable {
 
   private func respond(to request: NonResourceRequest) async throws -> NonResourceResponse {
     let base = try Self.base(of: request.query)
+    if case .etcd = source.store, base != nil {
+      throw APIStatus(
+        code: 400, reason: "BadRequest", message: "\(ClusterBackup.incrementalOnEtcd)")
+    }
     let seat = try Seat(self)
     logger.notice("preparing a backup for download", metadata: ["user": "\(request.user.name)"])
     // Without a quorum, the local state is still worth saving.

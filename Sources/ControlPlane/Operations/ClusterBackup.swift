@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import EtcdStore
 import EventStore
 import Foundation
 import Keyspace
@@ -10,6 +11,12 @@ public struct ClusterBackup {
   public var dataDirectory: String
   /// Seals the keys; `nil` stores them in the clear.
   public var passphrase: [UInt8]?
+  /// Whether a missing key of a live Secret is an error.
+  public var requiresKeys: Bool = true
+
+  /// The error for `--since` on etcd.
+  public static let incrementalOnEtcd: BackupError = BackupError(
+    "a backup of a cluster on etcd has no history, so it cannot be incremental; omit --since")
 
   public init(dataDirectory: String, passphrase: [UInt8]?) {
     self.dataDirectory = dataDirectory
@@ -23,15 +30,34 @@ public struct ClusterBackup {
 
   /// - Parameter scratch: The directory for the copy of the database; `nil` means `TMPDIR`.
   func make(to target: String, base: Backup.Base?, scratch: String?) throws -> Backup.Made {
+    try withKeys { attach in
+      try Backup.make(of: dataDirectory, to: target, base: base, scratch: scratch, attach: attach)
+    }
+  }
+
+  /// Writes the state of a cluster on etcd, with the keys in the data directory.
+  public func make(to target: String, of state: StoredCluster.State, scratch: String? = nil) throws
+    -> Backup.Made
+  {
+    try withKeys { attach in
+      try Backup.make(
+        of: state.entries, revision: state.revision, clusterID: state.clusterID, to: target,
+        scratch: scratch, attach: attach)
+    }
+  }
+
+  /// - Parameter make: Writes the backup with the given function for its attachment.
+  private func withKeys(_ make: ((HistoryReader) throws -> [UInt8]) throws -> Backup.Made) throws
+    -> Backup.Made
+  {
     let keyFile = Keyring.file(in: dataDirectory)
     // Read before and after the copy: a concurrent rotation adds and destroys keys.
     let keysBefore = try Keyring(file: keyFile)
     let pki = try pkiDirectory.map(PKIFiles.read) ?? [:]
-    var made = try Backup.make(of: dataDirectory, to: target, base: base, scratch: scratch) {
-      copy in
+    var made = try make { copy in
       let secrets = try StoredSecrets { try copy.state(at: copy.newestRevision, prefix: $0) }
       let keyring = secrets.neededKeys(of: keysBefore.union(try Keyring(file: keyFile)))
-      if let failure = secrets.firstUnreadable(with: keyring) {
+      if requiresKeys, let failure = secrets.firstUnreadable(with: keyring) {
         throw BackupError(
           "\(failure) in \(keyFile). No backup was written; back up another server's data "
             + "directory with --data")

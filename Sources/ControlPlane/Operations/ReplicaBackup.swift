@@ -1,5 +1,6 @@
 import ChildProcesses
 import ClusterConfiguration
+import EtcdStore
 import EventStore
 import Foundation
 import Keyspace
@@ -9,13 +10,13 @@ import Keyspace
 /// The database is copied below the data directory, because `TMPDIR` is often memory. Servers that
 /// share a data directory take turns.
 struct ReplicaBackup: Sendable {
-  var replica: Replica
+  var store: ServerStore
   var home: TaffrailHome
 
   /// The time that the projection gets to catch up with the log.
   private static let catchUpTimeout: Duration = .seconds(10)
 
-  private var database: String { "\(replica.configuration.dataDirectory)/projection.sqlite" }
+  private var database: String { "\(store.dataDirectory)/projection.sqlite" }
   private var scratch: String { "\(home.runFolder)/backup" }
   private var lockFile: String { "\(home.runFolder)/backup.lock" }
 
@@ -29,7 +30,8 @@ struct ReplicaBackup: Sendable {
   ///
   /// - Returns: False if the server has no quorum or its projection does not catch up.
   func catchUp() async -> Bool {
-    guard let revision = try? await replica.barrier() else { return false }
+    guard let revision = try? await store.base.barrier() else { return false }
+    guard case .builtIn = store else { return true }
     return await OwnThread.value { [database] in
       let deadline = ContinuousClock.now + Self.catchUpTimeout
       while ((try? HistoryReader(path: database))?.newestRevision ?? 0) < revision {
@@ -66,7 +68,9 @@ struct ReplicaBackup: Sendable {
   }
 
   private func make(_ file: String, base: Backup.Base?, passphrase: [UInt8]?) throws {
-    let databaseBytes = [database, database + "-wal"].reduce(UInt64(0)) { sum, path in
+    var cachedBytes: UInt64 = 0
+    if case .etcd(let etcd, _) = store { cachedBytes = UInt64(etcd.status.stateBytes) }
+    let databaseBytes = [database, database + "-wal"].reduce(cachedBytes) { sum, path in
       var status = stat()
       return stat(path, &status) == 0 ? sum + UInt64(status.st_size) : sum
     }
@@ -81,10 +85,12 @@ struct ReplicaBackup: Sendable {
             + "\(free >> 20) MiB; free some space")
       }
     }
-    _ = try ClusterBackup(
-      dataDirectory: replica.configuration.dataDirectory, passphrase: passphrase
-    )
-    .make(to: file, base: base, scratch: scratch)
+    let backup = ClusterBackup(dataDirectory: store.dataDirectory, passphrase: passphrase)
+    switch store {
+    case .builtIn: _ = try backup.make(to: file, base: base, scratch: scratch)
+    case .etcd(let etcd, _):
+      _ = try backup.make(to: file, of: StoredCluster.State(of: etcd), scratch: scratch)
+    }
   }
 
   /// Runs `body` on its own thread, with the lock and an empty scratch directory. A cancelled

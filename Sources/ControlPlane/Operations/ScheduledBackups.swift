@@ -32,7 +32,7 @@ final class ScheduledBackups: Sendable {
     self.source = source
     self.logger = logger
     schedule = BackupSchedule(
-      clusterID: source.replica.configuration.clusterID, serverID: source.replica.configuration.id,
+      clusterID: source.store.clusterID, serverID: source.store.memberID,
       intervalSeconds: Int64(settings.intervalSeconds), keep: settings.keep)
     directory = source.home.resolve(settings.directory)
     passphraseFile =

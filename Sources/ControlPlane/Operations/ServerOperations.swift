@@ -1,6 +1,5 @@
 import APIServer
 import ClusterConfiguration
-import EventStore
 import JSONDocument
 import Logging
 import MetricFamilies
@@ -17,19 +16,18 @@ struct ServerOperations: Sendable {
 
   /// - Parameter configuration: Nil for a standalone server, which has no other members.
   init(
-    replica: Replica, settings: ServerSettings, home: TaffrailHome,
+    store: ServerStore, settings: ServerSettings, home: TaffrailHome,
     configuration: ClusterConfiguration?, logger: Logger
   ) {
     let apiAddresses =
       configuration.map { Self.apiAddresses(in: $0, home: home) } ?? { @Sendable in [:] }
     let relay = MemberRelay(kubeconfig: home.kubeconfig) { id in
-      let isMember = await replica.status()?.membership.servers.contains { $0.id == id } ?? false
-      return isMember ? apiAddresses()[id] : nil
+      await store.apiAddress(of: id, configured: apiAddresses()[id])
     }
     let drill = DrillRequest.route(
-      serverID: Int(replica.configuration.id), isEnabled: settings.drills, logger: logger)
+      serverID: Int(store.memberID), isEnabled: settings.drills, logger: logger)
     self.apiAddresses = apiAddresses
-    source = ReplicaBackup(replica: replica, home: home)
+    source = ReplicaBackup(store: store, home: home)
     scheduled = ScheduledBackups(source: source, settings: settings.backups, logger: logger)
     allowsDrills = settings.drills
     routes = [BackupRoute(source: source, logger: logger).route, drill] + relay.routes

@@ -39,10 +39,12 @@ public struct StoreRestore: Sendable {
   /// Reads `source`, a backup or a replica's folder, which is not changed.
   ///
   /// - Parameter known: the newest revision that anybody else knows of: the source may be older.
+  /// - Parameter margin: Returns the revision margin, given the source's cluster ID.
   /// - Parameter isOmitted: Selects keys to leave out of the new cluster.
   public init(
     from source: String, at moment: Moment, clusterID: UInt64, beyond known: Revision = 0,
-    omitting isOmitted: ((Key) -> Bool)? = nil
+    omitting isOmitted: ((Key) -> Bool)? = nil,
+    margin: (UInt64) -> Revision = { _ in revisionMargin }
   ) throws(BackupError) {
     do throws(ProjectionError) {
       let temporary = try TemporaryFolder()
@@ -62,7 +64,7 @@ public struct StoreRestore: Sendable {
       }
       let meta = try Projection.meta(of: database)
       let restored = try Self.rewind(database, to: moment)
-      let revision = max(meta.revision, known) + Self.revisionMargin
+      let revision = max(meta.revision, known) + margin(meta.clusterID)
       self.revision = revision
       var omitted: [Entry] = []
       if let isOmitted {

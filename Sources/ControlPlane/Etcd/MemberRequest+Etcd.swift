@@ -1,0 +1,43 @@
+import EtcdStore
+import Foundation
+import JSONDocument
+import Keyspace
+
+extension MemberRequest {
+  /// Explains why a cluster on etcd rejects membership changes.
+  public static let etcdMembershipMessage: String =
+    "this cluster runs on etcd, and its servers are stateless: start or stop them as needed. To "
+    + "change etcd's own members, use `etcdctl member add`, `promote` or `remove`"
+  /// Explains why a cluster on etcd has no leader to move or kill.
+  public static let etcdLeaderMessage: String =
+    "this cluster runs on etcd, so the Raft leader is an etcd member; find it with `etcdctl "
+    + "endpoint status --cluster` and move it with `etcdctl move-leader`"
+
+  /// Carries out a compaction, and rejects the requests that belong to the built-in store.
+  static func answer(_ body: [UInt8], on store: EtcdStore) async -> (status: Int, body: JSONValue) {
+    func failure(_ status: Int, _ message: String) -> (Int, JSONValue) {
+      (status, ["message": .string(message)])
+    }
+    switch (try? JSONValue(parsing: body)).flatMap(MemberRequest.init(json:)) {
+    case nil: return failure(400, "the body is not a valid membership change request")
+    case .change: return failure(422, etcdMembershipMessage)
+    case .transfer: return failure(422, etcdLeaderMessage)
+    case .compact(let revision):
+      do throws(StoreError) {
+        let oldest = try await store.compact(
+          to: revision, timeMilliseconds: UInt64(Date().timeIntervalSince1970 * 1_000))
+        return (
+          200, ["oldestRevision": .int(Int64(clamping: max(oldest, store.status.oldestRevision)))]
+        )
+      } catch .future(let current) {
+        return failure(422, "the latest revision is \(current)")
+      } catch .noSpace(let reason) {
+        return failure(507, reason)
+      } catch .unavailable(let reason), .stopped(let reason) {
+        return failure(503, reason)
+      } catch {
+        return failure(500, "\(error)")
+      }
+    }
+  }
+}

@@ -1,0 +1,130 @@
+import GRPCCore
+import GRPCNIOTransportHTTP2
+import GRPCSupport
+import NIOCore
+import NIOSSL
+import Synchronization
+
+/// The gRPC connection to one etcd member.
+final class EtcdChannel: Sendable {
+  typealias Transport = HTTP2ClientTransport.Posix
+
+  private struct Streams {
+    var tasks: Set<Task<Void, any Error>> = []
+    var isClosed: Bool = false
+  }
+
+  /// Makes a member without a leader reject calls and end streams instead of waiting.
+  static let metadata: Metadata = ["hasleader": "true"]
+  private static let maximumMessageBytes: Int = 128 << 20
+
+  let endpoint: EtcdConfiguration.Endpoint
+  let opened: ContinuousClock.Instant = .now
+  private let client: GRPCClient<Transport>
+  private let connection: Task<Void, Never>
+  private let streams: Mutex<Streams> = Mutex(Streams())
+
+  var kv: Etcdserverpb_KV.Client<Transport> { .init(wrapping: client) }
+  var watch: Etcdserverpb_Watch.Client<Transport> { .init(wrapping: client) }
+  var lease: Etcdserverpb_Lease.Client<Transport> { .init(wrapping: client) }
+  var maintenance: Etcdserverpb_Maintenance.Client<Transport> { .init(wrapping: client) }
+
+  /// Reads the TLS files, so each new channel picks up renewed certificates.
+  init(to endpoint: EtcdConfiguration.Endpoint, _ configuration: EtcdConfiguration)
+    throws(EtcdError)
+  {
+    let transport: Transport
+    do {
+      transport = try Transport(
+        target: Self.target(endpoint), transportSecurity: Self.security(endpoint, configuration),
+        config: Self.transportConfiguration, eventLoopGroup: EtcdLoop.shared.loop)
+    } catch {
+      throw .unusable(
+        "cannot load the etcd CA, certificate and key; they must be PEM files (\(error))")
+    }
+    let client = GRPCClient(transport: transport)
+    self.endpoint = endpoint
+    self.client = client
+    connection = Task(executorPreference: EtcdLoop.shared) { try? await client.runConnections() }
+  }
+
+  static func options(timeout: Duration?) -> CallOptions {
+    var options = CallOptions.defaults
+    options.timeout = timeout
+    options.waitForReady = false
+    options.maxRequestMessageBytes = maximumMessageBytes
+    options.maxResponseMessageBytes = maximumMessageBytes
+    return options
+  }
+
+  /// Runs a call without a timeout, and cancels it when the channel closes.
+  func stream(_ body: @escaping @Sendable () async throws -> Void) async throws {
+    let task = Task(executorPreference: EtcdLoop.shared) { try await body() }
+    let isClosed = streams.withLock { streams in
+      streams.tasks.insert(task)
+      return streams.isClosed
+    }
+    defer { streams.withLock { _ = $0.tasks.remove(task) } }
+    if isClosed { task.cancel() }
+    try await withTaskCancellationHandler {
+      try await task.value
+    } onCancel: {
+      task.cancel()
+    }
+  }
+
+  /// Cancels the streams and lets the other calls finish.
+  func close() {
+    let tasks = streams.withLock { streams in
+      streams.isClosed = true
+      return streams.tasks
+    }
+    for task in tasks { task.cancel() }
+    client.beginGracefulShutdown()
+    // A silent member never completes a graceful shutdown.
+    Task { [connection] in
+      try? await Task.sleep(for: .seconds(30))
+      connection.cancel()
+    }
+  }
+
+  private static func target(_ endpoint: EtcdConfiguration.Endpoint) -> any ResolvableTarget {
+    switch try? NIOCore.SocketAddress(ipAddress: endpoint.host, port: endpoint.port) {
+    case .v4: .ipv4(address: endpoint.host, port: endpoint.port)
+    case .v6: .ipv6(address: endpoint.host, port: endpoint.port)
+    default: .dns(host: endpoint.host, port: endpoint.port)
+    }
+  }
+
+  private static func security(
+    _ endpoint: EtcdConfiguration.Endpoint, _ configuration: EtcdConfiguration
+  ) -> Transport.TransportSecurity {
+    guard endpoint.usesTLS else { return .plaintext }
+    return .tls { tls in
+      tls.serverCertificateVerification = .fullVerification
+      if let file = configuration.caFile {
+        tls.trustRoots = .certificates([.file(path: file, format: .pem)])
+      }
+      if let credentials = configuration.credentials {
+        tls.certificateChain = [.file(path: credentials.certificate, format: .pem)]
+        tls.privateKey = .file(path: credentials.key, format: .pem)
+      }
+    }
+  }
+
+  private static var transportConfiguration: Transport.Config {
+    .defaults { config in
+      config.backoff = .init(
+        initial: .milliseconds(100), max: .seconds(1), multiplier: 1.6, jitter: 0.2)
+      // Coalesces the writes of one turn of the event loop, without a timer's delay.
+      config.connection.flushCoalescing = .init(maxFlushDelay: .zero, maxBytes: 64 << 10)
+      config.channelDebuggingCallbacks.onCreateTCPConnection = { channel in
+        channel.eventLoop.makeCompletedFuture {
+          let pipeline = channel.pipeline.syncOperations
+          let tls = try? pipeline.handler(type: NIOSSLClientHandler.self)
+          try pipeline.addHandler(PingAnswerer(), position: tls.map { .after($0) } ?? .first)
+        }
+      }
+    }
+  }
+}
