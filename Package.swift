@@ -103,6 +103,9 @@ let package = Package(
         .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
       ]),
 
+    // etcd processes for tests and benchmarks.
+    .target(name: "LocalEtcd", dependencies: ["ChildProcesses"]),
+
     // Requests and connections that are passed on to another server.
     .target(name: "HTTPRelay", dependencies: [nio, nioPosix, nioSSL, nioHTTP1, nioTLS]),
 
@@ -275,7 +278,7 @@ let package = Package(
         "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EventLog",
         "EventStore", "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesSchema",
         "KubernetesCore", "KubernetesClient", "Linearizability", "Raft", "SeededRuns",
-        "EtcdStore", "ServiceProxy", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
+        "EtcdStore", "LocalEtcd", "ServiceProxy", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
       ]),
     .executableTarget(
       name: "taffrail",
@@ -302,6 +305,11 @@ let package = Package(
       dependencies: [
         "EventStore", "Keyspace", "EventLog", "Raft", "SeededRuns", "CSQLite", x509, crypto, nio,
         nioPosix, nioEmbedded, nioSSL, logging, nioLocks, asn1,
+      ]),
+    .testTarget(
+      name: "EtcdStoreTests",
+      dependencies: [
+        "ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", "LocalEtcd", logging,
       ]),
     .testTarget(name: "TLSCredentialsTests", dependencies: ["TLSCredentials"]),
     .testTarget(
@@ -406,7 +414,7 @@ let package = Package(
     .testTarget(
       name: "ServerProcessTests",
       dependencies: [
-        "ConnectionLimits", "ChildProcesses", "JSONDocument", "KubernetesSchema",
+        "ConnectionLimits", "ChildProcesses", "JSONDocument", "KubernetesSchema", "LocalEtcd",
         "KubernetesCore",
         "KubernetesClient", nio, nioPosix, nioSSL, nioLocks,
       ], exclude: ["KubectlTour", "Releases"]),

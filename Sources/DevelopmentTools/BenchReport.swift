@@ -18,11 +18,13 @@ public struct BenchReport: Sendable {
   static let serverPart = "one server"
   static let etcdPart = "etcd"
   static let kubeAPIServerPart = "kube-apiserver"
+  static let serverOnEtcdPart: String = "one server on etcd"
   static let clusterPart: String = "cluster"
   static let kubernetesPart: String = "Kubernetes"
   /// The part whose figures stand beside those of another.
   private static let peers = [
     storePart: etcdPart, serverPart: kubeAPIServerPart, clusterPart: kubernetesPart,
+    serverOnEtcdPart: kubeAPIServerPart,
   ]
 
   public private(set) var rows: [Row] = []

@@ -58,11 +58,16 @@ struct BenchCommand: AsyncParsableCommand {
     var json: String?
     @Option(help: "Compare with the results in this file, written by an earlier --json run.")
     var compare: String?
-    @Flag(help: "Also benchmark a three-member etcd cluster (Debian: etcd-server).")
+    @Flag(
+      help: """
+        Also benchmark a three-member etcd cluster in the store suite, and one server on etcd in \
+        the API suite (Debian: etcd-server).
+        """)
     var etcd = false
     @Flag(
       help: """
-        Also benchmark kube-apiserver with a single etcd member. Both must be in PATH.
+        Also benchmark kube-apiserver and one server, each on a single etcd member. Both programs \
+        must be in PATH.
         """)
     var kubeApiserver = false
 
@@ -137,6 +142,11 @@ struct BenchCommand: AsyncParsableCommand {
         try await StandaloneBench(
           binary: Self.binary, folder: home, pods: pods, connections: connections,
           objects: objects, informers: informers, informedPods: informedPods
+        ).run(into: &report, progress: { progress($0) })
+      }
+      if part != .store, etcd || kubeApiserver {
+        try await ServerOnEtcdBench(
+          binary: Self.binary, directory: home + "/on-etcd", pods: pods, connections: connections
         ).run(into: &report, progress: { progress($0) })
       }
       if part != .store, kubeApiserver {

@@ -35,6 +35,13 @@ struct TortureCommand: AsyncParsableCommand {
   @Flag(help: "Use lease-based reads on the leader, like leaseReads in cluster.conf.")
   var leaseReads = false
 
+  @Flag(
+    help: """
+      Run two servers on a three-member etcd (Debian: etcd-server), and kill and pause its members \
+      too. Implies --loopback.
+      """)
+  var etcd = false
+
   /// Set for the process that has namespaces of its own.
   @Flag(help: .hidden)
   var isolated = false
@@ -44,7 +51,7 @@ struct TortureCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    if !isolated, !loopback {
+    if !isolated, !loopback, !etcd {
       if let reason = Self.missing {
         print("network faults are disabled: \(reason)")
       } else {
@@ -55,10 +62,11 @@ struct TortureCommand: AsyncParsableCommand {
       .appendingPathComponent("taffrail-torture-\(UUID().uuidString.prefix(8).lowercased())").path
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(atPath: folder) }
-    let outcome = try await TortureRun(
+    var run = TortureRun(
       binary: BenchCommand.Run.binary, folder: folder, seconds: seconds, seed: seed,
-      isolated: isolated, leaseReads: leaseReads
-    ).run { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
+      isolated: isolated, leaseReads: leaseReads)
+    run.usesEtcd = etcd
+    let outcome = try await run.run { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
     report(outcome)
     let failed = !outcome.violations.isEmpty || outcome.undecided > 0
     if let file = history ?? (failed ? "torture-\(seed).jsonl" : nil) {

@@ -20,7 +20,10 @@ struct Bootstrap: Sendable {
         try await makeAll()
         return true
       } catch {
-        logger.debug("cannot create the bootstrap objects: \(error); retrying")
+        // Only an operator can raise a limit of the store.
+        logger.log(
+          level: [413, 507].contains(error.code) ? .error : .debug,
+          "cannot create the bootstrap objects: \(error); retrying")
         try? await Task.sleep(nanoseconds: pause)
         pause = min(pause * 2, 1_000_000_000)
       }
@@ -113,7 +116,7 @@ struct Bootstrap: Sendable {
       ])
   }
 
-  /// Makes roles and bindings that are missing, all at once, and mends those that lost something.
+  /// Makes roles and bindings that are missing, and mends those that lost something.
   private func makePolicy() async throws(APIStatus) {
     var missing: [(info: ResourceInfo, object: JSONValue)] = []
     for object in BootstrapPolicy.objects {
@@ -139,7 +142,10 @@ struct Bootstrap: Sendable {
         missing.append((info, object))
       }
     }
-    if !missing.isEmpty { try await registry.createAll(missing, context: Self.context) }
+    // etcd accepts 128 operations in a transaction by default.
+    for start in stride(from: 0, to: missing.count, by: 100) {
+      try await registry.createAll(Array(missing[start...].prefix(100)), context: Self.context)
+    }
   }
 
   /// Makes the APIServices of what each server has itself.

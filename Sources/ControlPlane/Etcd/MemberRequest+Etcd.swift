@@ -29,14 +29,13 @@ extension MemberRequest {
         return (
           200, ["oldestRevision": .int(Int64(clamping: max(oldest, store.status.oldestRevision)))]
         )
-      } catch .future(let current) {
-        return failure(422, "the latest revision is \(current)")
-      } catch .noSpace(let reason) {
-        return failure(507, reason)
-      } catch .unavailable(let reason), .stopped(let reason) {
-        return failure(503, reason)
       } catch {
-        return failure(500, "\(error)")
+        switch error {
+        case .future(let current): return failure(422, "the latest revision is \(current)")
+        case .noSpace(let reason): return failure(507, reason)
+        case .unavailable(let reason), .stopped(let reason): return failure(503, reason)
+        default: return failure(500, "\(error)")
+        }
       }
     }
   }

@@ -11,7 +11,8 @@ final class BenchedServer {
 
   var pid: Int32 { process.pid }
 
-  static func start(binary: String, data: String) async throws -> BenchedServer {
+  static func start(binary: String, data: String, arguments: [String] = []) async throws
+    -> BenchedServer {
     let path = data + "/kubeconfig"
     try? FileManager.default.removeItem(atPath: path)
     let start = ContinuousClock.now
@@ -19,7 +20,7 @@ final class BenchedServer {
       [
         binary, "server", "--standalone", "--data", data, "--api", "127.0.0.1:0", "--controllers",
         "none", "--disable-admission-plugins", "ServiceAccount",
-      ], .init(errors: .inherited))
+      ] + arguments, .init(errors: .inherited))
     // The file is written once the server is ready, and says on which port.
     while !FileManager.default.fileExists(atPath: path) {
       guard process.isRunning else {

@@ -24,14 +24,14 @@ struct TortureClient: Sendable {
     self.servers = servers
     self.record = record
     self.random = random
-    server = TortureServers.ids[number % TortureServers.ids.count]
+    server = servers.keys.sorted()[number % servers.count]
   }
 
   mutating func run(until end: Int64) async {
     while record.now < end, !Task.isCancelled {
       let answered = await act()
       // Whoever is not answered goes elsewhere, mostly; others now and then.
-      if random.next(below: 100) < (answered ? 8 : 70) { server = random.pick(TortureServers.ids) }
+      if random.next(below: 100) < (answered ? 8 : 70) { server = random.pick(servers.keys.sorted()) }
       let pause = answered ? random.next(below: 12) : 50 + random.next(below: 100)
       try? await Task.sleep(for: .milliseconds(pause))
     }

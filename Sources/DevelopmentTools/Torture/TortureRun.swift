@@ -37,6 +37,8 @@ public struct TortureRun: Sendable {
   public var isolated: Bool
   /// Whether the servers' leader answers reads by its lease.
   public var leaseReads: Bool
+  /// Whether two servers run on a three-member etcd, which then gets faults too. Not with `isolated`.
+  public var usesEtcd: Bool = false
 
   static let clients = 6
   private static let patience = Duration.seconds(60)
@@ -55,9 +57,12 @@ public struct TortureRun: Sendable {
   public func run(progress: @Sendable (String) -> Void) async throws -> Outcome {
     let network =
       isolated ? try TortureNetwork.namespaces(servers: TortureServers.ids) : .loopback
+    let etcd =
+      usesEtcd ? try EtcdCluster(binary: EtcdCluster.binary(), folder: folder + "/etcd") : nil
+    defer { etcd?.stop() }
     let servers = try TortureServers(
       binary: binary, folder: folder, network: network, ports: try Self.freePorts(7),
-      leaseReads: leaseReads)
+      leaseReads: leaseReads, etcdServers: etcd?.urls ?? [])
     defer { servers.killAll() }
     var short = HTTPSClient.Options(
       userAgent: "taffrail-torture", requestTimeoutSeconds: 2, retryBudgetMilliseconds: 0)
@@ -67,7 +72,7 @@ public struct TortureRun: Sendable {
     defer {
       for client in clients.values.map({ $0 }) + watching.values.map({ $0 }) { client.shutDown() }
     }
-    for id in TortureServers.ids { try servers.start(id) }
+    for id in servers.ids { try servers.start(id) }
     let revision = try await prepare(clients, servers)
 
     let record = TortureRecord()
@@ -84,11 +89,18 @@ public struct TortureRun: Sendable {
       }
     }
     defer { for task in work { task.cancel() } }
-    progress("\(Self.clients) clients and \(watchers.count) watches on three servers")
-    var faults = TortureFaults(
-      servers: servers, record: record, leader: { await Self.leader(clients) },
-      random: SplitMix64(seed: seed, stream: 0))
-    let silences = try await faults.run(until: end)
+    progress("\(Self.clients) clients and \(watchers.count) watches on \(servers.ids.count) servers")
+    var silences: [(fault: TortureFaults.Fault, server: Int, at: Int64)] = []
+    if let etcd {
+      var faults = EtcdTortureFaults(
+        etcd: etcd, servers: servers, record: record, random: SplitMix64(seed: seed, stream: 0))
+      try await faults.run(until: end)
+    } else {
+      var faults = TortureFaults(
+        servers: servers, record: record, leader: { await Self.leader(clients) },
+        random: SplitMix64(seed: seed, stream: 0))
+      silences = try await faults.run(until: end)
+    }
     for task in work { await task.value }
     progress("all faults are healed; reading the final state")
     let final = try await settle(clients, servers, watchers)
@@ -110,7 +122,7 @@ public struct TortureRun: Sendable {
     -> [Int: HTTPSClient]
   {
     var clients: [Int: HTTPSClient] = [:]
-    for id in TortureServers.ids { clients[id] = try servers.client(of: id, options: options) }
+    for id in servers.ids { clients[id] = try servers.client(of: id, options: options) }
     return clients
   }
 
@@ -171,7 +183,7 @@ public struct TortureRun: Sendable {
   private func watchers(
     from revision: UInt64, _ clients: [Int: HTTPSClient], _ record: TortureRecord
   ) -> [TortureWatcher] {
-    let all = TortureServers.ids.compactMap { clients[$0] }
+    let all = clients.keys.sorted().compactMap { clients[$0] }
     var watchers = all.enumerated().map { number, client in
       TortureWatcher(
         name: "the watch of server \(number + 1)", after: revision, clients: [client],
@@ -237,7 +249,7 @@ public struct TortureRun: Sendable {
     var before: List?
     while true {
       var lists: [List] = []
-      for id in TortureServers.ids {
+      for id in servers.ids {
         guard let client = clients[id] else { continue }
         let list = try await Self.list(client, id, servers)
         if let before, list.revision < before.revision {

@@ -8,7 +8,10 @@ import Synchronization
 final class TortureServers: Sendable {
   static let ids = [1, 2, 3]
 
+  /// The servers of this run.
+  let ids: [Int]
   let network: TortureNetwork
+  private let etcdServers: [String]
   private let binary: String
   private let file: String
   private let home: TaffrailHome
@@ -24,14 +27,17 @@ final class TortureServers: Sendable {
 
   /// - Parameter folder: for everything they write; its `home` must not exist yet.
   init(
-    binary: String, folder: String, network: TortureNetwork, ports: [Int], leaseReads: Bool
+    binary: String, folder: String, network: TortureNetwork, ports: [Int], leaseReads: Bool,
+    etcdServers: [String]
   ) throws {
+    ids = etcdServers.isEmpty ? Self.ids : [1, 2]
+    self.etcdServers = etcdServers
     self.binary = binary
     self.network = network
     file = "\(folder)/cluster.conf"
     logFolder = folder
     var text = "name: torture\nservers:\n"
-    for id in Self.ids {
+    for id in ids {
       let host = network.host(of: id)
       // Alone in their namespaces all could have the same ports.
       text += "  - {id: \(id), peerAddress: \"\(host):\(ports[2 * id - 2])\", "
@@ -65,8 +71,11 @@ final class TortureServers: Sendable {
   }
 
   func start(_ id: Int) throws {
+    // Each server begins with another etcd member.
+    let urls = (etcdServers.dropFirst(id) + etcdServers.prefix(id)).joined(separator: ",")
     let process = try ChildProcess.start(
-      network.launcher(of: id) + [binary, "server", "--config", file, "--id", String(id)],
+      network.launcher(of: id) + [binary, "server", "--config", file, "--id", String(id)]
+        + (urls.isEmpty ? [] : ["--etcd-servers", urls]),
       .init(
         output: .appended(toFile: "\(logFolder)/server-\(id).log"),
         environment: ["TAFFRAIL_HOME": home.path]))
@@ -101,5 +110,5 @@ final class TortureServers: Sendable {
     }
   }
 
-  func killAll() { for id in Self.ids { kill(id) } }
+  func killAll() { for id in ids { kill(id) } }
 }

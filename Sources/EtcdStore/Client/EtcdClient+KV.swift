@@ -15,7 +15,7 @@ extension EtcdClient {
 
   /// Performs a linearizable read.
   func range(_ request: Etcdserverpb_RangeRequest, timeout: Duration = attemptTimeout)
-    async throws(EtcdError) -> Etcdserverpb_RangeResponse
+    async throws -> Etcdserverpb_RangeResponse
   {
     try await retrying(timeout: timeout) {
       try await $0.kv.range(request, metadata: EtcdChannel.metadata, options: $1)
@@ -25,7 +25,7 @@ extension EtcdClient {
   /// Sends a transaction until it gets a response. The transaction must be idempotent.
   func transact(
     if compares: [Etcdserverpb_Compare], then operations: [Etcdserverpb_RequestOp]
-  ) async throws(EtcdError) -> Etcdserverpb_TxnResponse {
+  ) async throws -> Etcdserverpb_TxnResponse {
     var request = Etcdserverpb_TxnRequest()
     request.compare = compares
     request.success = operations
@@ -34,7 +34,18 @@ extension EtcdClient {
     }
   }
 
-  func status() async throws(EtcdError) -> Etcdserverpb_StatusResponse {
+  /// Discards the history of all of etcd before `revision`, unless that has happened.
+  func compact(to revision: Revision) async throws {
+    var request = Etcdserverpb_CompactionRequest()
+    request.revision = Int64(clamping: revision)
+    do {
+      _ = try await retrying(timeout: Self.bulkTimeout) {
+        try await $0.kv.compact(request, metadata: EtcdChannel.metadata, options: $1)
+      }
+    } catch EtcdError.compacted {}
+  }
+
+  func status() async throws -> Etcdserverpb_StatusResponse {
     try await retrying { try await $0.maintenance.status(.init(), options: $1) }
   }
 
@@ -42,17 +53,17 @@ extension EtcdClient {
   func forEach(
     prefix: Data, at revision: Revision, keysOnly: Bool = false, _ body: (KeyValue) -> Void
   )
-    async throws(EtcdError)
+    async throws
   {
     var request = Etcdserverpb_RangeRequest(prefix: prefix, at: revision)
     request.limit = Self.pageSize
     request.keysOnly = keysOnly
     while true {
       let page: Etcdserverpb_RangeResponse
-      do throws(EtcdError) {
+      do {
         page = try await range(request, timeout: Self.bulkTimeout)
       } catch {
-        guard error == .responseTooLarge, request.limit > 1 else { throw error }
+        guard case EtcdError.responseTooLarge = error, request.limit > 1 else { throw error }
         request.limit = (request.limit + 7) / 8
         continue
       }
@@ -63,7 +74,7 @@ extension EtcdClient {
   }
 
   /// Returns the first key that each request finds.
-  func read(_ requests: [Etcdserverpb_RangeRequest]) async throws(EtcdError) -> [KeyValue?] {
+  func read(_ requests: [Etcdserverpb_RangeRequest]) async throws -> [KeyValue?] {
     var results: [KeyValue?] = []
     var size = try await supportsReadTransactions() ? Self.batchSize : 1
     while results.count < requests.count {
@@ -72,13 +83,13 @@ extension EtcdClient {
         results.append(try await range(requests[results.count]).kvs.first)
         continue
       }
-      do throws(EtcdError) {
+      do {
         let response = try await transact(if: [], then: batch.map { .range($0) })
         guard response.responses.count == batch.count else {
-          throw .unavailable("etcd returned an incomplete response")
+          throw EtcdError.unavailable("etcd returned an incomplete response")
         }
         results += response.responses.map(\.responseRange.kvs.first)
-      } catch .responseTooLarge, .limitExceeded {
+      } catch EtcdError.responseTooLarge, EtcdError.limitExceeded {
         size = batch.count / 2
       }
     }
@@ -87,7 +98,7 @@ extension EtcdClient {
 
   /// etcd before 3.4.23, and 3.5 before 3.5.7, can crash when a read-only transaction fails or is
   /// cancelled.
-  private func supportsReadTransactions() async throws(EtcdError) -> Bool {
+  private func supportsReadTransactions() async throws -> Bool {
     var text = version.withLock { $0 }
     if text == nil {
       text = try await status().version

@@ -37,7 +37,7 @@ final class EtcdClient: Sendable {
 
   /// Makes one attempt.
   func attempt<Response: Sendable>(_ body: (EtcdChannel) async throws -> Response)
-    async throws(EtcdError) -> Response
+    async throws -> Response
   {
     let channel = try channel()
     do {
@@ -53,17 +53,17 @@ final class EtcdClient: Sendable {
   func retrying<Response: EtcdResponse>(
     timeout: Duration = attemptTimeout,
     _ body: (EtcdChannel, CallOptions) async throws -> Response
-  ) async throws(EtcdError) -> Response {
+  ) async throws -> Response {
     let deadline = ContinuousClock.now + Self.retryTimeout
     while true {
-      do throws(EtcdError) {
+      do {
         return try await attempt { channel in
           let response = try await body(channel, EtcdChannel.options(timeout: timeout))
           try check(response.header, from: channel)
           return response
         }
       } catch {
-        guard case .unavailable = error, ContinuousClock.now < deadline,
+        guard case EtcdError.unavailable = error, ContinuousClock.now < deadline,
           !state.withLock({ $0.isClosed }), (try? await Task.sleep(for: Self.retryDelay)) != nil
         else { throw error }
       }
@@ -76,7 +76,7 @@ final class EtcdClient: Sendable {
       expected: 0, desired: header.clusterID, ordering: .relaxed
     ).original
     guard first != 0, first != header.clusterID else { return }
-    throw .unavailable(
+    throw EtcdError.unavailable(
       "\(channel.endpoint.url) belongs to another etcd cluster than the one this server started "
         + "on; correct --etcd-servers and restart the server")
   }
@@ -101,7 +101,7 @@ final class EtcdClient: Sendable {
   private func channel() throws(EtcdError) -> EtcdChannel {
     try state.withLock { (state) throws(EtcdError) in
       if let channel = state.channel { return channel }
-      guard !state.isClosed else { throw .unavailable("the etcd client is closed") }
+      guard !state.isClosed else { throw EtcdError.unavailable("the etcd client is closed") }
       let channel = try EtcdChannel(to: configuration.endpoints[state.index], configuration)
       state.channel = channel
       return channel

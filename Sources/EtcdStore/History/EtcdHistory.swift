@@ -104,7 +104,7 @@ public final class EtcdHistory: Sendable {
     guard revision >= format.revision else { return [] }
     do {
       return try await prefix.entries(prefix: keyPrefix, at: revision, keysOnly: keysOnly)
-    } catch .compacted {
+    } catch EtcdError.compacted {
       throw StoreError.compacted(oldest: try await oldestRevision())
     }
   }
@@ -147,7 +147,7 @@ public final class EtcdHistory: Sendable {
       // Before the format was written, the prefix may have held another cluster.
       return try await prefix.client.read(
         versions.map { .init(key: $0.key, at: max($0.revision, format.revision)) })
-    } catch .compacted {
+    } catch EtcdError.compacted {
       throw StoreError.compacted(oldest: try await oldestRevision())
     }
   }
@@ -160,7 +160,7 @@ public final class EtcdHistory: Sendable {
     do {
       _ = try await prefix.client.range(.init(key: prefix.layout.format, at: revision))
       return true
-    } catch .compacted {
+    } catch EtcdError.compacted {
       return false
     }
   }

@@ -1,5 +1,4 @@
 import Foundation
-import GRPCCore
 import Keyspace
 import Logging
 import Synchronization
@@ -59,13 +58,7 @@ extension EtcdStore {
       target = max(target, min(limit, (first + newest) / 2))
     }
     guard target > oldest else { return }
-    var request = Etcdserverpb_CompactionRequest()
-    request.revision = Int64(clamping: target)
-    do {
-      _ = try await prefix.client.retrying(timeout: EtcdClient.bulkTimeout) {
-        try await $0.kv.compact(request, metadata: EtcdChannel.metadata, options: $1)
-      }
-    } catch .compacted {}
+    try await prefix.client.compact(to: target)
     try await history.oldestRevision()
   }
 }

@@ -29,12 +29,12 @@ struct EtcdPrefix: Sendable {
   /// Returns the format; `nil` if the prefix is empty. Writes nothing.
   ///
   /// - Throws: If the prefix holds another program's keys or lies inside another cluster's prefix.
-  func inspect() async throws(EtcdError) -> EtcdFormat? {
+  func inspect() async throws -> EtcdFormat? {
     let response: Etcdserverpb_RangeResponse
-    do throws(EtcdError) {
+    do {
       response = try await client.range(.init(key: layout.format))
-    } catch .unavailable(let reason) {
-      throw .unavailable(
+    } catch EtcdError.unavailable(let reason) {
+      throw EtcdError.unavailable(
         "\(reason); check that etcd runs and has a leader, and that the URLs and certificates "
           + "are right")
     }
@@ -47,7 +47,7 @@ struct EtcdPrefix: Sendable {
       request.limit = 1
       guard let found = try await client.range(request, timeout: EtcdClient.bulkTimeout).kvs.first
       else { continue }
-      throw .unusable(
+      throw EtcdError.unusable(
         "\(name) holds another program's data, such as the key "
           + "\(String(decoding: found.key, as: UTF8.self).debugDescription); nothing was changed. "
           + "Choose an unused prefix with --etcd-prefix")
@@ -59,7 +59,7 @@ struct EtcdPrefix: Sendable {
   /// Returns the format of a complete cluster.
   ///
   /// - Parameter creating: Whether to create a cluster in an empty prefix.
-  func open(creating: Bool) async throws(EtcdError) -> EtcdFormat {
+  func open(creating: Bool) async throws -> EtcdFormat {
     var found = try await inspect()
     if found == nil, creating {
       let format = EtcdFormat(clusterID: .random(in: 1 ... .max), origin: .created)
@@ -67,9 +67,9 @@ struct EtcdPrefix: Sendable {
       _ = try await client.transact(if: [isEmpty], then: [.put(layout.format, format.value)])
       found = try await inspect()
     }
-    guard let found else { throw .unusable("\(name) is empty; check --etcd-prefix") }
+    guard let found else { throw EtcdError.unusable("\(name) is empty; check --etcd-prefix") }
     guard found.origin != .restoring else {
-      throw .unusable("\(name) holds an unfinished restore; run the restore again")
+      throw EtcdError.unusable("\(name) holds an unfinished restore; run the restore again")
     }
     return found
   }
@@ -84,9 +84,9 @@ struct EtcdPrefix: Sendable {
   /// Reads the current state, again if etcd compacts it between two pages.
   ///
   /// - Throws: `unusable` if the prefix no longer has `format`.
-  func contents(_ format: EtcdFormat) async throws(EtcdError) -> Contents {
+  func contents(_ format: EtcdFormat) async throws -> Contents {
     while true {
-      do throws(EtcdError) {
+      do {
         let marker = try await client.range(.init(key: layout.format))
         guard marker.kvs.first?.revision == format.revision else { throw replaced }
         var contents = Contents(readRevision: marker.revision)
@@ -94,13 +94,13 @@ struct EtcdPrefix: Sendable {
           .kvs.first
         contents.entries = try await entries(prefix: Key(""), at: marker.revision)
         return contents
-      } catch .compacted {
+      } catch EtcdError.compacted {
         continue
       }
     }
   }
 
-  func entries(prefix: Key, at revision: Revision, keysOnly: Bool = false) async throws(EtcdError)
+  func entries(prefix: Key, at revision: Revision, keysOnly: Bool = false) async throws
     -> [Entry]
   {
     var entries: [Entry] = []
@@ -112,7 +112,7 @@ struct EtcdPrefix: Sendable {
   }
 
   /// Returns the servers that hold a lease, ordered by ID.
-  func members() async throws(EtcdError) -> [EtcdMember] {
+  func members() async throws -> [EtcdMember] {
     try await client.range(.init(prefix: layout.members)).kvs.compactMap { pair in
       UInt64(String(decoding: pair.key.dropFirst(layout.members.count), as: UTF8.self)).map {
         EtcdMember(id: $0, apiAddress: String(decoding: pair.value, as: UTF8.self))
@@ -125,18 +125,19 @@ struct EtcdPrefix: Sendable {
       "\(name) was deleted, restored or rolled back while this server ran; restart the server")
   }
 
-  private func rejectNesting() async throws(EtcdError) {
+  private func rejectNesting() async throws {
     let text = client.configuration.prefix
     for slash in text.indices.dropLast() where text[slash] == "/" {
       let outer = String(text[...slash])
       let pair: KeyValue?
-      do throws(EtcdError) {
+      do {
         pair = try await client.range(.init(key: EtcdLayout(prefix: outer).format)).kvs.first
-      } catch .unusable {
+      } catch EtcdError.unusable {
         continue  // The etcd user may read only its own prefix.
       }
       if let pair, try EtcdFormat(pair) != nil {
-        throw .unusable("\(name) lies inside the cluster at \(outer); choose another --etcd-prefix")
+        throw EtcdError.unusable(
+          "\(name) lies inside the cluster at \(outer); choose another --etcd-prefix")
       }
     }
   }

@@ -23,7 +23,7 @@ extension StoredCluster {
       do {
         _ = try await prefix.client.transact(
           if: [.init(prefix.layout.format, .less, 0)], then: [operation(largest)])
-      } catch .limitExceeded(let reason) {
+      } catch EtcdError.limitExceeded(let reason) {
         throw EtcdError.limitExceeded("cannot restore \(largest.key): \(reason)")
       }
     }

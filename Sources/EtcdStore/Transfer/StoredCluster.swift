@@ -1,3 +1,4 @@
+import GRPCCore
 import Keyspace
 
 /// A prefix in etcd, as commands see it that run without a server.
@@ -55,6 +56,15 @@ public final class StoredCluster: Sendable {
         "server \(running.joined(separator: ", ")) uses \(name); stop all servers first. A killed "
           + "server stays registered for \(EtcdMembership.leaseSeconds) seconds")
     }
+  }
+
+  /// Returns whether the first endpoint is etcd's leader.
+  package func isConnectedToLeader() async -> Bool {
+    let status = try? await prefix.client.attempt {
+      try await $0.maintenance.status(
+        .init(), options: EtcdChannel.options(timeout: EtcdClient.attemptTimeout))
+    }
+    return status.map { $0.leader == $0.header.memberID } ?? false
   }
 
   /// Reads the current state.

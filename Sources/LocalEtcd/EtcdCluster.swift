@@ -1,18 +1,26 @@
 import ChildProcesses
 import Foundation
+import Synchronization
 
 /// One to three etcd servers on the loopback interface, in a folder that goes with them.
-final class EtcdCluster {
-  struct Failure: Error, CustomStringConvertible { var description: String }
+package final class EtcdCluster: Sendable {
+  package struct Failure: Error, CustomStringConvertible {
+    package var description: String
 
-  let clients: [(host: String, port: Int)]
+    package init(description: String) { self.description = description }
+  }
+
+  package let clients: [(host: String, port: Int)]
+  /// The client URL of each member.
+  package let urls: [String]
   private let folder: String
-  private var servers: [ChildProcess] = []
+  private let commands: [[String]]
+  private let servers: Mutex<[ChildProcess]> = Mutex([])
 
-  var processes: [Int32] { servers.map(\.pid) }
+  package var processes: [Int32] { servers.withLock { $0.map(\.pid) } }
 
   /// Where etcd is; Debian's package etcd-server has it.
-  static func binary() throws -> String {
+  package static func binary() throws -> String {
     guard let found = program("etcd") else {
       throw Failure(description: "etcd is not installed; run apt-get install etcd-server")
     }
@@ -20,49 +28,73 @@ final class EtcdCluster {
   }
 
   /// Where a program is that is found by its name.
-  static func program(_ name: String) -> String? {
+  package static func program(_ name: String) -> String? {
     let path = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
     return (path + ["/usr/bin", "/usr/local/bin"]).map { "\($0)/\(name)" }
       .first(where: FileManager.default.isExecutableFile(atPath:))
   }
 
   /// `etcd Version: 3.4.23`.
-  static func version(_ binary: String) -> String {
+  package static func version(_ binary: String) -> String {
     guard let result = try? ChildProcess.run([binary, "--version"]) else { return "unknown" }
     return result.outputText.split(separator: "\n").first.map(String.init) ?? "unknown"
   }
 
-  init(binary: String, folder: String, servers count: Int = 3) throws {
+  /// - Parameter arguments: Further flags for each member. `--cert-file` selects HTTPS.
+  package init(binary: String, folder: String, servers count: Int = 3, arguments: [String] = [])
+    throws
+  {
     self.folder = folder
     let ports = try Self.freePorts(2 * count)
     let names = ["one", "two", "three"].prefix(count)
     let initial = zip(names, ports[count...]).map { "\($0)=http://127.0.0.1:\($1)" }
       .joined(separator: ",")
+    let scheme = arguments.contains("--cert-file") ? "https" : "http"
+    let urls = ports[..<count].map { "\(scheme)://127.0.0.1:\($0)" }
+    self.urls = urls
     clients = ports[..<count].map { ("127.0.0.1", $0) }
-    for (number, name) in names.enumerated() {
-      let client = "http://127.0.0.1:\(ports[number])"
+    commands = names.enumerated().map { number, name in
+      let client = urls[number]
       let peer = "http://127.0.0.1:\(ports[count + number])"
-      let command = [
+      return [
         binary, "--name", name, "--data-dir", "\(folder)/\(name)", "--listen-client-urls", client,
         "--advertise-client-urls", client, "--listen-peer-urls", peer,
         "--initial-advertise-peer-urls", peer, "--initial-cluster", initial,
         "--initial-cluster-state", "new", "--log-level", "error",
-      ]
-      do { servers.append(try ChildProcess.start(command)) } catch {
+      ] + arguments
+    }
+    for command in commands {
+      do {
+        let server = try ChildProcess.start(command)
+        servers.withLock { $0.append(server) }
+      } catch {
         stop()
         throw Failure(description: "cannot start etcd: \(error)")
       }
     }
   }
 
-  func stop() {
+  package func signal(_ member: Int, _ number: Int32) {
+    servers.withLock { $0[member] }.signal(number)
+  }
+
+  package func kill(_ member: Int) { servers.withLock { $0[member] }.killAndWait() }
+
+  /// Starts a killed member on its data.
+  package func restart(_ member: Int) throws {
+    let server = try ChildProcess.start(commands[member])
+    servers.withLock { $0[member] = server }
+  }
+
+  package func stop() {
+    let servers = servers.withLock { $0 }
     for server in servers { server.signal(SIGKILL) }
     for server in servers { server.wait() }
     try? FileManager.default.removeItem(atPath: folder)
   }
 
   /// Ports that nobody has at the moment.
-  static func freePorts(_ count: Int) throws -> [Int] {
+  package static func freePorts(_ count: Int) throws -> [Int] {
     var descriptors: [Int32] = []
     defer { for descriptor in descriptors { close(descriptor) } }
     return try (0..<count).map { _ in
