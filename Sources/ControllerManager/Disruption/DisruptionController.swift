@@ -7,6 +7,7 @@ struct DisruptionController: Sendable {
   private let context: ControllerContext
   private let budgets: Informer
   private let pods: Informer
+  private let labeledPods: LabelIndex
   /// What pods are made by, by kind.
   private let owners: [String: Informer]
   private let scales: ScaleReader
@@ -28,24 +29,19 @@ struct DisruptionController: Sendable {
       "ReplicationController": context.informers.informer(.replicationControllers),
     ]
     scales = ScaleReader(context)
-    budgets.addIndex(SharedIndex.namespace, StandardIndex.namespace)
-    pods.addIndex(SharedIndex.namespace, StandardIndex.namespace)
-    let (queue, budgets) = (queue, budgets)
+    labeledPods = LabelIndex(pods)
+    let selectors = SelectorIndex(budgets) { LabelSelector(object: $0.at("spec", "selector")) }
+    let queue = queue
     budgets.addHandler { queue.add($0.key, for: $0) }
     pods.addHandler { delta in
-      var names: [String] = []
-      for budget in budgets.list(index: SharedIndex.namespace, value: delta.key.namespace) {
-        let selector = LabelSelector(object: budget.at("spec", "selector"))
-        let isMember = selector.matches(delta.object.meta.labelObject)
-        if isMember { names.append(budget.meta.name) }
-        if isMember || delta.old.map({ selector.matches($0.meta.labelObject) }) ?? false {
-          if delta.old.map({ CoreV1.Pod($0).isReady }) != delta.new.map({ CoreV1.Pod($0).isReady }) {
-            queue.add(budget.key, cause: delta.revision)
-          } else {
-            queue.add(budget.key, for: delta)
-          }
+      for budget in selectors.objects(selecting: delta) {
+        if delta.old.map({ CoreV1.Pod($0).isReady }) != delta.new.map({ CoreV1.Pod($0).isReady }) {
+          queue.add(budget.key, cause: delta.revision)
+        } else {
+          queue.add(budget.key, for: delta)
         }
       }
+      let names = selectors.objects(selecting: delta.object).map(\.meta.name)
       // The server evicts no pod of which several budgets speak.
       guard let message = DisruptionPlanner.rivalry(over: delta.object, among: names) else {
         return
@@ -59,8 +55,8 @@ struct DisruptionController: Sendable {
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
     guard let budget = budgets[key] else { return nil }
     let selector = LabelSelector(object: budget.at("spec", "selector"))
-    let selected = pods.list(index: SharedIndex.namespace, value: key.namespace)
-      .filter { selector.matches($0.meta.labelObject) && !CoreV1.Pod($0).isTerminal }
+    let selected = labeledPods.objects(in: key.namespace, matching: selector)
+      .filter { !CoreV1.Pod($0).isTerminal }
     report(selected, of: budget)
     let scale: Int
     do {

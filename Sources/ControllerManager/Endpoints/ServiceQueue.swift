@@ -4,32 +4,26 @@ import KubernetesCore
 
 /// Queues the services that an event concerns: those that changed, and those whose pods did.
 struct ServiceQueue: Sendable {
-  static let namespaceIndex = SharedIndex.namespace
-
   let queue = WorkQueue<ObjectKey>()
   let services: Informer
   let pods: Informer
+  private let labeledPods: LabelIndex
 
   init(_ context: ControllerContext) {
     services = context.informers.informer(.services)
     pods = context.informers.informer(.pods)
-    services.addIndex(SharedIndex.namespace, StandardIndex.namespace)
-    pods.addIndex(SharedIndex.namespace, StandardIndex.namespace)
-    let (queue, services) = (queue, services)
+    labeledPods = LabelIndex(pods)
+    let selectors = SelectorIndex(services) { ServiceEndpoints.selector($0) }
+    let queue = queue
     services.addHandler { queue.add($0.key, for: $0) }
     pods.addHandler { delta in
-      let old = delta.old?.meta.labelObject
-      let new = delta.new?.meta.labelObject
       if let old = delta.old, let new = delta.new, Self.looksSame(old, new) { return }
-      for service in services.list(index: SharedIndex.namespace, value: delta.key.namespace) {
-        let selector = ServiceEndpoints.selector(service)
-        if selector.matches(old) && delta.old != nil || selector.matches(new) && delta.new != nil {
-          // A pod without an address is no endpoint yet.
-          if CoreV1.Pod(delta.object).status.podIP.isEmpty {
-            queue.wake(service.key, by: delta.revision)
-          } else {
-            queue.add(service.key, cause: delta.revision)
-          }
+      for service in selectors.objects(selecting: delta) {
+        // A pod without an address is no endpoint yet.
+        if CoreV1.Pod(delta.object).status.podIP.isEmpty {
+          queue.wake(service.key, by: delta.revision)
+        } else {
+          queue.add(service.key, cause: delta.revision)
         }
       }
     }
@@ -47,6 +41,6 @@ struct ServiceQueue: Sendable {
   }
 
   func pods(of service: JSONValue) -> [JSONValue] {
-    pods.list(index: SharedIndex.namespace, value: service.meta.namespace)
+    labeledPods.objects(in: service.meta.namespace, matching: ServiceEndpoints.selector(service))
   }
 }

@@ -10,7 +10,7 @@ struct HorizontalPodAutoscalerController: Sendable {
 
   private let context: ControllerContext
   private let autoscalers: Informer
-  private let pods: Informer
+  private let pods: LabelIndex
   private let scales: ScaleReader
   private let queue = WorkQueue<ObjectKey>()
   /// By uid.
@@ -26,9 +26,8 @@ struct HorizontalPodAutoscalerController: Sendable {
   private init(_ context: ControllerContext) {
     self.context = context
     autoscalers = context.informers.informer(.horizontalPodAutoscalers)
-    pods = context.informers.informer(.pods)
+    pods = LabelIndex(context.informers.informer(.pods))
     scales = ScaleReader(context)
-    pods.addIndex(SharedIndex.namespace, StandardIndex.namespace)
     let (queue, histories, selectors) = (queue, histories, selectors)
     autoscalers.addHandler { delta in
       guard let new = delta.new else {
@@ -119,8 +118,7 @@ struct HorizontalPodAutoscalerController: Sendable {
       throw AutoscalerPlanner.Problem(
         reason: "InvalidSelector", message: "the HPA target's scale is missing a selector")
     }
-    let selected = pods.list(index: SharedIndex.namespace, value: autoscaler.meta.namespace)
-      .filter { selector.matches($0.meta.labelObject) }
+    let selected = pods.objects(in: autoscaler.meta.namespace, matching: selector)
     let all = selectors.withLockedValue { selectors in
       selectors[autoscaler.key] = selector
       return selectors

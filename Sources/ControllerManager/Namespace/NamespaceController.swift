@@ -122,7 +122,9 @@ struct NamespaceController: Sendable {
       for finalizer in list.items.flatMap(\.meta.finalizers) {
         remaining.finalizers[finalizer, default: 0] += 1
       }
-      for item in list.items where !item.meta.isBeingDeleted {
+      let items = list.items.filter { !$0.meta.isBeingDeleted }
+      try await inGrowingBatches(items.count, largest: 64) { position in
+        let item = items[position]
         _ = try await ignoringNotFound {
           try await context.client.delete(
             resource, namespace: namespace, name: item.meta.name,

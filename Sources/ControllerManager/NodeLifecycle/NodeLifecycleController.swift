@@ -16,7 +16,6 @@ struct NodeLifecycleController: Sendable {
   private let planned = NIOLockedValueBox(PlannedEvictions())
   private let causes: NIOLockedValueBox<EvictionCauses> = NIOLockedValueBox(EvictionCauses())
   private let clock: NIOLockedValueBox<MonitorClock>
-  private static let nodeIndex = "node"
   private static let leaseNamespace: String = "kube-node-lease"
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
@@ -35,7 +34,7 @@ struct NodeLifecycleController: Sendable {
     clock = NIOLockedValueBox(
       MonitorClock(periodMilliseconds: context.options.nodeMonitorMilliseconds))
     evictions = EventRecorder(client: context.client, component: "taint-eviction-controller")
-    pods.addIndex(Self.nodeIndex, StandardIndex.nodeName)
+    pods.addIndex(SharedIndex.node, StandardIndex.nodeName)
     let (queue, planner, nodes, causes) = (queue, planner, nodes, causes)
     nodes.addHandler { delta in
       causes.withLockedValue {
@@ -154,7 +153,7 @@ struct NodeLifecycleController: Sendable {
         .nodes, namespace: nil, name: name, patch: patch, type: .merge, subresource: nil)
     }
     let ready = Conditions.find("Ready", in: node["status"])?["status"]?.stringValue
-    let mine = pods.list(index: Self.nodeIndex, value: name)
+    let mine = pods.list(index: SharedIndex.node, value: name)
     if ready == "Unknown" { try await markNotReady(mine, now: now) }
     return try await evict(mine, from: node, now: now)
   }

@@ -6,10 +6,14 @@ import NIOConcurrencyHelpers
 /// Removes pods that no kubelet will ever remove.
 struct PodGarbageController: Sendable {
   static let periodMilliseconds: Int64 = 5_000
+  /// Pods that have finished or are being deleted, under the empty string.
+  private static let endingIndex: String = "ending"
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     let pods = context.informers.informer(.pods)
     let nodes = context.informers.informer(.nodes)
+    pods.addIndex(SharedIndex.node, StandardIndex.nodeName)
+    pods.addIndex(endingIndex) { CoreV1.Pod($0).isActive ? [] : [""] }
     // The revisions that deleted nodes; bounded, because a standby never consumes them.
     let deletions = NIOLockedValueBox<[String: UInt64]>([:])
     nodes.addHandler { delta in
@@ -22,9 +26,16 @@ struct PodGarbageController: Sendable {
     return {
       var planner = PodGarbagePlanner()
       while (try? await Task.sleep(for: .milliseconds(periodMilliseconds))) != nil {
-        let (all, known) = (pods.list(), nodes.list())
+        let known = nodes.list()
+        let names = Set(known.map(\.meta.name))
+        // Active pods on existing nodes are never garbage, so they are not read.
+        let all =
+          pods.list(index: endingIndex, value: "")
+          + pods.values(index: SharedIndex.node).filter { !$0.isEmpty && !names.contains($0) }
+          .flatMap { pods.list(index: SharedIndex.node, value: $0) }
+          .filter { CoreV1.Pod($0).isActive }
         let missing = planner.missing(
-          pods: all, nodes: Set(known.map(\.meta.name)),
+          pods: all, nodes: names,
           now: MonotonicClock.nowNanoseconds / 1_000_000)
         var gone: Set<String> = []
         for node in missing where await isGone(node, context) { gone.insert(node) }

@@ -2,7 +2,8 @@
 /// would hit all of them (a quota, say) is met by few. Stops after a batch with a failure and
 /// throws its error.
 func inGrowingBatches(
-  _ count: Int, first: Int = 1, _ body: @escaping @Sendable (Int) async throws -> Void
+  _ count: Int, first: Int = 1, largest: Int = 1_024,
+  _ body: @escaping @Sendable (Int) async throws -> Void
 ) async throws {
   var next = 0
   var size = first
@@ -18,6 +19,6 @@ func inGrowingBatches(
       if let failure { throw failure }
     }
     next = batch.upperBound
-    size *= 2
+    size = min(2 * size, largest)
   }
 }

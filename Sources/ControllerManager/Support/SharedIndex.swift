@@ -7,6 +7,7 @@ enum SharedIndex {
   static let owner = "owner"
   static let orphans = "orphans"
   static let namespace = "namespace"
+  static let node: String = "node"
 
   /// By namespace, what has no controller.
   static let withoutController: IndexFunction = { object in

@@ -116,6 +116,14 @@ struct NodeReporter: Sendable {
     }
   }
 
+  private func reason(for node: NodeObject, after old: NodeObject?) -> String {
+    if isMarkedUnreachable { return "the kubelet is reachable again" }
+    guard let old else { return "the kubelet started" }
+    if old.problem != node.problem { return node.problem ?? "the container runtime recovered" }
+    if old.pressure != node.pressure { return "the node's resource pressure changed" }
+    return old.images != node.images ? "the node's images changed" : "periodic status report"
+  }
+
   private func keepStatus() async {
     var written: (node: NodeObject, time: ContinuousClock.Instant)?
     while !Task.isCancelled {
@@ -130,7 +138,9 @@ struct NodeReporter: Sendable {
         continue
       }
       do {
-        try await writeStatus(node)
+        try await WriteContext.with(WriteCause(reason: reason(for: node, after: written?.node))) {
+          try await writeStatus(node)
+        }
         written = (node, .now)
       } catch let status as APIStatus where status.code == 404 {
         await register()
