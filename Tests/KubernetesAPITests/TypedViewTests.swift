@@ -38,7 +38,7 @@ import Testing
         views[String(view.prefix { $0 != "`" })] = properties.map { line in
           let words = line.split(separator: " ")
           let type = words[3].replacingOccurrences(
-            of: #"\w+V\d\.|\?"#, with: "", options: .regularExpression)
+            of: #"\w+V\d\w*\.|\?"#, with: "", options: .regularExpression)
           let keys = line.split(separator: "\"")
           return "\(words[2].filter { $0 != "`" }) \(type) \(keys[1]) \(keys[3])"
         }

@@ -91,6 +91,8 @@ enum BootstrapPolicy {
     ),
     // A node's agent is its service proxy too, but sees no other nodes.
     ("taffrail:node-proxier", "taffrail:node-proxier", [.group(NodeIdentity.group)]),
+    // Upstream's role covers PodGroups only behind a feature gate.
+    ("taffrail:podgroup-scheduler", "taffrail:podgroup-scheduler", [.user("system:kube-scheduler")]),
     // What kubelets join with: a bootstrap token, later the certificate they got.
     (
       "taffrail:node-bootstrapper", "system:node-bootstrapper", [.group("system:bootstrappers")]

@@ -50,7 +50,6 @@ enum BootstrapRoles {
     write | networking.k8s.io | ingresses networkpolicies
     read write | coordination.k8s.io | leases
     write | resource.k8s.io | resourceclaims resourceclaimtemplates
-    write | scheduling.k8s.io | podgroups workloads
     role system:aggregate-to-view
     label view
     read | core | configmaps endpoints persistentvolumeclaims persistentvolumeclaims/status pods replicationcontrollers replicationcontrollers/scale serviceaccounts services services/status
@@ -65,7 +64,6 @@ enum BootstrapRoles {
     read | policy | poddisruptionbudgets poddisruptionbudgets/status
     read | networking.k8s.io | ingresses ingresses/status networkpolicies
     read | resource.k8s.io | resourceclaims resourceclaims/status resourceclaimtemplates
-    read | scheduling.k8s.io | podgroups podgroups/status workloads
     role system:heapster
     read | core | events namespaces nodes pods
     read | extensions | deployments
@@ -186,8 +184,15 @@ enum BootstrapRoles {
     read | resource.k8s.io | resourceslices
     create delete | resource.k8s.io | resourceclaims
     patch update | resource.k8s.io | resourceclaims/binding
+    role taffrail:podgroup-scheduler
     read | scheduling.k8s.io | podgroups
     patch update | scheduling.k8s.io | podgroups/status
+    role taffrail:podgroup-editor
+    label edit
+    write | scheduling.k8s.io | podgroups workloads
+    role taffrail:podgroup-viewer
+    label view
+    read | scheduling.k8s.io | podgroups podgroups/status workloads
     """
 
   /// Each is bound to the service account of its name in kube-system.

@@ -26,24 +26,24 @@ extension DescriptionTables {
     scheduling.v1alpha2.PodGroupSchedulingPolicy.basic	Schedules each pod on its own.
     scheduling.v1alpha2.PodGroupSchedulingPolicy.gang	Binds minCount pods in one transaction, or none.
     scheduling.v1alpha2.BasicSchedulingPolicy	Policy that schedules each pod on its own. It has no fields.
-    scheduling.v1alpha2.GangSchedulingPolicy	All-or-nothing scheduling.
+    scheduling.v1alpha2.GangSchedulingPolicy	Policy under which no pod is bound until enough of them fit together.
     scheduling.v1alpha2.GangSchedulingPolicy.minCount	Number of pods, at least 1, that must fit at the same time before any is bound. Further pods are scheduled individually.
-    scheduling.v1alpha2.PodGroupStatus	Observed state of a PodGroup.
+    scheduling.v1alpha2.PodGroupStatus	Reports whether the group is scheduled, or why it waits.
     scheduling.v1alpha2.PodGroupStatus.conditions	PodGroupScheduled is False, with the reason, while the group waits. It becomes True when the group is first scheduled and then stays True.
     scheduling.v1alpha2.PodGroupStatus.resourceClaimStatuses	ResourceClaims generated for the group. This feature is disabled: the server drops the field.
-    scheduling.v1alpha2.PodGroupTemplateReference	Origin of a PodGroup.
-    scheduling.v1alpha2.PodGroupTemplateReference.workload	Template in a Workload. Required.
-    scheduling.v1alpha2.WorkloadPodGroupTemplateReference	One template of a Workload.
+    scheduling.v1alpha2.PodGroupTemplateReference	Identifies the object from which a controller copied the group's policy.
+    scheduling.v1alpha2.PodGroupTemplateReference.workload	Entry of a Workload in the same namespace. Required.
+    scheduling.v1alpha2.WorkloadPodGroupTemplateReference	Names a Workload and one entry of its podGroupTemplates.
     scheduling.v1alpha2.WorkloadPodGroupTemplateReference.workloadName	Workload in the same namespace.
     scheduling.v1alpha2.WorkloadPodGroupTemplateReference.podGroupTemplateName	Name of an entry in the Workload's podGroupTemplates.
     scheduling.v1alpha2.Workload	Templates for the PodGroups of one application. The scheduler reads only the PodGroups.
     scheduling.v1alpha2.Workload.spec	Templates and controller of the Workload. Immutable.
     scheduling.v1alpha2.WorkloadSpec	Templates and controller of a Workload.
     scheduling.v1alpha2.WorkloadSpec.controllerRef	Object that the Workload describes, such as a Job. Informational.
-    scheduling.v1alpha2.WorkloadSpec.podGroupTemplates	From 1 to 8 templates.
+    scheduling.v1alpha2.WorkloadSpec.podGroupTemplates	From 1 to 8 templates with unique names, one for each role in the application.
     scheduling.v1alpha2.TypedLocalObjectReference	Reference to an object in the same namespace.
     scheduling.v1alpha2.TypedLocalObjectReference.apiGroup	API group of the object; empty for the core group.
-    scheduling.v1alpha2.TypedLocalObjectReference.kind	Kind of the object.
-    scheduling.v1alpha2.TypedLocalObjectReference.name	Name of the object.
+    scheduling.v1alpha2.TypedLocalObjectReference.kind	Kind of the referenced object, such as Job or Deployment.
+    scheduling.v1alpha2.TypedLocalObjectReference.name	Value of the referenced object's metadata.name; a valid path segment.
     """#
 }

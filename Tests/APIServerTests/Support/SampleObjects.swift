@@ -88,6 +88,8 @@ enum SampleObjects {
     "ingresses": #"{"defaultBackend":{"service":{"name":"s","port":{"number":80}}}}"#,
     "servicecidrs": #"{"cidrs":["10.200.0.0/24"]}"#,
     "poddisruptionbudgets": #"{"minAvailable":1}"#,
+    "podgroups": #"{"schedulingPolicy":{"basic":{}}}"#,
+    "workloads": #"{"podGroupTemplates":[{"name":"t","schedulingPolicy":{"basic":{}}}]}"#,
     "volumeattachments":
       #"{"attacher":"a.example.com","nodeName":"n","source":{"persistentVolumeName":"p"}}"#,
     "validatingadmissionpolicies": """
