@@ -29,10 +29,9 @@ struct EtcdStoreTests {
         ("/other", "another program's"), ("/", "another program's"), ("/mixed", "/mixed/pods/a"),
         ("/newer", "layout version 2"), ("/test/data/x", "inside the cluster at /test/"),
       ] {
-        #expect(await failure { _ = try await etcd.store(prefix) }.contains(message), "\(prefix)")
+        await expectFailure(message) { _ = try await etcd.store(prefix) }
         let cluster = StoredCluster(try etcd.configuration(prefix))
-        #expect(
-          await failure { _ = try await cluster.checkRestore(of: [], beyond: 0) }.contains(message))
+        await expectFailure(message) { _ = try await cluster.checkRestore(of: [], beyond: 0) }
       }
       func puts(_ count: Int, bytes: Int) -> Transaction {
         var transaction = Transaction([:])
@@ -81,7 +80,7 @@ struct EtcdStoreTests {
       etcd.kill((killed + 1) % 3)
       let pending = Transaction(["a": "3"], id: 3)
       async let read = failure { _ = try await store.barrier() }
-      #expect(await failure { _ = try await store.commit(pending) }.hasPrefix("unavailable"))
+      await expectFailure("unavailable") { _ = try await store.commit(pending) }
       #expect(await read.hasPrefix("unavailable"))
       try etcd.restart(killed)
       revisions.append(try await store.write(pending))
@@ -117,13 +116,13 @@ struct EtcdStoreTests {
       let last = try await writer.write(.init(["c": "1"]))
       #expect(try await patiently { try await store.barrier() } == last)
       #expect(store.current().entries(prefix: Key("")) == writer.current().entries(prefix: Key("")))
-      #expect(
-        await failure { _ = try await Recorder(store, "", after: 0).events(upTo: last) }.hasPrefix(
-          "compacted"))
+      await expectFailure("compacted") {
+        _ = try await Recorder(store, "", after: 0).events(upTo: last)
+      }
       let prefix = Data("/test/".utf8)
       let deleted = try await etcd.send(.delete(prefix, end: prefix.prefixEnd))
       try await eventually { fatal.withLock { $0?.contains("was deleted") == true } }
-      #expect(await failure { try await writer.write(.init(["a": "3"])) }.hasPrefix("stopped"))
+      await expectFailure("stopped") { try await writer.write(.init(["a": "3"])) }
       #expect(try await etcd.send() == deleted)
       for store in [store, writer] { await store.shutdown() }
     }
@@ -217,7 +216,7 @@ struct EtcdStoreTests {
       #expect(try await etcd.send() == empty)
       _ = try? await cluster.restore(
         [entry("stale", "")] + entries + [huge], clusterID: 1, beyond: 0)
-      #expect(await failure { _ = try await etcd.store() }.contains("unfinished restore"))
+      await expectFailure("unfinished restore") { _ = try await etcd.store() }
       let first = try await cluster.restore(entries, clusterID: 2, beyond: 500)
       let store = try await etcd.store()
       let state = store.current()
@@ -226,9 +225,7 @@ struct EtcdStoreTests {
       #expect(
         revision > 500 && state.revision == first && state.count(from: Key(""), to: nil) == 150)
       #expect(throws: StoreError.compacted(oldest: first)) { try Recorder(store, "", after: 400) }
-      #expect(
-        await failure { _ = try await cluster.checkRestore(of: [], beyond: 0) }.contains("stop all")
-      )
+      await expectFailure("stop all") { _ = try await cluster.checkRestore(of: [], beyond: 0) }
       await store.shutdown()
     }
   }

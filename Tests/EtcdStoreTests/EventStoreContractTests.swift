@@ -90,13 +90,13 @@ private struct SharedEtcd: SuiteTrait, TestScoping {
         Entry(key: Key("b"), value: [], createRevision: first, modRevision: first),
       ]
       for invalid in [Transaction([:]), .init(["a": "1", "a": "2"]), .init(["": "1"])] {
-        #expect(await failure { _ = try await store.commit(invalid) }.hasPrefix("invalid"))
+        await expectFailure("invalid") { _ = try await store.commit(invalid) }
       }
       #expect(store.current().entries(prefix: Key("")) == expected)
       try await cluster.restart()
       #expect(cluster.store.current().entries(prefix: Key("")) == expected)
       #expect(cluster.store.current().revision == second)
-      #expect(await failure { _ = try await store.commit(.init(["a": "1"])) }.hasPrefix("stopped"))
+      await expectFailure("stopped") { _ = try await store.commit(.init(["a": "1"])) }
     }
   }
 

@@ -37,6 +37,15 @@ func failure(of body: () async throws -> Void) async -> String {
   return "no error"
 }
 
+/// Records an issue unless `body` throws an error whose description contains `text`.
+func expectFailure(
+  _ text: String, sourceLocation: SourceLocation = #_sourceLocation,
+  _ body: () async throws -> Void
+) async {
+  let error = await failure(of: body)
+  #expect(error.contains(text), sourceLocation: sourceLocation)
+}
+
 extension EtcdCluster {
   /// Debian's etcd-server, and not another etcd in `PATH`.
   private static let debian: String = "/usr/bin/etcd"

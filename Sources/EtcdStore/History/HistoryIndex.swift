@@ -42,7 +42,8 @@ public struct HistoryIndex: Sendable {
   /// In revision order.
   private var changes: [Change] = []
   private var positions: [Key: [Int32]] = [:]
-  private var keys: OrderedTree<Void> = OrderedTree()
+  /// Orders the keys. The values are unused.
+  private var keys: OrderedTree<Int> = OrderedTree()
   private var authors: [Provenance: Change.Author] = [:]
 
   /// - Parameter state: The entries at `revision`. Their values are ignored.
@@ -127,7 +128,7 @@ public struct HistoryIndex: Sendable {
   }
 
   private mutating func append(_ change: Change) {
-    if positions[change.key] == nil { keys.set(change.key, ()) }
+    if positions[change.key] == nil { keys.set(change.key, 0) }
     positions[change.key, default: []].append(Int32(changes.count))
     changes.append(change)
   }
