@@ -151,7 +151,10 @@ extension CELEvaluator {
     -> CELValue?
   {
     guard values.count == 1, let value = values.first else { return nil }
-    let failed = CELError(message: "type conversion error from 'string' to '\(name)'")
+    var failed: CELError {
+      let types = ["duration": "google.protobuf.Duration", "timestamp": "google.protobuf.Timestamp"]
+      return CELError(message: "type conversion error from 'string' to '\(types[name] ?? name)'")
+    }
     switch (name, value) {
     case ("!_", .bool(let flag)): return .bool(!flag)
     case ("-_", .int(let number)):

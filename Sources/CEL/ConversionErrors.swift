@@ -167,9 +167,6 @@ enum ConversionErrors {
     var numbers = text.split(separator: ".", maxSplits: 2, omittingEmptySubsequences: false)
     if numbers.count < 3 {
       guard normalizing else { return "No Major.Minor.Patch elements found" }
-      if numbers.last?.contains(where: { "+-".contains($0) }) == true {
-        return "short version cannot contain PreRelease/Build meta data"
-      }
       numbers += Array(repeating: "0", count: 3 - numbers.count)
     }
     let build = identifiers(after: "+", in: &numbers[2])

@@ -119,6 +119,11 @@ import Testing
         .get(Self.path)
       #expect(table.json["rows"]?[0]?["cells"] == ["a", "red"])
 
+      // The message of a status update names the path within the status.
+      let invalid = try await admin.send(
+        .PATCH, Self.path + "/a/status", ["status": ["size": "x"]],
+        contentType: "application/merge-patch+json")
+      #expect(invalid.message.contains(#"status.size: Invalid value: "string": size in body must"#))
       let status = try await admin.send(
         .PATCH, Self.path + "/a/status",
         [

@@ -293,6 +293,41 @@ import Testing
 
   /// Covers the controllers with extended roles, and the escalation check of role aggregation and
   /// of the garbage collector.
+  /// The data has an administrator's own class, and the APIService that earlier builds stored.
+  @Test(.timeLimit(.minutes(5))) func aRestartLeavesRoomForAddOns() async throws {
+    let services = ServedResources.apiServices
+    try await Self.withDirectory { directory in
+      try await Self.withServer(in: directory) { _, admin in
+        _ = try await admin.create(
+          .storageClasses, namespace: nil,
+          object: [
+            "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": ["name": "own"],
+            "provisioner": "example.com/own",
+          ])
+        _ = try await admin.create(
+          services, namespace: nil,
+          object: [
+            "apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService",
+            "metadata": ["name": "v1beta1.metrics.k8s.io"],
+            "spec": [
+              "group": "metrics.k8s.io", "version": "v1beta1", "groupPriorityMinimum": 100,
+              "versionPriority": 100,
+            ],
+          ])
+      }
+      try await Self.withServer(in: directory, reconcilers: ["local-path", "resourcemetrics"]) {
+        _, admin in
+        try await WholeClusterTests.eventually("no stored APIService") {
+          let names = try await admin.list(services, namespace: nil, options: .init()).items
+          return (!names.contains { $0.meta.name == "v1beta1.metrics.k8s.io" }, "")
+        }
+        #expect(try await admin.read(path: "/apis/metrics.k8s.io/v1beta1")["resources"] != nil)
+        let classes = try await admin.list(.storageClasses, namespace: nil, options: .init())
+        #expect(classes.items.map(\.meta.name) == ["own"])
+      }
+    }
+  }
+
   @Test(.timeLimit(.minutes(5))) func controllersWorkWithoutADenial() async throws {
     let errors = Errors()
     try await Self.withDirectory { directory in

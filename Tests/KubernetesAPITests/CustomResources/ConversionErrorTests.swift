@@ -7,7 +7,8 @@ import Testing
   private static let table: String = """
     url('nonsense') => URL parse error during conversion from string: parse "nonsense": invalid URI for request
     cidr('10.0.0.0/8').containsIP('::ffff:10.1.1.1') => no such overload
-    semver('1-a', true) => short version cannot contain PreRelease/Build meta data
+    duration(self) => from 'string' to 'google.protobuf.Duration'
+    timestamp(self) => from 'string' to 'google.protobuf.Timestamp'
     cidr('x') => no '/'
     cidr('1.2.3/8') => ParseAddr("1.2.3"): IPv4 address too short
     cidr('1.2.3.4/33') => prefix length out of range
