@@ -111,8 +111,8 @@ import Testing
       configuration: KubeConfiguration.load(path: server.kubeconfig),
       options: .init(userAgent: "test"))
     let cluster = Cluster(client: client)
-    let watch = try server.replica.watch(
-      prefix: Key(""), after: server.replica.current().revision, sink: cluster)
+    let store = server.api.registry.store
+    let watch = try store.watch(prefix: Key(""), after: store.current().revision, sink: cluster)
     let pods = Informer(client: client, resource: .pods)
     let kubelet = WholeClusterTests.kubelet(pods, client)
     let tasks = [Task { await pods.run() }, Task { await kubelet.run() }]
