@@ -116,7 +116,7 @@ struct PastStateTests {
     // The object changes while the prompt is open.
     try await session.run(
       """
-      { until grep -qs y/N asked; do sleep 0.05; done; \(patch(#""color":"teal""#)) >&2; echo y; } |
+      { until test -s asked; do sleep 0.05; done; \(patch(#""color":"teal""#)) >&2; echo y; } |
         \(revert) --overwrite 2>asked
       """
     ).expect("data.color: pink → red", "data.color changed after the plan was made")
