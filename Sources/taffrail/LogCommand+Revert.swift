@@ -61,7 +61,7 @@ extension LogCommand {
         throw LogToolError("this cluster has no kubeconfig on this machine; pass --kubeconfig")
       }
       let client = try HTTPSClient(
-        configuration: kubeconfig, options: .init(userAgent: "taffrail-revert"))
+        configuration: kubeconfig, options: .init(userAgent: RevertExecutor.userAgent))
       defer { client.shutDown() }
       do {
         let (plan, reason) = try await plan(opened.source, client)

@@ -48,7 +48,7 @@ extension RevertPlan {
 
   /// The body of the first create.
   var created: JSONValue? {
-    steps.lazy.compactMap { if case .create(let object, _) = $0.action { object } else { nil } }
+    steps.lazy.compactMap { if case .create(let object) = $0.action { object } else { nil } }
       .first
   }
 }

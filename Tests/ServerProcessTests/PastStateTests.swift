@@ -120,8 +120,13 @@ struct PastStateTests {
         \(revert) --overwrite 2>asked
       """
     ).expect("data.color: pink → red", "data.color changed after the plan was made")
-    try await session.run("\(revert) --overwrite --yes; \(data)").expect(
-      #"{"color":"red","size":"9"}"#, status: 0)
+    // The field returns to its manager, whose next apply does not conflict.
+    try await session.run(
+      """
+      \(revert) --overwrite --yes; \(data)
+      sed 's/color: red/color: green/' shop.yaml | kubectl apply --server-side -f -
+      """
+    ).expect(#"{"color":"red","size":"9"}"#, status: 0)
 
     try await session.addLimitedUser()
     let before = try await session.value(

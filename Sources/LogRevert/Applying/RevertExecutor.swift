@@ -21,6 +21,9 @@ public struct RevertExecutor: Sendable {
     var text: String
   }
 
+  /// The User-Agent that the client must send; it names the field manager of the writes.
+  public static let userAgent: String = FieldOwnership.manager
+
   private static let pollInterval: Duration = .milliseconds(200)
   /// The retries of a write that races with a controller's status updates.
   private static let maximumAttempts: Int = 10
@@ -66,34 +69,43 @@ public struct RevertExecutor: Sendable {
 
   private func apply(_ step: RevertPlan.Step) async throws {
     switch step.action {
-    case .create(let object, let managers):
-      try await create(step.reference, object, managers: managers)
+    case .create(let object):
+      try await create(step.reference, object)
+      try await restoreManagers(step, step.reference.apiResource(for: object))
     case .update(let uid, let old, let new):
       try await update(step.reference, uid: uid, from: old, to: new)
+      try await restoreManagers(step, step.reference.apiResource(for: new))
     case .delete(let planned): try await delete(step.reference, planned)
     }
   }
 
-  private func create(_ reference: ObjectReference, _ object: JSONValue, managers: JSONValue?)
+  /// A failure is reported and not thrown, because the object itself is restored.
+  private func restoreManagers(_ step: RevertPlan.Step, _ resource: GroupVersionResource)
     async throws
   {
+    guard !step.managers.isEmpty else { return }
+    do {
+      try await retryingStaleVersions {
+        guard var object = try await get(step.reference, resource),
+          let entries = FieldOwnership.restoring(step.managers, in: object)
+        else { return }
+        object.set(.array(entries), at: "metadata", "managedFields")
+        _ = try await client.update(
+          resource, namespace: step.reference.namespace, name: object.meta.name, object: object)
+      }
+    } catch let error as APIStatus {
+      report("\(step.reference): its field managers are not restored: \(error.message)")
+    }
+  }
+
+  private func create(_ reference: ObjectReference, _ object: JSONValue) async throws {
     let resource = reference.apiResource(for: object)
     let object = try await withPresentOwners(object, reference)
     var settling = ContinuousClock.now + Self.settleTime
     while true {
       do {
-        let created = try await releasingTakenAddresses(of: object, reference) {
+        _ = try await releasingTakenAddresses(of: object, reference) {
           try await client.create(resource, namespace: reference.namespace, object: $0)
-        }
-        guard let managers else { return }
-        // A create makes its client the manager of every field, which would block the next apply.
-        let metadata: JSONValue = ["uid": .string(created.meta.uid), "managedFields": managers]
-        do {
-          _ = try await client.patch(
-            resource, namespace: reference.namespace, name: object.meta.name,
-            patch: ["metadata": metadata], type: .merge, subresource: nil)
-        } catch let error as APIStatus {
-          report("\(reference): its field managers are not restored: \(error.message)")
         }
         return
       } catch let error as APIStatus where error.reason == "AlreadyExists" {

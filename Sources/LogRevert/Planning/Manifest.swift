@@ -63,12 +63,6 @@ enum Manifest {
     return !managers.isEmpty && managers.allSatisfy { controlPlaneManagers.contains($0.manager) }
   }
 
-  /// The `managedFields` to restore after a create; nil unless the object was applied server-side.
-  static func managers(of object: JSONValue) -> JSONValue? {
-    let entries = object.meta.managedFields.filter { $0.subresource != "status" }
-    return entries.contains { $0.operation == "Apply" } ? .array(entries.map(\.json)) : nil
-  }
-
   private static func assignedPaths(of object: JSONValue, resource: String) -> [[String]] {
     func annotations(_ keys: String...) -> [[String]] {
       keys.map { ["metadata", "annotations", $0] }

@@ -5,8 +5,7 @@ import LogHistory
 public struct RevertPlan: Sendable {
   public struct Step: Sendable {
     enum Action: Sendable {
-      /// `managers` replaces the new object's `managedFields`.
-      case create(JSONValue, managers: JSONValue?)
+      case create(JSONValue)
       /// Makes the change from one manifest to the other, if the object still has this UID.
       case update(uid: String, from: JSONValue, to: JSONValue)
       /// Deletes the object if it still has the UID and content of this version.
@@ -15,6 +14,8 @@ public struct RevertPlan: Sendable {
 
     public let reference: ObjectReference
     let action: Action
+    /// The `managedFields` entries that get the written fields back.
+    var managers: [JSONValue] = []
 
     /// `create`, `update` or `delete`.
     public var verb: String {

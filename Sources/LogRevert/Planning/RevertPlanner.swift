@@ -113,7 +113,7 @@ struct RevertPlanner {
     case "services": noteTakenAddresses(subject, target)
     default: break
     }
-    append(subject, .create(object, managers: Manifest.managers(of: target)))
+    append(subject, .create(object))
   }
 
   private static func hasFinished(_ object: JSONValue, resource: String) -> Bool {
@@ -313,7 +313,9 @@ struct RevertPlanner {
   // MARK: Recording
 
   mutating func append(_ subject: RevertSubject, _ action: RevertPlan.Step.Action) {
-    plan.steps.append(RevertPlan.Step(reference: subject.reference, action: action))
+    let managers = subject.target.map(FieldOwnership.entries) ?? []
+    plan.steps.append(
+      RevertPlan.Step(reference: subject.reference, action: action, managers: managers))
   }
 
   mutating func note(_ subject: RevertSubject, _ text: String) {

@@ -35,7 +35,7 @@ enum StepOrder {
     var created: [[String]: Int] = [:]
     var owners: [Int: [[String]]] = [:]
     for (index, step) in steps.enumerated() {
-      guard case .create(let object, _) = step.action else { continue }
+      guard case .create(let object) = step.action else { continue }
       let namespace = step.reference.namespace ?? ""
       created[[object["kind"]?.stringValue ?? "", namespace, object.meta.name]] = index
       owners[index] = object.meta.ownerReferences.flatMap {
