@@ -122,6 +122,12 @@ struct RevertPlannerTests {
         "endpoints/e", was: "'metadata':{'managedFields':[{'manager':'kube-controller-manager'}]}",
         now: nil), gives: "endpoints (1), pods (1), serviceaccounts (1)$"),
     Case(
+      "the record of a host that joined later",
+      subject(
+        "secrets/host", was: nil, now: "'metadata':{'managedFields':[{'manager':'taffrail-hosts'}]}"
+      ),
+      gives: "secrets (1)$"),
+    Case(
       "an edited default service account",
       subject("serviceaccounts/default", was: "'imagePullSecrets':[{'name':'s'}]", now: new),
       gives: "update serviceaccounts/shop/default|imagePullSecrets"),

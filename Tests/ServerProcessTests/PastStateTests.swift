@@ -101,6 +101,30 @@ struct PastStateTests {
       sed 's/color: red/color: green/; /clusterIP/d' shop.yaml | kubectl apply --server-side -f -
       """
     ).expect("c2VzYW1l 30077 disk token", "Nothing to write", status: 0)
+
+    // Undoing the deletion of a CRD or of a namespace that is still terminating.
+    try await session.run(
+      """
+      undo() {
+        revision=$(kubectl taffrail log list --object $1 --verb delete -o json | tail -n 1 |
+          grep -o '"revision":[0-9]*' | head -n 1)
+        kubectl taffrail log revert --yes ${revision#*:}
+      }
+      kubectl delete crd widgets.example.com
+      undo crd/widgets.example.com
+      kubectl patch -n shop cm settings -p '{"metadata":{"finalizers":["example.com/hold"]}}'
+      kubectl delete ns shop --wait=false
+      { undo ns/shop || echo failed; } | while read -r line; do
+        echo "$line"
+        if [[ $line == *waiting* ]]; then
+          kubectl patch -n shop cm settings --type merge -p '{"metadata":{"finalizers":null}}'
+        fi
+      done
+      kubectl get -n shop wg/w cm/settings -o name
+      """
+    ).expect(
+      "widgets.example.com created\nwidgets/shop/w created", "namespaces/shop is terminating",
+      "widget.example.com/w\nconfigmap/settings", status: 0)
   }
 
   @Test func revertStopsOnConflictsAndKeepsSecretsIntact() async throws {
@@ -150,6 +174,12 @@ struct PastStateTests {
       kubectl delete -n shop cm/settings deploy/web secret/token crd/widgets.example.com
       echo sesame >passphrase
       kubectl taffrail backup past.backup --passphrase-file passphrase
+      kubectl create -f - <<<'\(activeObjects)'
+      kubectl wait crd/gears.example.com --for condition=Established
+      kubectl create --raw /apis/example.com/v1/gears -f - \
+        <<<'{"apiVersion":"example.com/v1","kind":"Gear","metadata":{"name":"g"}}'
+      kubectl auth whoami --kubeconfig /dev/null --insecure-skip-tls-verify \
+        --token abcdef.0123456789abcdef -s $(kubectl config view -o jsonpath={..server})
       """)
     let at = "--at \(session.applied)"
     let color = "kubectl get -n shop cm settings -o jsonpath={.data.color}"
@@ -182,6 +212,18 @@ struct PastStateTests {
       try await session.serving("\(at) \(source) --show-secrets") { past in
         try await session.run(past + "\(color); \(word)").expect("redc2VzYW1l", status: 0)
       }
+    }
+    // Nothing in the state makes the server call out or admit a client.
+    try await session.serving("--data data/store --show-secrets") { past in
+      try await session.run(
+        past + """
+          kubectl api-resources >/dev/null
+          kubectl get gears.v1.example.com -o name
+          kubectl get gears.v2.example.com || kubectl auth whoami --kubeconfig /dev/null \
+            --insecure-skip-tls-verify --token abcdef.0123456789abcdef \
+            -s $(kubectl config view -o jsonpath={..server})
+          """
+      ).expect("gear.example.com/g", "calls no webhook", "logged in")
     }
     try await session.run("kubectl taffrail log serve --backup past.backup --show-secrets").expect(
       "--passphrase-file")
@@ -255,4 +297,34 @@ private let manifest: String = """
     spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}
   ---
   {apiVersion: example.com/v1, kind: Widget, metadata: {name: w, namespace: shop}}
+  """
+
+/// An APIService and a conversion webhook whose Service does not exist, and a bootstrap token.
+private let activeObjects: String = """
+  apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: gears.example.com}
+  spec:
+    group: example.com
+    scope: Cluster
+    names: {plural: gears, kind: Gear}
+    versions:
+    - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}
+    - {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}
+    conversion:
+      strategy: Webhook
+      webhook: {conversionReviewVersions: [v1], clientConfig: {service: {namespace: shop, name: none}}}
+  ---
+  apiVersion: v1
+  kind: Secret
+  metadata: {name: bootstrap-token-abcdef, namespace: kube-system}
+  type: bootstrap.kubernetes.io/token
+  stringData: {token-id: abcdef, token-secret: 0123456789abcdef, usage-bootstrap-authentication: "true"}
+  ---
+  apiVersion: apiregistration.k8s.io/v1
+  kind: APIService
+  metadata: {name: v1.other.example.com}
+  spec:
+    {group: other.example.com, version: v1, groupPriorityMinimum: 1, versionPriority: 1,
+     service: {namespace: shop, name: none}}
   """

@@ -7,8 +7,10 @@ enum Manifest {
     "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp",
     "deletionGracePeriodSeconds", "managedFields", "selfLink",
   ]
+  /// Includes the writers of host records and join tokens, which must follow the real membership.
   private static let controlPlaneManagers: Set<String> = [
-    "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
+    "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "taffrail-hosts",
+    "taffrail-token",
   ]
   private static let jobLabels: [String] = [
     "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name", "controller-uid",
