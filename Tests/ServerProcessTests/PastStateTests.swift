@@ -22,6 +22,7 @@ struct PastStateTests {
           kubectl wait crd --all --for condition=Established && kubectl apply --server-side -f shop.yaml
         } >&2
         kubectl wait -n shop pvc/data --for jsonpath={.status.phase}=Bound >&2
+        kubectl wait -n shop deploy/web --for jsonpath={.status.replicas}=1 >&2
         uid=$(kubectl get -n shop wg w -o jsonpath={.metadata.uid})
         kubectl patch -n shop cm owned --type merge -o jsonpath={.metadata.resourceVersion} -p \
           '{"metadata":{"ownerReferences":[{"apiVersion":"example.com/v1","kind":"Widget",
