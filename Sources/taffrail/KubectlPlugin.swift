@@ -11,7 +11,9 @@ enum KubectlPlugin {
 
   /// The directory to add to `PATH`, if the link is next to `executable` and kubectl finds none.
   static func missingPathEntry(executable: String) -> String? {
-    let hasLink = { FileManager.default.isExecutableFile(atPath: "\($0 as String)/\(name)") }
+    let hasLink = { (directory: String) in
+      FileManager.default.isExecutableFile(atPath: "\(directory)/\(name)")
+    }
     let directory = URL(fileURLWithPath: executable).deletingLastPathComponent().path
     let path = (ProcessInfo.processInfo.environment["PATH"] ?? "").components(separatedBy: ":")
     return hasLink(directory) && !path.contains(where: hasLink) ? directory : nil
