@@ -271,6 +271,13 @@ let package = Package(
         "KubernetesClient", "KubernetesCore", "JSONDocument", "EventStore", "EventLog", "Keyspace",
         "EtcdStore", "Raft", "HostEnrollment", logging,
       ]),
+    .target(
+      name: "TimelineUI",
+      dependencies: [
+        "LogTools", "LogHistory", "ClusterTools", "ControlPlane", "ClusterConfiguration",
+        "HTTPServing", "KubernetesClient", "KubernetesRules", "KubernetesSchema", "KubernetesCore",
+        "Keyspace", "JSONDocument", nio, nioPosix, nioHTTP1,
+      ]),
     // Benchmarks, fuzzers and the torture test.
     .target(
       name: "DevelopmentTools",
@@ -289,6 +296,7 @@ let package = Package(
         "ClusterConfiguration", "KubernetesClient", "APIServer", "JSONDocument", "Keyspace", "Raft",
         logging,
         "LogRevert", "PastAPI",
+        "TimelineUI",
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ],
       linkerSettings: [staticRuntime]),
@@ -405,6 +413,9 @@ let package = Package(
     .testTarget(
       name: "LogRevertTests",
       dependencies: ["LogRevert", "LogHistory", "KubernetesCore", "JSONDocument"]),
+    .testTarget(
+      name: "TimelineUITests",
+      dependencies: ["TimelineUI", "LogHistory", "Keyspace", "JSONDocument"]),
     .testTarget(name: "DocumentationTests"),
     // These two run the built executable. A dependency on its target would give the test bundle
     // the executable's linker settings.
@@ -417,7 +428,7 @@ let package = Package(
         "ConnectionLimits", "ChildProcesses", "JSONDocument", "KubernetesSchema", "LocalEtcd",
         "KubernetesCore",
         "KubernetesClient", nio, nioPosix, nioSSL, nioLocks,
-      ], exclude: ["KubectlTour", "Releases"]),
+      ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
     .testTarget(
       name: "ClusterToolsTests",
       dependencies: [

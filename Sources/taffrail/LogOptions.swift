@@ -40,7 +40,7 @@ struct LogOptions: ParsableArguments {
       return OpenedLog(source: history.source(showsSecrets: showsSecrets), directory: history)
     }
     let kubeconfig: KubeConfiguration
-    switch try resolve() {
+    switch try Self.resolve(cluster) {
     case .remote(let remote): kubeconfig = remote
     case .local(let configuration, let home):
       let local = try? KubeConfiguration.load(paths: [home.kubeconfig])
@@ -63,7 +63,7 @@ struct LogOptions: ParsableArguments {
 
   /// As `ClusterTarget.resolve`, except that `KUBECONFIG` takes precedence over `./cluster.conf`
   /// unless it is that cluster's own kubeconfig.
-  private func resolve() throws -> ClusterTarget.Resolved {
+  static func resolve(_ cluster: ClusterTarget) throws -> ClusterTarget.Resolved {
     guard cluster.options.config == nil, !cluster.namesKubeconfig, !KubectlPlugin.isRunning else {
       return try cluster.resolve()
     }

@@ -14,7 +14,8 @@ struct Taffrail: AsyncParsableCommand {
     version: "taffrail 0.1.0 (Kubernetes 1.36)",
     subcommands: [
       InitCommand.self, TokenCommand.self, JoinCommand.self, RunCommand.self, ResetCommand.self,
-      UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, BackupCommand.self,
+      UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, UICommand.self,
+      BackupCommand.self,
       SecretsCommand.self, ServerCommand.self, KubeletCommand.self, EndpointCommand.self,
       SuperviseCommand.self,
       ConfigCommand.self, ImagesCommand.self,

@@ -1,0 +1,127 @@
+extension Asset {
+  static let index: Asset = Asset(
+    "text/html",
+    #"""
+    <!doctype html>
+    <html lang="en">
+    <head>
+      <meta charset="utf-8">
+      <meta name="viewport" content="width=device-width, initial-scale=1">
+      <title>Taffrail timeline</title>
+      <link rel="icon" href="icon.svg">
+      <link rel="stylesheet" href="style.css">
+      <script type="module" src="app.js"></script>
+    </head>
+    <body>
+      <header>
+        <img src="icon.svg" alt="" width="28" height="28">
+        <div class="title"><h1>Taffrail</h1><span id="server" class="muted"></span></div>
+        <p id="replica-notice" class="muted" role="status"></p>
+        <ul id="replicas" aria-label="Replicas"></ul>
+        <button id="theme" class="quiet" title="Change the theme (t)"></button>
+        <button id="show-keys" class="quiet" title="Keyboard shortcuts (?)">Keys</button>
+      </header>
+      <noscript><p class="notice">This page needs JavaScript.</p></noscript>
+      <p id="connection" class="notice" role="alert"></p>
+
+      <main>
+        <section id="timeline" class="card" aria-label="Timeline">
+          <div class="bar">
+            <label class="moment">Revision
+              <input id="revision" inputmode="numeric" autocomplete="off">
+            </label>
+            <span id="time"></span>
+            <span id="ago" class="muted grow"></span>
+            <div class="bar">
+              <div id="spans" class="segments" role="group" aria-label="Time span"></div>
+              <div class="segments">
+                <button id="previous" title="Previous write ([)" aria-label="Previous">‹</button>
+                <button id="next" title="Next write (])" aria-label="Next">›</button>
+              </div>
+              <button id="live" title="Follow new writes (l)">Live</button>
+            </div>
+          </div>
+          <div id="slider" role="slider" tabindex="0" aria-label="Revision">
+            <svg id="bars" preserveAspectRatio="none" aria-hidden="true"></svg>
+            <div id="marks"></div>
+            <div id="thumb"></div>
+          </div>
+          <div id="axis" aria-hidden="true"></div>
+          <p id="scale" class="muted"></p>
+        </section>
+
+        <section id="browser" class="card" aria-label="Objects and writes">
+          <div class="bar">
+            <div id="tabs" role="tablist" aria-label="List"></div>
+            <div class="filters">
+              <input id="search" placeholder="Search  /" aria-label="Search">
+              <input id="namespace" placeholder="All namespaces" aria-label="Namespace"
+                list="namespaces">
+              <input id="selector" placeholder="Label selector" aria-label="Label selector">
+              <input id="user" placeholder="User" aria-label="User">
+              <datalist id="namespaces"></datalist>
+            </div>
+          </div>
+          <div class="summary">
+            <strong id="count"></strong>
+            <div id="statuses" role="group" aria-label="Status filter"></div>
+            <div id="shares" aria-hidden="true"></div>
+            <label id="leases-label" class="muted">
+              <input id="leases" type="checkbox"> Lease renewals
+            </label>
+            <button id="older">Load older writes</button>
+          </div>
+          <p id="list-notice" class="notice" role="status"></p>
+          <div id="list" role="grid" tabindex="0"></div>
+        </section>
+
+        <aside id="inspector" class="card" aria-labelledby="object-name" tabindex="-1" hidden>
+          <div class="bar">
+            <div class="grow">
+              <p id="object-place" class="muted"></p>
+              <h2 id="object-name"></h2>
+            </div>
+            <button id="show-pods">Pods</button>
+            <button id="close" class="quiet" title="Close (Esc)" aria-label="Close">✕</button>
+          </div>
+          <div class="parts">
+            <p id="object-notice" class="notice" role="status"></p>
+            <ul id="labels" aria-label="Labels"></ul>
+            <div class="heading">
+              <h3>History</h3>
+              <button id="older-versions" class="quiet">Load older versions</button>
+              <button id="rewind" class="quiet"></button>
+            </div>
+            <div id="versions" role="grid" tabindex="0" aria-label="Versions"></div>
+            <div class="heading"><h3>Causes and effects</h3></div>
+            <ol id="tree"></ol>
+            <div class="heading">
+              <h3>Diff</h3>
+              <label class="muted"><input id="whole" type="checkbox"> Whole object</label>
+            </div>
+            <pre id="diff" tabindex="0" aria-label="Diff"></pre>
+          </div>
+        </aside>
+      </main>
+
+      <dialog id="keys" aria-labelledby="keys-title">
+        <h2 id="keys-title">Keyboard shortcuts</h2>
+        <dl>
+          <dt>[ ]</dt><dd>Previous or next write that matches the filters</dd>
+          <dt>l</dt><dd>Live</dd>
+          <dt>s</dt><dd>Focus the slider</dd>
+          <dt>← →</dt><dd>Slider: one revision</dd>
+          <dt>PgUp PgDn</dt><dd>Slider: a twentieth of the chart</dd>
+          <dt>Home End</dt><dd>Slider: oldest revision, live</dd>
+          <dt>1 2 3 4</dt><dd>Workloads, pods, nodes, writes</dd>
+          <dt>↑ ↓ Enter</dt><dd>Move in a list, open the row</dd>
+          <dt>/</dt><dd>Search</dd>
+          <dt>Esc</dt><dd>Leave a field, close the object</dd>
+          <dt>t</dt><dd>Change the theme</dd>
+        </dl>
+        <button id="close-keys">Close</button>
+      </dialog>
+    </body>
+    </html>
+    """#)
+}

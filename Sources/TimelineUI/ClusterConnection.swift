@@ -1,0 +1,117 @@
+import ClusterConfiguration
+import ClusterTools
+import ControlPlane
+import JSONDocument
+import KubernetesClient
+import KubernetesCore
+import LogHistory
+import LogTools
+import Synchronization
+
+/// The page's access to the cluster. If the server in the kubeconfig fails, it moves to another
+/// replica that it has seen respond.
+final class ClusterConnection: Sendable {
+  private struct Session: Sendable {
+    var client: HTTPSClient
+    var history: RemoteLogSource
+  }
+
+  private struct State: Sendable {
+    var session: Session?
+    var replicas: ClusterClients?
+    /// The API addresses of the replicas, by the outcome of the latest status request.
+    var responding: [HostPort] = []
+    var down: [HostPort] = []
+  }
+
+  private static let userAgent: String = "taffrail-ui"
+
+  let kubeconfig: KubeConfiguration
+  private let state: Mutex<State> = Mutex(State())
+
+  init(_ kubeconfig: KubeConfiguration) { self.kubeconfig = kubeconfig }
+
+  /// Runs `read`, and once more on a new session if the server was unavailable.
+  func withHistory<Value>(_ read: (RemoteLogSource) async throws -> Value) async throws -> Value {
+    let first = try await session()
+    do { return try await read(first.history) } catch let error as LogToolError
+      where error.kind == .unavailable
+    {
+      endSession { $0 === first.client }
+      return try await read(try await session().history)
+    }
+  }
+
+  /// Returns the status of each replica; nil if the server's store has none.
+  ///
+  /// - Throws: `APIStatus` if the first status request fails or is denied.
+  func replicas() async throws -> ClusterStatus? {
+    guard let clients = try await replicaClients() else { return nil }
+    let status = await clients.status()
+    let responding = status.replicas.filter { $0.answer != nil }.compactMap { HostPort($0.address) }
+    let down = status.replicas.filter { $0.answer == nil }.compactMap { HostPort($0.address) }
+    state.withLock { ($0.responding, $0.down) = (responding, down) }
+    // A frozen server closes no connection, so queries alone would notice it only by timeouts.
+    if !responding.isEmpty { endSession { down.contains($0.configuration.address) } }
+    return status
+  }
+
+  func shutDown() {
+    endSession { _ in true }
+    state.withLock { $0.replicas }?.shutDown()
+  }
+
+  private func replicaClients() async throws -> ClusterClients? {
+    if let clients = state.withLock({ $0.replicas }) { return clients }
+    let status = try await session().client.read(path: MemberRelay.Target.status.path)
+    guard status["term"] != nil else { return nil }
+    let clients = try await ClusterClients(kubeconfig: kubeconfig, userAgent: Self.userAgent)
+    return state.withLock { state in
+      if state.replicas == nil { state.replicas = clients } else { clients.shutDown() }
+      return state.replicas
+    }
+  }
+
+  private func session() async throws -> Session {
+    if let session = state.withLock({ $0.session }) { return session }
+    let (responding, down) = state.withLock { ($0.responding, $0.down) }
+    // Credentials go to a reported address only if its certificate is verified.
+    let isVerified = kubeconfig.usesTLS && !kubeconfig.skipsVerification
+    let others = responding.filter { isVerified && $0 != kubeconfig.address }
+      .map(kubeconfig.connecting)
+    let candidates =
+      down.contains(kubeconfig.address) ? others + [kubeconfig] : [kubeconfig] + others
+    for candidate in candidates.dropLast() {
+      do { return try await connect(candidate) } catch let error as LogToolError
+        where error.kind == .unavailable
+      {
+        continue
+      }
+    }
+    return try await connect(candidates.last ?? kubeconfig)
+  }
+
+  private func connect(_ configuration: KubeConfiguration) async throws -> Session {
+    let client = try HTTPSClient(
+      configuration: configuration,
+      options: .init(userAgent: Self.userAgent, maximumConnections: 8, retryBudgetMilliseconds: 300)
+    )
+    defer { if state.withLock({ $0.session?.client !== client }) { client.shutDown() } }
+    let history = try await RemoteLogSource.connect(
+      client, namespace: kubeconfig.namespace, showsSecrets: false)
+    return state.withLock { state in
+      // A concurrent request may have connected first.
+      let session = state.session ?? Session(client: client, history: history)
+      state.session = session
+      return session
+    }
+  }
+
+  private func endSession(where matches: (HTTPSClient) -> Bool) {
+    state.withLock { state in
+      guard let client = state.session?.client, matches(client) else { return }
+      client.shutDown()
+      state.session = nil
+    }
+  }
+}

@@ -1,0 +1,17 @@
+import Synchronization
+
+/// A small cache that evicts the value stored longest ago.
+final class RecentValues<Key: Equatable & Sendable, Value: Sendable>: Sendable {
+  private let capacity: Int
+  private let entries: Mutex<[(key: Key, value: Value)]> = Mutex([])
+
+  init(capacity: Int) { self.capacity = capacity }
+
+  func value(for key: Key) -> Value? {
+    entries.withLock { $0.first { $0.key == key }?.value }
+  }
+
+  func store(_ value: Value, for key: Key) {
+    entries.withLock { $0 = $0.filter { $0.key != key }.suffix(capacity - 1) + [(key, value)] }
+  }
+}

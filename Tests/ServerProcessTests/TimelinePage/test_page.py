@@ -1,0 +1,285 @@
+"""Tests `taffrail ui` in headless Chromium against three real servers.
+
+    TAFFRAIL_BINARY=.build/release/taffrail python3 -B test_page.py [-k NAME]
+
+With TAFFRAIL_SCREENSHOTS=DIRECTORY, each test leaves a screenshot there.
+"""
+
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import tempfile
+import unittest
+import urllib.parse
+
+from browser import PATIENCE_SECONDS, Browser
+from cluster import Cluster, eventually
+
+RBAC = "/apis/rbac.authorization.k8s.io/v1"
+WEB = "/apis/apps/v1/namespaces/shop/deployments/web"
+NAMES = "texts('#list .name')"
+REVISION = "Number(one('#slider').ariaValueNow)"
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+def create(path, name, **fields):
+    return cluster.api("POST", path, {"metadata": {"name": name}, **fields})
+
+
+def revision(response):
+    return int(response["metadata"]["resourceVersion"])
+
+
+def deploy(namespace, name):
+    """Creates a Deployment with one replica in a new namespace."""
+    create("/api/v1/namespaces", namespace)
+    labels = {"app": name}
+    create(f"/apis/apps/v1/namespaces/{namespace}/deployments", name, spec={
+        "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels},
+                     "spec": {"containers": [{"name": name, "image": "taffrail/busybox:1"}]}}})
+
+
+def running_pods(namespace, count):
+    def probe():
+        pods = cluster.api("GET", f"/api/v1/namespaces/{namespace}/pods")["items"]
+        names = [pod["metadata"]["name"] for pod in pods if pod["status"]["phase"] == "Running"]
+        return len(names) == count and names
+    return eventually(probe, f"{count} running pods in {namespace}")
+
+
+def setUpModule():
+    global cluster, browser, url, first_pod, pods, scaled
+    directory = tempfile.TemporaryDirectory(prefix="taffrail-ui-", ignore_cleanup_errors=True)
+    unittest.addModuleCleanup(directory.cleanup)
+    cluster = Cluster(os.path.abspath(os.environ["TAFFRAIL_BINARY"]), directory.name)
+    unittest.addModuleCleanup(cluster.stop)
+    cluster.start()
+    browser = Browser(directory.name)
+    unittest.addModuleCleanup(browser.close)
+    deploy("shop", "web")
+    deploy("bank", "ledger")
+    running_pods("bank", 1)
+    [first_pod] = running_pods("shop", 1)
+    scaled = revision(cluster.api("PATCH", WEB, {"spec": {"replicas": 3}}))
+    pods = running_pods("shop", 3)
+    url = cluster.start_ui(cluster.kubeconfig(1))
+
+
+def fetch(path, method="GET", **headers):
+    address = urllib.parse.urlsplit(url)
+    with contextlib.closing(http.client.HTTPConnection(address.netloc)) as connection:
+        connection.request(method, urllib.parse.urljoin(address.path, path), headers=headers)
+        response = connection.getresponse()
+        return response.status, response.read().decode(), response.headers
+
+
+class Queries(unittest.TestCase):
+    def test_token_host_method_and_parameters(self):
+        token = url.split("/")[3]
+        for path, options, expected in [
+            ("", {}, 200),
+            ("api/range", {"Host": "localhost:8080"}, 200),
+            ("/", {}, 401),
+            ("/api/range", {}, 401),
+            (f"/{token[:-1]}/api/range", {}, 401),
+            (f"/{'0' * len(token)}/app.js", {}, 401),
+            ("", {"Host": "example.com"}, 403),
+            ("api/range", {"Host": "127.0.0.1.example.com"}, 403),
+            ("api/range", {"method": "POST"}, 405),
+            ("api/v1/secrets", {}, 404),
+            ("api/objects?tab=secrets&at=1", {}, 400),
+            ("api/objects?tab=pods&at=1&namespace=../x", {}, 400),
+            ("api/moment?revision=-1", {}, 400),
+            ("api/histogram?since=0&width=18446744073709551615&buckets=2", {}, 400),
+        ]:
+            with self.subTest(path=path, options=options):
+                status, body, headers = fetch(path, **options)
+                self.assertEqual(status, expected, body)
+                self.assertIn("default-src 'none'", headers["Content-Security-Policy"])
+                self.assertNotIn(token, body)
+
+    def test_replayed_snapshots_equal_lists(self):
+        last = json.loads(fetch("api/range")[1])["last"]
+        revisions = list(range(scaled - 2, min(scaled + 20, last)))
+        for at in revisions + revisions[::-3]:
+            rows = json.loads(fetch(f"api/objects?tab=pods&selector=app%3Dweb&at={at}")[1])["rows"]
+            listed = cluster.api("GET", "/api/v1/namespaces/shop/pods"
+                                 f"?resourceVersion={at}&resourceVersionMatch=Exact")["items"]
+            self.assertEqual(
+                [(row["key"], row["status"], row["node"]) for row in rows],
+                [("pods/shop/" + pod["metadata"]["name"], pod["status"]["phase"],
+                  pod["spec"].get("nodeName", "")) for pod in listed], at)
+
+    def test_histogram_counts_each_write_once(self):
+        create("/api/v1/namespaces", "chart")
+        since = json.loads(fetch("api/range")[1])["firstTime"] // 10000 * 10000
+        query = f"api/histogram?since={since}&width=10000&buckets=200&selector=counted"
+        for count in range(1, 4):
+            cluster.api("POST", "/api/v1/namespaces/chart/configmaps",
+                        {"metadata": {"name": f"c{count}", "labels": {"counted": ""}}})
+            self.assertEqual(sum(json.loads(fetch(query)[1])["counts"]), count)
+
+
+class Page(unittest.TestCase):
+    def tearDown(self):
+        if directory := os.environ.get("TAFFRAIL_SCREENSHOTS"):
+            browser.screenshot(f"{directory}/{self._testMethodName}.png")
+        errors, browser.errors = browser.errors, []
+        self.assertEqual(errors, [])
+        self.assertEqual([request for request in browser.requests
+                          if not request.startswith(("http://127.0.0.1:", "about:"))], [])
+
+    def test_slider_rewinds(self):
+        browser.open(url + "#tab=pods&namespace=shop")
+        browser.until(NAMES, pods)
+        browser.until("Boolean(one('#bars rect'))")
+        browser.drag("#slider", 0.9, 0.5, 0.001)
+        browser.until(f"{REVISION} < {scaled}")
+        browser.shows("#list", "No pods")
+        browser.evaluate("one('#revision').select()")
+        browser.press(*str(scaled - 1), "Enter")
+        browser.until(NAMES, [first_pod])
+        browser.press("Escape", "1", "s", "ArrowRight")
+        browser.until(REVISION, scaled)
+        browser.shows("#list", "web", "1/3")
+        browser.press("ArrowLeft")
+        browser.shows("#list", "web", "1/1")
+        browser.press("End", "2")
+        browser.until(NAMES, pods)
+
+    def test_keyboard_and_url(self):
+        browser.open(url + "#namespace=shop")
+        browser.press("2", "/", *"web", "Enter")
+        browser.until(NAMES, pods)
+        browser.press("ArrowDown", "Enter", "t", "t", "[")
+        browser.until("location.hash.includes('at=')")
+        view = f"[{REVISION}, one('#search').value, text('#object-name'), " \
+               "getComputedStyle(document.body).backgroundColor]"
+        expected = [browser.evaluate(REVISION), "web", pods[1], "rgb(15, 19, 24)"]
+        browser.until(view, expected)
+        browser.open(browser.evaluate("location.href"))
+        browser.until(view, expected)
+        browser.until(NAMES, pods)
+        browser.press("Escape")
+        browser.until("one('#inspector').hidden")
+        browser.evaluate("history.back()")
+        browser.until(view, expected)
+
+    def test_long_list_draws_only_rows_in_sight(self):
+        browser.open(url + "#tab=writes")
+        browser.shows("#count", "Latest")
+        browser.click("#older")
+        browser.until("one('#list').ariaRowCount > 250 && one('#older').hidden")
+        browser.press("4", "End")
+        browser.until("one('#list .cursor')?.ariaRowIndex === one('#list').ariaRowCount")
+        self.assertLess(len(browser.evaluate(NAMES)), 40)
+
+    def test_filters(self):
+        for fragment, expected in [
+            ("", ["ledger", "web"]),
+            ("at=x&tab=__proto__&span=-1&theme=<>", ["ledger", "web"]),
+            ("tab=pods&selector=app%3Dweb&status=Running", pods),
+            ("tab=nodes&namespace=shop&status=Ready", ["worker-1", "worker-2"]),
+            (f"tab=writes&namespace=shop&user=admin&at={scaled}&search=deployments",
+             ["deployments/shop/web"] * 2),
+        ]:
+            browser.open(f"{url}#{fragment}")
+            browser.until(NAMES, expected)
+        browser.open(url + "#selector=a%3D(")
+        browser.shows("#list-notice", "selector")
+
+    def test_diff_causes_and_effects(self):
+        added = next(pod for pod in pods if pod != first_pod)
+        browser.open(f"{url}#object=pods/shop/{added}")
+        browser.shows("#tree", "deployments/web", "spec.replicas 1→3", "replicasets/web-")
+        browser.click("#tree button")
+        browser.shows("#diff .removed", "replicas: 1")
+        browser.shows("#diff .added", "replicas: 3")
+        browser.shows("#tree", f"pods/{added}", "kube-scheduler")
+        browser.click("#rewind")
+        browser.until(REVISION, scaled)
+        browser.click("#show-pods")
+        browser.until(NAMES, [first_pod])
+
+    def test_cluster_data_stays_text(self):
+        # The names of roles may contain almost any character.
+        name = MARKUP + "&a=#\u202e"
+        cluster.api("POST", f"{RBAC}/namespaces/shop/roles", {"metadata": {
+            "name": name, "annotations": {"note": "</pre><script>alert(2)</script>"}}},
+            headers={"User-Agent": "<b>agent"})
+        browser.open(url + "#tab=writes&namespace=shop&search=roles")
+        browser.shows("#list", MARKUP, "<b>agent")
+        browser.click("#list .rows .row")
+        browser.until("location.hash.includes('object=')")
+        browser.open(browser.evaluate("location.href"))
+        browser.shows("#object-name", MARKUP + "&a=#\\u202e")
+        browser.shows("#diff", "<script>alert(2)</script>")
+        browser.shows("#tree", MARKUP)
+        self.assertEqual(browser.evaluate("texts('main :is(img, script, b)')"), [])
+
+    def test_reason_in_words(self):
+        cluster.api("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "timed"}},
+                    headers={"Taffrail-Reason": urllib.parse.quote("<i>deadline ran out")})
+        browser.open(url + "#object=configmaps/shop/timed")
+        browser.shows("#tree .reason", "<i>deadline ran out")
+
+    def test_secrets_stay_redacted(self):
+        create("/api/v1/namespaces/shop/secrets", "key", data={"password": "aHVudGVyMg=="})
+        browser.open(url + "#object=secrets/shop/key")
+        browser.shows("#diff", "password")
+        self.assertNotIn("aHVudGVyMg", browser.evaluate("text('body')"))
+
+    def test_user_of_one_namespace(self):
+        accounts = "/api/v1/namespaces/shop/serviceaccounts"
+        create(accounts, "clerk")
+        token = cluster.api("POST", f"{accounts}/clerk/token", {"spec": {}})["status"]["token"]
+        kubeconfig = cluster.kubeconfig(1, token, namespace="shop")
+        denied = cluster.spawn("ui", "--kubeconfig", kubeconfig)
+        self.assertEqual(denied.wait(PATIENCE_SECONDS), 1)
+        self.assertIn("taffrail:history-reader", pathlib.Path(denied.log).read_text())
+        create(f"{RBAC}/namespaces/shop/roles", "clerk", rules=[
+            {"apiGroups": ["history.taffrail.dev"], "resources": ["*"], "verbs": ["get", "list"]},
+            {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]}])
+        create(f"{RBAC}/namespaces/shop/rolebindings", "clerk",
+               roleRef={"kind": "Role", "name": "clerk"},
+               subjects=[{"kind": "ServiceAccount", "name": "clerk", "namespace": "shop"}])
+        browser.open(f"{cluster.start_ui(kubeconfig)}#tab=pods&object=pods/shop/{first_pod}")
+        browser.until(NAMES, pods)
+        browser.shows("#replica-notice", "permission")
+        browser.shows("#tree .note", "Hidden")
+        browser.press("4")
+        browser.shows("#list", "pods/shop/")
+        self.assertNotIn("ledger", browser.evaluate("text('body')"))
+        browser.press("3")
+        browser.shows("#list-notice", "nodes")
+
+    def test_leader_kill(self):
+        leader = cluster.leader()
+        # The kubeconfig names the victim, so the page must also move to another server.
+        browser.open(cluster.start_ui(cluster.kubeconfig(leader)) + "#tab=writes")
+        browser.shows("#replicas", f"Server {leader} leader", "follower", "term ", "lag ")
+        cluster.servers[leader].kill()
+        cluster.servers[leader].wait()
+        browser.shows("#replicas", f"{leader} down", "leader")
+        browser.shows("#marks", "term")
+        create("/api/v1/namespaces/shop/configmaps", "after-failover")
+        browser.shows("#list", "configmaps/shop/after-failover")
+        cluster.start_server(leader)
+        browser.shows("#replicas", f"{leader} follower")
+
+    def test_standalone_server(self):
+        data = cluster.directory + "/standalone"
+        server = cluster.spawn("server", "--standalone", "--data", data, "--controllers", "none")
+        cluster.printed(server, "ready:")
+        browser.open(cluster.start_ui(data + "/kubeconfig") + "#tab=writes&search=kube-system")
+        browser.shows("#replica-notice", "single server")
+        browser.shows("#list", "kube-system")
+        cluster.processes[-1].terminate()
+        browser.shows("#connection", "taffrail ui does not respond")
+
+
+if __name__ == "__main__":
+    unittest.main()
