@@ -82,6 +82,7 @@ import Testing
     _ = try await replica.commit(delete("b"))
     _ = try await replica.commit(put("d", "1"))
     #expect(replica.current().count(from: Key(""), to: nil) == 3)
+    #expect(await refusal(put("cluster/fences/kube-scheduler", "{}")) == "")
     await replica.shutdown()
   }
 

@@ -49,6 +49,10 @@ extension ReplicaCore {
   private func quotaExcess(of transaction: Transaction) -> String? {
     let (maximumKeys, maximumBytes) = (configuration.maximumKeys, configuration.maximumBytes)
     guard maximumKeys > 0 || maximumBytes > 0 else { return nil }
+    // The servers' own coordination passes too: freeing space needs a controller manager's Lease.
+    if transaction.mutations.contains(where: { $0.key.hasPrefix(ClusterFeatures.prefix) }) {
+      return nil
+    }
     let state = keyspace.snapshot
     var (keys, bytes) = (0, 0)
     for mutation in transaction.mutations where mutation.key != Compaction.key {
