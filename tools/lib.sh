@@ -193,6 +193,23 @@ install_python_clients() {
   (step "Installing the Python clients" make_python_clients "$1" "$requirements")
 }
 
+# unpack_etcd DIRECTORY: unpacks Debian's etcd-server there. Installing the package would also start
+# a service.
+unpack_etcd() {
+  rm -rf "$1" && mkdir -p "$1" && cd "$1" &&
+    { apt-get download etcd-server || { apt-get update -q && apt-get download etcd-server; }; } &&
+    dpkg-deb --extract etcd-server_*.deb . && rm etcd-server_*.deb
+}
+
+# install_etcd DIRECTORY: puts Debian's etcd first in PATH. Fails if there is no etcd at all.
+install_etcd() {
+  if [ ! -x "$1/usr/bin/etcd" ] && command -v apt-get >/dev/null; then
+    (step "Installing etcd" unpack_etcd "$1") || true
+  fi
+  PATH="$1/usr/bin:$PATH"
+  has_programs etcd
+}
+
 # built_program: prints the path of the newest build of taffrail; nothing if there is none.
 built_program() {
   local newest='' candidate

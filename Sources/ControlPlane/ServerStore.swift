@@ -43,6 +43,15 @@ enum ServerStore: Sendable {
       exit(2)
     }
     let store = try await EtcdStore.start(configuration, options: options, logger: logger)
+    if let record = try? EtcdDirectory.record(in: directory.path),
+      record.clusterID != store.clusterID
+    {
+      logger.warning(
+        """
+        \(configuration.prefix) holds another cluster than the one this server last served; if that \
+        is unexpected, check --etcd-servers and --etcd-prefix
+        """)
+    }
     do {
       try EtcdDirectory.Record(etcd: etcd, clusterID: store.clusterID).write(in: directory.path)
     } catch {

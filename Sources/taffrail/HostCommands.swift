@@ -104,7 +104,7 @@ struct InitCommand: AsyncParsableCommand {
       guard try await cluster.clusterID() == nil else {
         throw ClusterAccessError(
           "\(cluster.name) already holds a cluster; add this host to it with `taffrail join "
-            + "--server`, or choose another --etcd-prefix")
+            + "--server`, choose another --etcd-prefix, or delete it with `etcdctl del --prefix`")
       }
     }
     try await HostInit(

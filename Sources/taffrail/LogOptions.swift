@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import ClusterTools
+import ControlPlane
 import Foundation
 import KubernetesClient
 import LogTools
@@ -36,6 +37,11 @@ struct LogOptions: ParsableArguments {
   ///   the context's namespace.
   func open(showsSecrets: Bool = false, namespace: String? = nil) async throws -> OpenedLog {
     if let data {
+      guard try EtcdDirectory.record(in: data) == nil else {
+        throw LogToolError(
+          "\(data) has no history, because its server runs on etcd; start a server and pass its "
+            + "kubeconfig instead of --data")
+      }
       let history = try await DirectoryHistory.open(furthestOf: [data])
       return OpenedLog(source: history.source(showsSecrets: showsSecrets), directory: history)
     }
@@ -50,7 +56,12 @@ struct LogOptions: ParsableArguments {
         return OpenedLog(
           source: history.source(showsSecrets: showsSecrets), directory: history, kubeconfig: local)
       }
-      kubeconfig = local
+      // The endpoint does not run if the servers were started by hand.
+      let clients = try ClusterClients(
+        configuration: configuration, home: home, userAgent: "taffrail-log")
+      defer { clients.shutDown() }
+      let address = await clients.status().leader.flatMap { HostPort($0.address) }
+      kubeconfig = address.map(local.connecting) ?? local
     }
     let source = try await RemoteLogSource.connect(
       try HTTPSClient(

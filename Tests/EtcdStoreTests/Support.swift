@@ -47,8 +47,6 @@ func expectFailure(
 }
 
 extension EtcdCluster {
-  /// Debian's etcd-server, and not another etcd in `PATH`.
-  private static let debian: String = "/usr/bin/etcd"
   static var isInstalled: Bool { program("etcd") != nil }
 
   static func with(
@@ -57,7 +55,7 @@ extension EtcdCluster {
     async throws
   {
     let etcd = try EtcdCluster(
-      binary: FileManager.default.isExecutableFile(atPath: debian) ? debian : binary(),
+      binary: binary(),
       folder: temporaryPath(), servers: members, arguments: arguments)
     defer { etcd.stop() }
     try await body(etcd)

@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import LocalEtcd
 import Testing
 
 /// A host without a node on a loopback address of its own.
@@ -64,6 +65,37 @@ struct HostClusterTests {
     for process in running { _ = try await process.ended() }
     withExtendedLifetime(folder) {}
     if let failure { throw failure }
+  }
+
+  @Test(.needsEtcd) func serversOnEtcdJoinAndNeedNoQuorum() async throws {
+    try await EtcdCluster.withMember { url in
+      try await withHosts { folder, running in
+        let hosts = try ["one", "two", "three"].enumerated().map {
+          try LoopbackHost($1, $0 + 41, in: folder)
+        }
+        let (one, two, three) = (hosts[0], hosts[1], hosts[2])
+        let start = ["init", "--etcd-servers", url]
+        try await one.taffrail(start + one.options).expect(status: 0)
+        running.append(try one.start())
+        let token = try await one.token("--server")
+        try await three.taffrail(start + three.options).expect("already holds a cluster")
+        try await two.join(one.url, token, "--server").expect(status: 0)
+        running.append(try two.start())
+        try await running[0].printed(two.url.dropFirst(8) + " is ready")
+        try await running[0].stop().expect(status: 0)
+        var written = Acknowledged()
+        try await two.client().untilReady(running[1])
+        try await written.write(2, to: two.client())
+        try await two.taffrail(["cluster", "remove", "1"]).expect(status: 0)
+        let backup = folder.path + "/backup"
+        try await two.taffrail(["backup", backup]).expect(status: 0)
+        let restore = ["--etcd-prefix", "/new", "--restore", backup, "--revision-margin", "100"]
+        try await three.taffrail(start + restore + three.options).expect("Restored", status: 0)
+        running.append(try three.start())
+        try await three.client().untilReady(running[2])
+        try await written.expectAll(from: three.client())
+      }
+    }
   }
 
   @Test func serversJoinFailOverRestartAndLeave() async throws {

@@ -66,11 +66,15 @@ final class EtcdChannel: Sendable {
     }
     defer { streams.withLock { _ = $0.tasks.remove(task) } }
     if isClosed { task.cancel() }
-    try await withTaskCancellationHandler {
-      try await task.value
+    let result = await withTaskCancellationHandler {
+      await task.result
     } onCancel: {
       task.cancel()
     }
+    guard !task.isCancelled else {
+      throw EtcdError.unavailable("the connection to \(endpoint.url) was closed")
+    }
+    try result.get()
   }
 
   /// Cancels the streams and lets the other calls finish.
