@@ -44,7 +44,7 @@ public final class ServerConnection: Sendable {
   }
 
   /// Returns the first successful response of the server, or the most telling failure.
-  func status() async -> ClusterStatus.Replica {
+  public func status() async -> ClusterStatus.Replica {
     if let client = reachableClient { return await status(directly: client) }
     let (results, continuation) = AsyncStream.makeStream(
       of: ClusterStatus.Replica.self, bufferingPolicy: .bufferingOldest(1))

@@ -37,7 +37,7 @@ public struct RemoteLogSource: LogSource {
     } catch let error as LogToolError where error.kind == .notFound {
       throw LogToolError(
         "\(client.configuration.server) does not serve \(HistoryAPI.apiVersion); upgrade it, or "
-          + "read a server's data directory with --data", kind: .notFound)
+          + "read a server's data directory with `taffrail log ... --data`", kind: .notFound)
     }
     return source
   }
@@ -196,9 +196,11 @@ extension LogToolError {
       switch status.code {
       case 401: "; check the credentials in the kubeconfig"
       case 403: "; ask for a binding to the ClusterRole taffrail:history-reader, or pass -n"
-      case 503: "; if the cluster is down, read a server's data directory with --data"
+      case 503:
+        "; if the cluster is down, read a server's data directory with `taffrail log ... --data`"
       default: ""
       }
-    self.init(TerminalText.escaped(status.message) + hint, kind: Kind(rawValue: status.code) ?? .failed)
+    self.init(
+      TerminalText.escaped(status.message) + hint, kind: Kind(rawValue: status.code) ?? .failed)
   }
 }

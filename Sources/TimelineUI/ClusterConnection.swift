@@ -18,7 +18,7 @@ final class ClusterConnection: Sendable {
 
   private struct State: Sendable {
     var session: Session?
-    var replicas: ClusterClients?
+    var monitor: ReplicaMonitor?
     /// The API addresses of the replicas, by the outcome of the latest status request.
     var responding: [HostPort] = []
     var down: [HostPort] = []
@@ -32,13 +32,15 @@ final class ClusterConnection: Sendable {
   init(_ kubeconfig: KubeConfiguration) { self.kubeconfig = kubeconfig }
 
   /// Runs `read`, and once more on a new session if the server was unavailable.
-  func withHistory<Value>(_ read: (RemoteLogSource) async throws -> Value) async throws -> Value {
+  func withHistory<Value: Sendable>(
+    _ read: @escaping @Sendable (RemoteLogSource) async throws -> Value
+  ) async throws -> Value {
     let first = try await session()
-    do { return try await read(first.history) } catch let error as LogToolError
+    do { return try await run(read, in: first) } catch let error as LogToolError
       where error.kind == .unavailable
     {
       endSession { $0 === first.client }
-      return try await read(try await session().history)
+      return try await run(read, in: try await session())
     }
   }
 
@@ -46,8 +48,7 @@ final class ClusterConnection: Sendable {
   ///
   /// - Throws: `APIStatus` if the first status request fails or is denied.
   func replicas() async throws -> ClusterStatus? {
-    guard let clients = try await replicaClients() else { return nil }
-    let status = await clients.status()
+    guard let status = try await monitor()?.status() else { return nil }
     let responding = status.replicas.filter { $0.answer != nil }.compactMap { HostPort($0.address) }
     let down = status.replicas.filter { $0.answer == nil }.compactMap { HostPort($0.address) }
     state.withLock { ($0.responding, $0.down) = (responding, down) }
@@ -58,17 +59,36 @@ final class ClusterConnection: Sendable {
 
   func shutDown() {
     endSession { _ in true }
-    state.withLock { $0.replicas }?.shutDown()
+    state.withLock { $0.monitor }?.clients.shutDown()
   }
 
-  private func replicaClients() async throws -> ClusterClients? {
-    if let clients = state.withLock({ $0.replicas }) { return clients }
+  /// Runs `read`, and cancels it if the session ends first.
+  private func run<Value: Sendable>(
+    _ read: @escaping @Sendable (RemoteLogSource) async throws -> Value, in session: Session
+  ) async throws -> Value {
+    try await withThrowingTaskGroup(of: Value.self) { group in
+      group.addTask { try await read(session.history) }
+      group.addTask {
+        repeat {
+          try await Task.sleep(for: .milliseconds(200))
+        } while self.state.withLock({ $0.session?.client === session.client })
+        throw LogToolError("\(session.client.configuration.server) is down", kind: .unavailable)
+      }
+      defer { group.cancelAll() }
+      guard let value = try await group.next() else { throw CancellationError() }
+      return value
+    }
+  }
+
+  private func monitor() async throws -> ReplicaMonitor? {
+    if let monitor = state.withLock({ $0.monitor }) { return monitor }
     let status = try await session().client.read(path: MemberRelay.Target.status.path)
     guard status["term"] != nil else { return nil }
-    let clients = try await ClusterClients(kubeconfig: kubeconfig, userAgent: Self.userAgent)
+    let monitor = await ReplicaMonitor(
+      try await ClusterClients(kubeconfig: kubeconfig, userAgent: Self.userAgent))
     return state.withLock { state in
-      if state.replicas == nil { state.replicas = clients } else { clients.shutDown() }
-      return state.replicas
+      if state.monitor == nil { state.monitor = monitor } else { monitor.clients.shutDown() }
+      return state.monitor
     }
   }
 

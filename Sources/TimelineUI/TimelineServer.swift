@@ -1,3 +1,4 @@
+import Foundation
 import HTTPServing
 import KubernetesClient
 import LogHistory
@@ -38,7 +39,8 @@ public struct TimelineServer: Sendable {
         url: "http://127.0.0.1:\(bound)/\(token)/", listener: listener, cluster: cluster)
     } catch {
       cluster.shutDown()
-      throw LogToolError("cannot listen on 127.0.0.1:\(port): \(error); choose another --port")
+      let cause = (error as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(error)"
+      throw LogToolError("cannot listen on 127.0.0.1:\(port): \(cause); choose another --port")
     }
   }
 

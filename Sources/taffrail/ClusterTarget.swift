@@ -18,7 +18,7 @@ struct ClusterTarget: ParsableArguments {
     """
 
   @OptionGroup var options: ConfigurationOptions
-  @Option(help: ArgumentHelp("An administrator's kubeconfig.", valueName: "file"))
+  @Option(help: ArgumentHelp("Path to a kubeconfig.", valueName: "file"))
   var kubeconfig: String?
   @Option(help: ArgumentHelp("Kubeconfig context (default: the current one).", valueName: "name"))
   var context: String?

@@ -4,6 +4,8 @@ extension Asset {
     #"""
     // Requests to `taffrail ui`. Paths are relative, so they carry the token of the page's URL.
 
+    import { cluster } from "./state.js";
+
     /** Fetches one query. Rejects with an Error whose `isTransient` says that a retry may help. */
     export async function get(name, parameters = {}, signal) {
       const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
@@ -96,7 +98,8 @@ extension Asset {
 
     /** Returns the last `limit` writes up to `until`. Reads only those that `known` lacks. */
     export async function latestWrites(filters, until, limit, known, signal) {
-      const id = JSON.stringify(filters);
+      // A compaction makes the known writes useless.
+      const id = JSON.stringify([filters, cluster.range.first]);
       const after = known?.id === id && known.until <= until ? known.until : 0;
       let { writes, next } = await scanWrites({ ...filters, after, until }, limit, signal);
       if (after && !next) [writes, next] = [[...writes, ...known.writes], known.next];

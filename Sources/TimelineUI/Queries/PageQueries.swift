@@ -22,7 +22,7 @@ struct PageQueries: Sendable {
   func run(_ query: PageQuery, _ parameters: PageParameters) async throws -> JSONValue {
     switch query {
     case .replicas: try await replicas()
-    case .range: try await cluster.withHistory(range)
+    case .range: try await cluster.withHistory { try await range($0) }
     case .moment: try await cluster.withHistory { try await moment(parameters, $0) }
     case .histogram: try await cluster.withHistory { try await histogram(parameters, $0) }
     case .objects: try await cluster.withHistory { try await objects(parameters, $0) }

@@ -10,6 +10,7 @@ import http.client
 import json
 import os
 import pathlib
+import signal
 import tempfile
 import unittest
 import urllib.parse
@@ -268,6 +269,19 @@ class Page(unittest.TestCase):
         create("/api/v1/namespaces/shop/configmaps", "after-failover")
         browser.shows("#list", "configmaps/shop/after-failover")
         cluster.start_server(leader)
+        browser.shows("#replicas", f"{leader} follower")
+
+    def test_frozen_leader(self):
+        leader = cluster.leader()
+        browser.open(cluster.start_ui(cluster.kubeconfig(leader)) + "#tab=writes")
+        browser.shows("#replicas", f"Server {leader} leader")
+        cluster.servers[leader].send_signal(signal.SIGSTOP)
+        self.addCleanup(cluster.servers[leader].send_signal, signal.SIGCONT)
+        browser.shows("#replicas", f"{leader} down", "leader")
+        cluster.api("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "thawed"}},
+                    server=leader % 3 + 1)
+        browser.shows("#list", "configmaps/shop/thawed")
+        cluster.servers[leader].send_signal(signal.SIGCONT)
         browser.shows("#replicas", f"{leader} follower")
 
     def test_standalone_server(self):
