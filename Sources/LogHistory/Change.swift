@@ -17,6 +17,8 @@ public struct Change: Sendable, Hashable {
       summary = "removed"
     } else if previous?.unreadableReason != nil {
       summary = "written; the previous version is unreadable"
+    } else if previous == nil, event.previousRevision > 0 {
+      summary = "written; the previous version is compacted"
     }
     self.init(event: event, previous: previous, summary: summary)
   }

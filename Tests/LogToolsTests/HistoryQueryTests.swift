@@ -250,6 +250,7 @@ struct HistoryQueryTests {
       let blame = try await Blame(of: pod, at: .max, in: source).json
       #expect(blame.map { [$0["notAfter"], $0["revision"]] } == [[2, nil], [nil, 4]])
       #expect(try await source.objects(ObjectQuery(revision: 3)).objects.map(\.revision) == [3, 2])
+      #expect(try await source.changes(at: 2).first?.summary.hasSuffix("is compacted") == true)
       let error = await #expect(throws: LogToolError.self) {
         try await source.changes(ChangeQuery(after: 1))
       }
