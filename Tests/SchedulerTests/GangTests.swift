@@ -196,6 +196,33 @@ import Testing
     #expect(world.bound == ["g0", "g1"])
   }
 
+  /// Each member claims one device. The first already has its own, as after a failed leader.
+  @Test(arguments: [2, 3]) func keepsDevicesOnlyIfTheWholeGangFits(devices: Int) {
+    var world = World(nodes: 1)
+    world.state.deviceClassChanged("x", ["metadata": ["name": "x"]])
+    world.state.deviceSliceChanged("s", slice("n0", devices))
+    world.group("g", 3)
+    for index in 0..<3 {
+      var claim = json(
+        #"{"metadata":{"name":"c\#(index)","namespace":"n"},"spec":{"devices":{"requests":[{"name":"r","#
+          + #""exactly":{"deviceClassName":"x","allocationMode":"ExactCount","count":1}}]}}}"#)
+      if index == 0 {
+        claim["status"] = json(
+          #"{"reservedFor":[{"uid":"g0"}],"allocation":{"devices":{"results":["#
+            + #"{"driver":"x.example.com","pool":"n0","device":"d0"}]}}}"#)
+      }
+      world.state.deviceClaimChanged(claim.key, claim)
+      let reference: JSONValue = ["name": "gpu", "resourceClaimName": .string(claim.meta.name)]
+      world.members("g", [1], from: index, spec: ["resourceClaims": [reference]])
+    }
+    world.run()
+    let fits = devices == 3
+    #expect(world.bound.count == (fits ? 3 : 0))
+    #expect(world.state.cluster.devices.taken.count == (fits ? 3 : 1))
+    let first = DeviceSnapshot.Return.devices(of: ObjectKey(namespace: "n", name: "c0"))
+    #expect(world.reports.flatMap(\.returned) == (fits ? [] : [first]))
+  }
+
   /// Three gangs each need six of eight slots. Events, steps and failures interleave at random, and
   /// a gang leaves once it is bound.
   @Test(arguments: UInt64(0)..<40) func competingGangsAllRunAndNeverInPart(seed: UInt64) {

@@ -220,7 +220,7 @@ extension SchedulerState {
     let isTooLarge = error.code == 413
     let message =
       "cannot bind \(gang.attempts.count) pods of pod group \"\(gang.group.name)\" in one "
-      + "transaction: \(error.message)" + (isTooLarge ? "; or use a lower minCount" : "")
+      + "transaction: \(error.message)" + (isTooLarge ? "; a lower minCount avoids this limit" : "")
     update(gang.group, revision: gang.cause) { group in
       group.failedBindings += 1
       let delay =
