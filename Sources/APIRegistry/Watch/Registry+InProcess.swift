@@ -10,19 +10,18 @@ public struct ObjectChange: Sendable {
 }
 
 extension Registry {
-  /// Watches until the task is cancelled; `receive` is called with each batch, in order.
+  /// Watches until the task is cancelled; `receive` is called on `loop` with each batch, in order.
   ///
   /// - Parameter progress: Called with each revision through which `receive` has returned, possibly
   ///   on the store's apply thread.
   /// - Throws: why the watch ended, e.g. 410 where the caller has to list anew.
   public func watch(
-    _ info: ResourceInfo, namespace: String?, request: WatchRequest,
+    _ info: ResourceInfo, namespace: String?, request: WatchRequest, loop: any EventLoop,
     progress: @escaping @Sendable (Revision) -> Void = { _ in },
     receive: @escaping @Sendable ([ObjectChange]) -> Void
   ) async throws {
     let (failures, continuation) = AsyncStream<APIStatus>.makeStream(
       bufferingPolicy: .bufferingNewest(1))
-    let loop = loops.next()
     let watch = try await watch(
       info, namespace: namespace, name: nil, request: request, loop: loop, skip: progress
     ) { delivery in

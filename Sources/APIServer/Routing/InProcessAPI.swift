@@ -4,6 +4,7 @@ import KubernetesCore
 import KubernetesRules
 import KubernetesSchema
 import NIOHTTP1
+import NIOPosix
 
 /// The API for a component in the server's process.
 ///
@@ -55,6 +56,11 @@ public struct InProcessAPI: Sendable {
 
   /// Watches of aggregated APIs are not followed; their callers relist at this interval.
   private static let relistInterval: Duration = .seconds(30)
+
+  /// The threads on which watchers receive events, for the life of the process. On the HTTP loops a
+  /// large batch would delay heartbeats and health checks.
+  private static let watchLoops: MultiThreadedEventLoopGroup = MultiThreadedEventLoopGroup(
+    numberOfThreads: 2)
 
   let dispatcher: RequestDispatcher
   let registry: Registry
@@ -133,7 +139,7 @@ public struct InProcessAPI: Sendable {
     selection.resourceVersion = resourceVersion
     try await registry.watch(
       request.resource, namespace: target.namespace, request: WatchRequest(selection: selection),
-      progress: progress, receive: receive)
+      loop: Self.watchLoops.next(), progress: progress, receive: receive)
   }
 
   /// Gets the JSON document at any path, such as discovery or metrics.
