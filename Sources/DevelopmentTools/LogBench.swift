@@ -14,6 +14,9 @@ public struct LogBench: Sendable {
     public var description: String
   }
 
+  /// `middle` is the revision of the measured pod's middle version.
+  private typealias History = (events: Int, data: String, middle: Revision)
+
   private static let part: String = "log"
   private static let otherPods: Int = 1_000
   private static let versions: Int = 20
@@ -36,67 +39,70 @@ public struct LogBench: Sendable {
 
   public func run() async throws -> BenchReport {
     defer { try? FileManager.default.removeItem(atPath: directory) }
-    let short = try await measure(events: shortEvents)
-    let long = try await measure(events: longEvents)
-    var report = BenchReport()
-    for (short, long) in zip(short, long) {
-      report.add(Self.part, "\(short.name), \(shortEvents) events", short.milliseconds, "ms")
-      report.add(Self.part, "\(long.name), \(longEvents) events", long.milliseconds, "ms")
-      report.add(Self.part, "\(long.name), ratio", long.milliseconds / short.milliseconds, "x")
+    var histories: [History] = []
+    for events in [shortEvents, longEvents] {
+      let data = "\(directory)/\(events)"
+      try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
+      progress("writing \(events) events")
+      histories.append((events, data, try await fill(data + "/store", events: events)))
     }
+    progress("querying")
+    var report = BenchReport()
+    do {
+      var servers: [BenchedServer] = []
+      defer { for server in servers { server.stop() } }
+      for history in histories {
+        servers.append(try await BenchedServer.start(binary: binary, data: history.data))
+      }
+      try measure(histories, "API", into: &report) { ["--kubeconfig", $0 + "/kubeconfig"] }
+    }
+    try measure(histories, "stopped replica", into: &report) { ["--data", $0 + "/store"] }
     return report
   }
 
-  private func measure(events: Int) async throws -> [(name: String, milliseconds: Double)] {
-    let data = "\(directory)/data"
-    try? FileManager.default.removeItem(atPath: data)
-    try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
-    progress("writing \(events) events")
-    let middle = try await fill(data + "/store", events: events)
+  /// Alternates between the histories, so that a change in the machine's load affects both.
+  ///
+  /// - Parameter source: Returns the flags that select the history in a directory.
+  private func measure(
+    _ histories: [History], _ label: String, into report: inout BenchReport,
+    source: (String) -> [String]
+  ) throws {
     let pod = ["pod/web", "-n", "bench"]
-    let commands: [(name: String, arguments: [String], expected: String)] = [
-      ("why", ["why"] + pod, "deployments/bench/web"),
-      ("blame", ["blame"] + pod, "round: \"\(Self.versions)\""),
-      (
-        "at", ["at", String(middle), "get"] + pod + ["-o", "yaml"],
-        "round: \"\(Self.versions / 2)\""
-      ),
+    let commands: [(name: String, expected: String)] = [
+      ("why", "deployments/bench/web"), ("blame", "round: \"\(Self.versions)\""),
+      ("at", "round: \"\(Self.versions / 2)\""),
     ]
-    progress("querying \(events) events")
-    var results: [(name: String, milliseconds: Double)] = []
-    let server = try await BenchedServer.start(binary: binary, data: data)
-    do {
-      defer { server.stop() }
-      for (name, arguments, expected) in commands {
-        let time = try median(
-          arguments + ["--kubeconfig", data + "/kubeconfig"], printing: expected)
-        results.append(("\(name), API", time))
+    for (name, expected) in commands {
+      var times = histories.map { _ in [Double]() }
+      for _ in 0..<runs {
+        for (index, history) in histories.enumerated() {
+          let position = name == "at" ? [String(history.middle), "get", "-o", "yaml"] : []
+          times[index].append(
+            try time([name] + position + pod + source(history.data), printing: expected))
+        }
       }
+      let medians = times.map { $0.sorted()[runs / 2] }
+      for (history, median) in zip(histories, medians) {
+        report.add(Self.part, "\(name), \(label), \(history.events) events", median, "ms")
+      }
+      report.add(Self.part, "\(name), \(label), ratio", medians[1] / medians[0], "x")
     }
-    for (name, arguments, expected) in commands {
-      let time = try median(arguments + ["--data", data + "/store"], printing: expected)
-      results.append(("\(name), stopped replica", time))
-    }
-    return results
   }
 
-  /// The median milliseconds from the start of the command's process to its exit.
-  private func median(_ arguments: [String], printing expected: String) throws -> Double {
+  /// The milliseconds from the start of the command's process to its exit.
+  private func time(_ arguments: [String], printing expected: String) throws -> Double {
     let output = "\(directory)/output"
-    let times = try (0..<runs).map { _ in
-      try? FileManager.default.removeItem(atPath: output)
-      let start = ContinuousClock.now
-      let exit = try ChildProcess.start(
-        [binary, "log"] + arguments, .init(output: .appended(toFile: output))
-      ).wait()
-      let elapsed = nanoseconds(ContinuousClock.now - start)
-      let text = try String(contentsOfFile: output, encoding: .utf8)
-      guard exit == .exited(0), text.contains(expected) else {
-        throw Failure(description: "log \(arguments[0]) did not print \(expected):\n\(text)")
-      }
-      return Double(elapsed) / 1e6
+    try? FileManager.default.removeItem(atPath: output)
+    let start = ContinuousClock.now
+    let exit = try ChildProcess.start(
+      [binary, "log"] + arguments, .init(output: .appended(toFile: output))
+    ).wait()
+    let elapsed = nanoseconds(ContinuousClock.now - start)
+    let text = try String(contentsOfFile: output, encoding: .utf8)
+    guard exit == .exited(0), text.contains(expected) else {
+      throw Failure(description: "log \(arguments[0]) did not print \(expected):\n\(text)")
     }
-    return times.sorted()[runs / 2]
+    return Double(elapsed) / 1e6
   }
 
   /// Writes the history straight to the store of a standalone server.
