@@ -12,7 +12,8 @@ final class WatchPacer: Sendable {
     /// Each at most once.
     var waiting: [WatchPump] = []
     var isScheduled = false
-    var last: NIODeadline = .uptimeNanoseconds(0)
+    /// The earliest time for the next delivery.
+    var due: NIODeadline = .uptimeNanoseconds(0)
   }
 
   static let interval = TimeAmount.milliseconds(4)
@@ -28,7 +29,7 @@ final class WatchPacer: Sendable {
       state.waiting.append(pump)
       if state.isScheduled { return nil }
       state.isScheduled = true
-      return state.last + Self.interval
+      return state.due
     }
     guard let due else { return }
     if due <= .now() {
@@ -38,15 +39,19 @@ final class WatchPacer: Sendable {
     }
   }
 
+  /// Leaves a pause after each delivery. The loop reads its sockets only when no task is ready, so
+  /// back-to-back deliveries would starve requests, heartbeats among them.
   private func deliver() {
-    let pumps = state.withLock { state in
-      let pumps = state.waiting
-      state.waiting = []
-      state.isScheduled = false
-      state.last = .now()
-      return pumps
+    let start = NIODeadline.now()
+    for pump in state.withLock({ exchange(&$0.waiting, with: []) }) { pump.drain() }
+    let end = NIODeadline.now()
+    let due = max(start + Self.interval, end + .nanoseconds((end - start).nanoseconds / 4))
+    let hasMore = state.withLock { state in
+      state.due = due
+      state.isScheduled = !state.waiting.isEmpty
+      return state.isScheduled
     }
-    for pump in pumps { pump.drain() }
+    if hasMore { loop.scheduleTask(deadline: due) { self.deliver() } }
   }
 }
 

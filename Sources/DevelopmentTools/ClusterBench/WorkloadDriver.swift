@@ -110,9 +110,9 @@ struct WorkloadDriver {
     var printed = ContinuousClock.now
     var last = (count: 0, time: ContinuousClock.now)
     try await cluster.wait(for: label, seconds: 86_400) {
-      if try await isDone() { return true }
+      if try await unlessOverloaded(isDone) == true { return true }
       guard .now - printed > Self.progressInterval else { return false }
-      let count = try await count()
+      let count = try await unlessOverloaded(count) ?? last.count
       printed = .now
       if count != last.count { last = (count, printed) }
       guard printed - last.time < Self.stallLimit else {
@@ -123,6 +123,16 @@ struct WorkloadDriver {
       let memory = Int(ProcessFigures.of(cluster.controlPlaneProcesses).residentMegabytes)
       progress("\(count) of \(workload.pods) \(label), control plane at \(memory) MB")
       return false
+    }
+  }
+
+  /// Returns nil if the server is too busy to respond, which must not end a long run.
+  private func unlessOverloaded<Value>(_ read: () async throws -> Value) async throws -> Value? {
+    do {
+      return try await read()
+    } catch let status as APIStatus where [429, 503, 504].contains(status.code) {
+      progress("retrying: \(status)")
+      return nil
     }
   }
 
