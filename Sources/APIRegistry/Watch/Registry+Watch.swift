@@ -181,8 +181,16 @@ extension Registry {
         receive(.changes(changes, upTo: upTo))
       case .end(let error):
         receive(.failure(Self.failure(error)))
-      case .overflow:
+      case .overflow where start.selection.hasSelectors || start.onlyKey != nil:
         receive(.failure(.expired("the watch fell too far behind")))
+      case .overflow:
+        // The client has advanced and can resume. A relist of a large, busy resource takes so
+        // long that the watch after it would overflow again.
+        receive(
+          .failure(
+            APIStatus(
+              code: 429, reason: "TooManyRequests",
+              message: "the watch fell too far behind; resume it from the last event")))
       }
     }
     do throws(StoreError) {

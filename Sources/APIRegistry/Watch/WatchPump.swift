@@ -3,7 +3,7 @@ import NIOCore
 import Synchronization
 
 /// Carries events from the replica's apply thread to one watcher's event loop, in order and with
-/// a bound: a watcher that falls too far behind ends, and lists anew.
+/// a bound: a watcher that falls too far behind ends after the events that were queued.
 final class WatchPump: WatchSink {
   enum Delivery: Sendable {
     case events([Event], upTo: Revision)
@@ -73,9 +73,13 @@ final class WatchPump: WatchSink {
     {
       return skip(revision)
     }
+    var overflowed: (any WatchHandle)?
+    defer { overflowed?.cancel() }
     enqueue { state in
-      if state.events.count + events.count > Self.maximumQueuedEvents {
+      // An empty queue takes any batch, so that a watch that resumes makes progress.
+      if !state.events.isEmpty, state.events.count + events.count > Self.maximumQueuedEvents {
         state.end = .overflow
+        overflowed = state.handle
       } else {
         state.events.append(contentsOf: events)
         state.upTo = max(state.upTo, revision)

@@ -134,10 +134,12 @@ public struct ClusterBench: Sendable {
       let before = memory()
       let create = try await driver.create()
       let growth = memory() - before
-      driver.progress("up after \(Int(create.seconds)) s")
+      driver.progress("up after \(create); memory grew by \(Int(growth)) MB")
       let update = try await driver.update()
-      driver.progress("updated after \(Int(update.seconds)) s")
-      return ([("up", create), ("update", update), ("delete", try await driver.delete())], growth)
+      driver.progress("updated after \(update)")
+      let delete = try await driver.delete()
+      driver.progress("deleted after \(delete)")
+      return ([("up", create), ("update", update), ("delete", delete)], growth)
     }
     let scale = 1e3 / Double(workload.pods)
     for (phase, result) in phases {
@@ -171,6 +173,7 @@ public struct ClusterBench: Sendable {
         cluster: cluster, client: client, workload: workload, progress: progress)
       return (try await body(driver), readiness.turnedNotReady)
     }
+    progress("\(label): \(notReady) nodes turned NotReady")
     if controlPlane != .upstream { turnedNotReady = (turnedNotReady ?? 0) + notReady }
     return (result, notReady)
   }

@@ -7,14 +7,17 @@ import KubernetesCore
 /// It polls one unfinished Deployment at a time and watches no pods, so it takes almost no CPU from
 /// the cluster.
 struct WorkloadDriver {
-  struct Measurement: Sendable {
+  struct Measurement: Sendable, CustomStringConvertible {
     var seconds: Double
     /// The CPU time of the control plane.
     var cpuSeconds: Double
+
+    var description: String { "\(Int(seconds)) s, with \(Int(cpuSeconds)) s of CPU" }
   }
 
   private static let progressInterval: Duration = .seconds(10)
-  private static let stallLimit: Duration = .seconds(300)
+  private static let stallLimit: Duration = .seconds(1_800)
+  private static let overloadCodes: Set<Int> = [429, 503, 504]
 
   let cluster: HollowCluster
   let client: HTTPSClient
@@ -63,7 +66,17 @@ struct WorkloadDriver {
   ) async throws -> Measurement {
     let start = ContinuousClock.now
     let cpu = ProcessFigures.of(cluster.controlPlaneProcesses).cpuSeconds
-    _ = try await measure(workers: 16, count: workload.deployments, request)
+    _ = try await measure(workers: 16, count: workload.deployments) { number in
+      for attempt in 1...10 {
+        do {
+          return try await request(number)
+        } catch let status as APIStatus {
+          // An earlier attempt took effect although its response was lost.
+          if attempt > 1, [404, 409].contains(status.code) { return }
+          guard attempt < 10, Self.overloadCodes.contains(status.code) else { throw status }
+        }
+      }
+    }
     try await finish()
     return Measurement(
       seconds: (.now - start) / .seconds(1),
@@ -130,7 +143,7 @@ struct WorkloadDriver {
   private func unlessOverloaded<Value>(_ read: () async throws -> Value) async throws -> Value? {
     do {
       return try await read()
-    } catch let status as APIStatus where [429, 503, 504].contains(status.code) {
+    } catch let status as APIStatus where Self.overloadCodes.contains(status.code) {
       progress("retrying: \(status)")
       return nil
     }
