@@ -36,7 +36,7 @@ extension Asset {
       open,
     });
     table.setColumns([
-      { title: "Revision", width: "minmax(36px, auto)", cell: (write) => write.revision },
+      { title: "Revision", width: "8ch", cell: (write) => write.revision },
       { title: "Time", width: "60px", cell: (write) => dom.clock(write.time).slice(0, 8) },
       { title: "Change", width: "minmax(0, 1fr)", cell: (write) => write.change },
     ]);

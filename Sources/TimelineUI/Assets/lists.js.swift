@@ -210,7 +210,7 @@ extension Asset {
     }
 
     export function showTab(tab, changes = {}) {
-      writeLimit = writesPerPage;
+      if (tab !== view.tab) writeLimit = writesPerPage;
       update({ tab, status: "", ...changes }, { isStep: true });
     }
 

@@ -220,6 +220,7 @@ extension Asset {
     #tree { position: relative; max-height: 34vh; overflow-y: auto; font-size: 12px; }
     #tree li {
       --indent: calc(var(--depth) * 16px);
+      content-visibility: auto; contain-intrinsic-block-size: auto 42px;
       position: relative; padding-left: calc(var(--indent) + 16px);
       background: repeating-linear-gradient(90deg, transparent 0 5px, var(--later) 0 6px,
         transparent 0 16px) 0 0 / calc(var(--indent) + 16px) 100% no-repeat;

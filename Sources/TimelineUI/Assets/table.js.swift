@@ -106,9 +106,10 @@ extension Asset {
         const distance = {
           ArrowDown: 1, ArrowUp: -1, PageDown: page, PageUp: -page, End: Infinity, Home: -Infinity,
         }[event.key];
-        if (distance) this.moveTo(this.#cursor + distance);
-        else if (event.key === "Enter" || event.key === " ") this.open(this.#rows[this.#cursor]);
-        else return;
+        const opens = event.key === "Enter" || event.key === " ";
+        if (!distance && !opens) return;
+        this.moveTo(this.#cursor + (distance ?? 0));
+        if (opens) this.open(this.#rows[this.#cursor]);
         event.preventDefault();
       }
     }

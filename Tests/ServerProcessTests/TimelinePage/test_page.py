@@ -69,6 +69,14 @@ def setUpModule():
     url = cluster.start_ui(cluster.kubeconfig(1))
 
 
+def open_through_leader():
+    """Returns the leader, which the page's kubeconfig names; None after an election."""
+    leader = cluster.leader()
+    browser.open(cluster.start_ui(cluster.kubeconfig(leader)) + "#tab=writes")
+    browser.shows("#replicas", "leader", "follower", "term ", "lag ")
+    return leader if f"Server {leader} leader" in browser.evaluate("text('#replicas')") else None
+
+
 def fetch(path, method="GET", **headers):
     address = urllib.parse.urlsplit(url)
     with contextlib.closing(http.client.HTTPConnection(address.netloc)) as connection:
@@ -258,10 +266,7 @@ class Page(unittest.TestCase):
         browser.shows("#list-notice", "nodes")
 
     def test_leader_kill(self):
-        leader = cluster.leader()
-        # The kubeconfig names the victim, so the page must also move to another server.
-        browser.open(cluster.start_ui(cluster.kubeconfig(leader)) + "#tab=writes")
-        browser.shows("#replicas", f"Server {leader} leader", "follower", "term ", "lag ")
+        leader = eventually(open_through_leader, "a stable leader")
         cluster.servers[leader].kill()
         cluster.servers[leader].wait()
         browser.shows("#replicas", f"{leader} down", "leader")
@@ -272,9 +277,7 @@ class Page(unittest.TestCase):
         browser.shows("#replicas", f"{leader} follower")
 
     def test_frozen_leader(self):
-        leader = cluster.leader()
-        browser.open(cluster.start_ui(cluster.kubeconfig(leader)) + "#tab=writes")
-        browser.shows("#replicas", f"Server {leader} leader")
+        leader = eventually(open_through_leader, "a stable leader")
         cluster.servers[leader].send_signal(signal.SIGSTOP)
         self.addCleanup(cluster.servers[leader].send_signal, signal.SIGCONT)
         browser.shows("#replicas", f"{leader} down", "leader")
