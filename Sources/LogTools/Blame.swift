@@ -67,7 +67,8 @@ public struct Blame: Sendable {
 
   /// The object as YAML behind columns for revision, time and user.
   public var text: String {
-    let rows = Self.lines(of: object, path: [], indent: 0).map { line -> (cells: [String], String) in
+    let rows = Self.lines(of: object, path: [], indent: 0).map {
+      line -> (cells: [String], String) in
       guard let path = line.path else { return (["", "", ""], line.text) }
       guard let author = authors[path] else {
         return (["<=\(oldest.revision)", "", "(history unavailable)"], line.text)

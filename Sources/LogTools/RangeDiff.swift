@@ -158,7 +158,9 @@ extension LoggedEvent {
       "time": .string(Timestamp(milliseconds: Int64(clamping: timeMilliseconds)).rfc3339Milli()),
       "user": .string(provenance.user),
     ]
-    if !provenance.impersonator.isEmpty { result["impersonator"] = .string(provenance.impersonator) }
+    if !provenance.impersonator.isEmpty {
+      result["impersonator"] = .string(provenance.impersonator)
+    }
     return result
   }
 }

@@ -4,7 +4,8 @@ import LogTools
 extension LogCommand {
   struct At: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-      abstract: "Get objects at a past revision: taffrail log at REVISION|TIME get pods -n default.",
+      abstract:
+        "Get objects at a past revision: taffrail log at REVISION|TIME get pods -n default.",
       usage: "taffrail log at REVISION|TIME get (TYPE[,TYPE] [NAME...] | TYPE/NAME...) [<options>]")
 
     @OptionGroup var log: LogOptions
