@@ -43,6 +43,10 @@ struct ClusterTarget: ParsableArguments {
       return .local(configuration, home)
     case .kubeconfig(let paths):
       return .remote(try KubeConfiguration.load(paths: paths, context: context))
+    case nil where context != nil:
+      throw ClusterAccessError(
+        "--context needs a kubeconfig: KUBECONFIG is not set and ~/.kube/config is missing; pass "
+          + "--kubeconfig FILE")
     case nil:
       throw ClusterAccessError(
         "no cluster found: cluster.conf is missing and KUBECONFIG is not set; pass --kubeconfig "
