@@ -34,14 +34,16 @@ struct ReplicaSetController: Sendable {
     guard let replicaSet = members.owners[key] else { return nil }
     let isSettled = members.isSettled(key)
     let (owned, orphans) = members.candidates(for: replicaSet)
-    let planner = ReplicaSetPlanner(
-      kind: members.kind, replicaSet: replicaSet, owned: owned, orphans: orphans, now: .now,
-      siblingsOnNode: siblingsOnNode(replicaSet))
+    var planner = ReplicaSetPlanner(
+      kind: members.kind, replicaSet: replicaSet, owned: owned, orphans: orphans, now: .now)
     let claims = planner.claims()
     try await members.carryOut(claims, for: replicaSet)
     let active = claims.active
     var failure: (any Error)?
     if isSettled {
+      if active.count > planner.desiredReplicas {
+        planner.siblingsOnNode = siblingsOnNode(replicaSet)
+      }
       do {
         try await carryOut(planner.scaling(active: active), replicaSet: replicaSet)
       } catch { failure = error }
