@@ -6,14 +6,16 @@ public struct LogReader<D: Disk> {
 
   /// Opens the log of a folder; `nil` where it has none.
   ///
+  /// - Parameter needed: If set, segments that end at or before this entry are not read or verified.
   /// - Throws: what `EventLog.open` does, except that the log may be anyone's.
-  public init?(disk: D) throws(LogError) {
+  public init?(disk: D, after needed: UInt64? = nil) throws(LogError) {
     self.disk = disk
     // A running replica may remove its oldest segment between our listing and reading it.
     var attempts = 0
     while true {
       do {
-        guard let loaded = try LoadedLog.read(disk) else { return nil }
+        let start = needed.flatMap { Self.segment(following: $0, on: disk) }
+        guard let loaded = try LoadedLog.read(disk, from: start) else { return nil }
         self.loaded = loaded
         return
       } catch {
@@ -27,6 +29,20 @@ public struct LogReader<D: Disk> {
         if !isRace || attempts == 5 { throw error }
       }
     }
+  }
+
+  /// Returns the newest segment that starts no later than the entry after `index`. Returns nil if
+  /// a header is unreadable, which a full read then reports.
+  private static func segment(following index: UInt64, on disk: D) -> UInt64? {
+    guard let names = try? disk.list() else { return nil }
+    for sequence in names.compactMap({ SegmentHeader.sequence(of: $0) }).sorted(by: >) {
+      let name = SegmentHeader.name(sequence)
+      guard let bytes = try? disk.readChecked(name, at: 0, count: SegmentHeader.size),
+        let header = try? SegmentHeader.decode(bytes, segment: name)
+      else { return nil }
+      if header.base.index <= index { return sequence }
+    }
+    return nil
   }
 
   public var clusterID: UInt64 { loaded.manifest.clusterID }

@@ -40,6 +40,31 @@ import Testing
     }
   }
 
+  @Test func aReaderSkipsTheSegmentsBeforeTheEntriesItNeeds() throws {
+    try Self.withFolder { path in
+      var log = try EventLog.open(
+        disk: try FileDisk(path: path), options: .small(segmentBytes: 3000))
+      for index in 1...50 as ClosedRange<UInt64> {
+        try log.append(entries(index...index, bytes: 300), vote: LogVote(term: 1, vote: 1))
+        try log.sync()
+      }
+      // Replaces entries across several segments.
+      try log.append(entries(25...60, term: 2), vote: LogVote(term: 2, vote: 2, commit: 24))
+      try log.sync()
+      let all = try log.all
+      var counts: [Int] = []
+      for needed in 0..<60 as Range<UInt64> {
+        let reader = try #require(
+          try LogReader(disk: try FileDisk(path: path, access: .readOnly), after: needed))
+        let records = try reader.records(from: needed + 1, through: 60, maximumBytes: 1 << 20)
+        #expect(records == all.filter { $0.index > needed })
+        #expect(reader.vote == log.vote)
+        counts.append(reader.segmentCount)
+      }
+      #expect(counts.first == log.segmentCount && log.segmentCount > 3 && counts.last == 1)
+    }
+  }
+
   @Test func aSecondOneOnTheSameFolderIsRefused() throws {
     try Self.withFolder { path in
       let first = try FileDisk(path: path)

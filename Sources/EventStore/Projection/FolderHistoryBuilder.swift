@@ -17,11 +17,11 @@ struct FolderHistoryBuilder {
   mutating func open() throws(ProjectionError) -> FolderHistory {
     // First the projection: what the log has lost to retention by then, the projection has.
     let (connection, tables, isEmpty) = try openProjection()
-    let log = try openLog(isNeeded: isEmpty)
+    var meta = try ProjectionMeta.read(connection)
+    let log = try openLog(isNeeded: isEmpty, after: isEmpty ? nil : meta.appliedIndex)
     if log == nil, isEmpty {
       throw .missing("\(path) contains neither a log nor a projection; specify a replica's data directory")
     }
-    var meta = try ProjectionMeta.read(connection)
     if isEmpty, let log {
       (meta.clusterID, meta.replicaID) = (log.clusterID, log.replicaID)
       if log.base.index > 0 {
@@ -88,7 +88,9 @@ struct FolderHistoryBuilder {
     return try SQLiteConnection(path: copy, mode: .readWrite)
   }
 
-  private mutating func openLog(isNeeded: Bool) throws(ProjectionError) -> LogReader<FileDisk>? {
+  private mutating func openLog(isNeeded: Bool, after applied: UInt64?) throws(ProjectionError)
+    -> LogReader<FileDisk>?
+  {
     let folder = "\(path)/log"
     guard FileManager.default.fileExists(atPath: folder) else {
       notes.append("\(folder) is missing; reading only the projection")
@@ -99,7 +101,7 @@ struct FolderHistoryBuilder {
       do { disk = try FileDisk(path: folder, access: .readOnly) } catch {
         throw LogError.disk(error)
       }
-      let log = try LogReader(disk: disk)
+      let log = try LogReader(disk: disk, after: applied)
       if let torn = log?.tornTail {
         notes.append(
           "\(torn.segment) ends at byte \(torn.offset) with an incomplete write of "
