@@ -151,8 +151,18 @@ import Testing
       var bytes = try Data(contentsOf: url)
       bytes[700] ^= 4
       try bytes.write(to: url)
+      // The projection has all entries of that segment, so it is not read.
+      let unaffected = try FolderHistory.open(folder)
+      #expect(unaffected.notes.isEmpty)
+      try expect(unaffected.reader, reads: model)
+
+      let last = try #require(names.filter { $0.hasSuffix(".seg") }.max())
+      let lastURL = URL(fileURLWithPath: "\(folder)/log/\(last)")
+      bytes = try Data(contentsOf: lastURL)
+      bytes[33] ^= 4
+      try bytes.write(to: lastURL)
       let history = try FolderHistory.open(folder)
-      #expect(history.notes.contains { $0.contains(first) && $0.contains("corrupt at byte") })
+      #expect(history.notes.contains { $0.contains(last) && $0.contains("corrupt at byte") })
       try expect(history.reader, reads: model)
     }
   }
