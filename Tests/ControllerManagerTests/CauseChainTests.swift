@@ -167,6 +167,16 @@ import Testing
     try await cluster.expect(
       4, "delete pods web-", "patch replicasets web-", "patch deployments web")
     try await cluster.waitUntilReady("web", 4)
+    // A status write would conflict with the rescale, and leave it to the autoscaler's timer.
+    try await WholeClusterTests.eventually("the end of the rollout") {
+      let web = try await cluster.client.get(.deployments, namespace: "default", name: "web")
+      let status = web["status"] ?? [:]
+      let isComplete =
+        Conditions.find("Progressing", in: status)?["reason"] == "NewReplicaSetAvailable"
+        && status["observedGeneration"] == web.at("metadata", "generation")
+        && status["terminatingReplicas"]?.intValue ?? 0 == 0
+      return (isComplete, "\(status)")
+    }
     try await cluster.create(
       .horizontalPodAutoscalers, "HorizontalPodAutoscaler", "web",
       #""minReplicas":5,"maxReplicas":5,"scaleTargetRef":{"apiVersion":"apps/v1","kind":"Deployment","name":"web"}"#
