@@ -18,9 +18,8 @@ struct EtcdStoreTests {
 
   @Test func rejectsForeignPrefixesAndRequestsBeyondTheLimits() async throws {
     try await EtcdCluster.with(members: 1) { etcd in
-      let store = try await etcd.store()
-      let mixed = try await etcd.store("/mixed")
-      await mixed.shutdown()
+      // No store may run while etcd's revision is compared, because it registers in the background.
+      for prefix in ["/test", "/mixed"] { try await etcd.store(prefix).shutdown() }
       let revision = try await etcd.send(
         .put("/registry/pods/default/web"), .put("/other/format", "json"), .put("/mixed/pods/a"),
         .put("/newer/format", "taffrail 2 new"))
@@ -33,6 +32,8 @@ struct EtcdStoreTests {
         let cluster = StoredCluster(try etcd.configuration(prefix))
         await expectFailure(message) { _ = try await cluster.checkRestore(of: [], beyond: 0) }
       }
+      #expect(try await etcd.send() == revision)
+      let store = try await etcd.store()
       func puts(_ count: Int, bytes: Int) -> Transaction {
         var transaction = Transaction([:])
         transaction.mutations = (0..<count).map {
@@ -47,7 +48,7 @@ struct EtcdStoreTests {
         let error = await failure { try await store.write(transaction) }
         #expect(error.hasPrefix("invalid") && error.contains(flag), "\(error)")
       }
-      #expect(try await etcd.send() == revision)
+      #expect(try await StoredCluster(etcd.configuration()).state().entries.isEmpty)
       // More keys than a page holds.
       for round in 0..<17 {
         var transaction = puts(126, bytes: 1)
