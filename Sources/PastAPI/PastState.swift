@@ -6,7 +6,7 @@ import LogHistory
 /// The API objects of one revision, as `log serve` serves them.
 public struct PastState: Sendable {
   public let revision: Revision
-  /// What is missing from the state, for the user. May contain text from objects.
+  /// Warnings about omitted objects, for the user. May contain text from objects.
   public internal(set) var notes: [String] = []
   private(set) var entries: [Entry] = []
   /// The namespaces with Secrets whose values were removed.
