@@ -103,15 +103,25 @@ extension ClusterTests.ClientTests {
     // A command whose server is killed says so, and is given again.
     cluster.kubectlUntil("apply", "-f", file) { $0.status == 0 }.expect("tender-\(round) ")
     guard round > 0 else { return }
+    awaitFinalizer(cluster, round: round - 1)
     cluster.kubectlUntil(
       "delete", "ship", "tender-\(round - 1)", "-n", "fleet", "--wait=false", "--ignore-not-found"
     ) { $0.status == 0 }.expect()
+  }
+
+  /// Waits until kopf has added its finalizer to a round's tender. Without it, a deletion runs no
+  /// handler.
+  private static func awaitFinalizer(_ cluster: TestCluster, round: Int) {
+    cluster.kubectlUntil(
+      "get", "ship", "tender-\(round)", "-n", "fleet", "-o", "jsonpath={.metadata.finalizers}"
+    ) { $0.output.contains("kopf") }.expect("kopf")
   }
 
   private static func crew(_ round: Int) -> Int { 1 + round % 3 }
 
   /// Waits until the operator has done all that a round asks for.
   private static func arrive(_ cluster: TestCluster, _ fleet: FleetOperator, round: Int) {
+    awaitFinalizer(cluster, round: round)
     for (path, value) in [
       (".status.stowed.round", round), (".status.aboard", crew(round)),
     ] {

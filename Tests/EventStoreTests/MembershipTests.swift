@@ -121,9 +121,8 @@ import Testing
           var (written, failed): (Int, [String]) = (0, [])
           while !isDone.isSet {
             // As the endpoint does: a server that is going down gets no new requests.
-            guard let replica = await cluster.serving(writer) else { continue }
-            do throws(StoreError) {
-              _ = try await replica.commit(put("w/\(writer)/\(written)", "x"))
+            do {
+              try await cluster.commit(put("w/\(writer)/\(written)", "x"), asClient: writer)
               written += 1
             } catch {
               failed.append("\(error)")
@@ -156,7 +155,7 @@ import Testing
       for id in ReplicaID(1)...3 {
         // A leader goes down each time.
         try await cluster.makeLead(id)
-        await cluster.stopGracefully(id)
+        try await cluster.stopGracefully(id)
         try await cluster.start(id)
         try await cluster.converged(isQuiet: false)
       }

@@ -12,6 +12,7 @@ actor TestCluster {
   private var replicas: [ReplicaID: Replica] = [:]
   private var ports: [ReplicaID: Int] = [:]
   private var hasStarted: Set<ReplicaID> = []
+  private var inFlight: [ReplicaID: Int] = [:]
   private let adjust: @Sendable (inout ReplicaConfiguration) -> Void
 
   init(adjust: @escaping @Sendable (inout ReplicaConfiguration) -> Void = { _ in }) throws {
@@ -71,15 +72,24 @@ actor TestCluster {
     return port
   }
 
-  /// Stops a replica as SIGTERM does; its clients go elsewhere first.
-  func stopGracefully(_ id: ReplicaID) async {
-    await replicas.removeValue(forKey: id)?.shutdown()
+  /// Stops a replica as a server does on SIGTERM: new writes go elsewhere, and those in flight
+  /// finish first.
+  func stopGracefully(_ id: ReplicaID) async throws {
+    let replica = replicas.removeValue(forKey: id)
+    _ = try await poll("the writes in flight") {
+      await self.inFlight[id, default: 0] == 0 ? true : nil
+    }
+    await replica?.shutdown()
   }
 
-  /// Some running replica, for the client of that number.
-  func serving(_ client: Int) -> Replica? {
+  /// Commits through the running replica that serves the client of that number.
+  func commit(_ transaction: Transaction, asClient client: Int) async throws {
     let running = running
-    return running.isEmpty ? nil : running[client % running.count]
+    try #require(!running.isEmpty)
+    let replica = running[client % running.count]
+    inFlight[replica.configuration.id, default: 0] += 1
+    defer { inFlight[replica.configuration.id, default: 0] -= 1 }
+    _ = try await replica.commit(transaction)
   }
 
   var running: [Replica] { replicas.sorted { $0.key < $1.key }.map(\.value) }
