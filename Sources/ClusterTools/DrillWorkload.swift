@@ -114,14 +114,7 @@ package final class DrillWorkload: Sendable {
   private func wait(for subject: String, seconds: Double, until isDone: (State) -> Bool)
     async throws
   {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while !state.withLock({ isDone($0) }) {
-      guard ContinuousClock.now < deadline else {
-        throw FailoverDrill.Failure(
-          description: "timed out after \(Int(seconds)) seconds waiting for \(subject)")
-      }
-      try await Task.sleep(for: .milliseconds(5))
-    }
+    try await FailoverDrill.wait(for: subject, seconds: seconds) { state.withLock { isDone($0) } }
   }
 
   private var selection: ListOptions { ListOptions(labelSelector: "app=\(name)") }

@@ -20,18 +20,24 @@ final class DrillRecord: Sendable {
   func wait(
     timeoutSeconds: Double, for what: String, until isDone: (State) -> Bool
   ) async throws {
-    let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
-    while !state.withLock({ isDone($0) }) {
-      guard ContinuousClock.now < deadline else {
-        throw FailoverDrill.Failure(
-          description: "timed out after \(Int(timeoutSeconds)) seconds waiting for \(what)")
-      }
-      try await Task.sleep(for: .milliseconds(1))
+    try await FailoverDrill.wait(for: what, seconds: timeoutSeconds) {
+      state.withLock { isDone($0) }
     }
   }
 }
 
 extension FailoverDrill {
+  /// Polls `isDone`, and throws a `Failure` that names `subject` if the time runs out.
+  static func wait(for subject: String, seconds: Double, until isDone: () -> Bool) async throws {
+    let deadline = ContinuousClock.now + .seconds(seconds)
+    while !isDone() {
+      guard ContinuousClock.now < deadline else {
+        throw Failure(description: "timed out after \(Int(seconds)) seconds waiting for \(subject)")
+      }
+      try await Task.sleep(for: .milliseconds(1))
+    }
+  }
+
   /// Creates ConfigMaps one after the other. A write whose answer was lost is tried again: that
   /// it is already there then is its acknowledgement.
   func write(writer: Int, namespace: String, into record: DrillRecord) async {
