@@ -1,6 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import NIOConcurrencyHelpers
 
 /// Publishes node addresses in the status of Services of type LoadBalancer.
 ///
@@ -15,6 +16,8 @@ struct LoadBalancerController: Sendable {
   private let slices: Informer
   private let nodes: Informer
   private let pods: Informer
+  /// The specs that the last pass served, by UID; nil before the first pass.
+  private let servedSpecs: NIOLockedValueBox<[String: JSONValue]?> = NIOLockedValueBox(nil)
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     let controller = LoadBalancerController(context)
@@ -58,6 +61,10 @@ struct LoadBalancerController: Sendable {
 
   @Sendable private func reconcile(_: ObjectKey) async throws -> Requeue? {
     let relevant = services.list(index: Self.index, value: "")
+    let previous = servedSpecs.withLockedValue { $0 }
+    var specs: [String: JSONValue] = [:]
+    for service in relevant { specs[service.meta.uid] = service["spec"] }
+    defer { servedSpecs.withLockedValue { $0 = specs } }
     guard !relevant.isEmpty else { return nil }
     var planner = LoadBalancerPlanner(
       isEnabled: context.options.servesLoadBalancers,
@@ -71,10 +78,16 @@ struct LoadBalancerController: Sendable {
     // One rejected write does not hold up the other Services.
     var failure: (any Error)?
     for (service, status) in planner.changes() {
+      // The cause of the pass is its newest event, which may be another Service's.
+      let uid = service.metadata.uid
+      let isEdited = previous.map { $0[uid] != service.json["spec"] } ?? false
       do {
-        try await context.updateStatusIfPresent(.services, of: service.json, to: status.json)
-        report(status, of: service)
+        try await WriteContext.with(isEdited ? WriteCause(versionOf: service.json) : nil) {
+          try await context.updateStatusIfPresent(.services, of: service.json, to: status.json)
+          report(status, of: service)
+        }
       } catch {
+        specs[uid] = previous?[uid]
         failure = error
       }
     }
