@@ -57,6 +57,23 @@ final class EtcdChannel: Sendable {
     return options
   }
 
+  /// Runs a call that has no gRPC deadline, and cancels it after `timeout`.
+  ///
+  /// For frequent calls: a gRPC deadline costs a task group and a Dispatch timer, which wakes
+  /// another thread. The caller's cancellation does not reach `body`.
+  func call<Response: Sendable>(
+    within timeout: Duration, _ body: @escaping @Sendable () async throws -> Response
+  ) async throws -> Response {
+    let task = Task(executorPreference: EtcdLoop.shared) { try await body() }
+    let timer = EtcdLoop.shared.loop.scheduleTask(in: TimeAmount(timeout)) { task.cancel() }
+    defer { timer.cancel() }
+    do {
+      return try await task.value
+    } catch  where task.isCancelled {
+      throw EtcdError.unavailable("etcd at \(endpoint.url) did not respond within \(timeout)")
+    }
+  }
+
   /// Runs a call without a timeout, and cancels it when the channel closes.
   func stream(_ body: @escaping @Sendable () async throws -> Void) async throws {
     let task = Task(executorPreference: EtcdLoop.shared) { try await body() }

@@ -65,9 +65,10 @@ extension EtcdStore {
     var isFull = false
     do {
       let response = try await prefix.client.attempt { channel in
-        let response = try await channel.kv.txn(
-          request, metadata: EtcdChannel.metadata,
-          options: EtcdChannel.options(timeout: EtcdClient.attemptTimeout))
+        let response = try await channel.call(within: EtcdClient.attemptTimeout) {
+          try await channel.kv.txn(
+            request, metadata: EtcdChannel.metadata, options: EtcdChannel.options(timeout: nil))
+        }
         try prefix.client.check(response.header, from: channel)
         return response
       }
