@@ -135,7 +135,9 @@ require_swift() {
 #   exclusivity  Dynamic checks cost a tenth of a short request. Package.swift turns them back on
 #                for Taffrail's own modules.
 #   debug info   Line tables give backtraces their source lines; more only slows the build.
-release_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -gline-tables-only -Xcc -g0)
+release_flags=(
+  -c release -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -gline-tables-only -Xcc -g0 -Xcxx -g0
+)
 
 # build_product NAME FLAG...: builds one product. SwiftPM passes a package's traits to the compiler in
 # hash order, so with random hash seeds it recompiles an unchanged SwiftProtobuf.
