@@ -16,7 +16,7 @@ import X509
   @Test(.timeLimit(.minutes(5))) func eachWriteNamesTheEventThatMadeItNecessary() async throws {
     try await CauseCluster.run { cluster in
       for scenario in [
-        quota, volume, token, loadBalancers, certificate, roles, mirroring, podClaims,
+        prepare, quota, certificate, token, loadBalancers, volume, roles, mirroring, podClaims,
       ] {
         try await scenario(cluster)
       }
@@ -24,13 +24,38 @@ import X509
       try await cluster.expect(1, "update resourcequotas/status limit", "delete services counted")
       try await cluster.delete(.persistentVolumeClaims, "data")
       try await cluster.expect(
-        1, "update persistentvolumes/status disk", "update persistentvolumeclaims data",
+        1, "update persistentvolumes/status disk", "delete persistentvolumeclaims data",
         "delete persistentvolumeclaims data")
       try await cluster.delete(.serviceAccounts, "robot")
       try await cluster.expect(1, "delete secrets token", "delete serviceaccounts robot")
       try await setAddress("192.0.2.2", cluster)
       try await cluster.expect(8, "update services/status lb-", "patch nodes/status node")
     }
+  }
+
+  /// Creates the objects that the scenarios refer to. Their events are handled before a scenario
+  /// begins, so they cannot be its cause.
+  private func prepare(_ cluster: CauseCluster) async throws {
+    try await setAddress("192.0.2.1", cluster)
+    try await create(.serviceAccounts, "ServiceAccount", "robot", in: "default", cluster, [:])
+    try await cluster.create(.services, "Service", "manual", #""ports":[{"port":80}]"#)
+    try await cluster.create(
+      .resourceClaimTemplates, "ResourceClaimTemplate", "gpu",
+      #""spec":{"devices":{"requests":[{"name":"a","exactly":{"deviceClassName":"gpu"}}]}}"#)
+    try await create(
+      .persistentVolumes, "PersistentVolume", "disk", in: nil, cluster,
+      [
+        "spec": [
+          "storageClassName": "manual", "accessModes": ["ReadWriteOnce"],
+          "capacity": ["storage": "1"], "hostPath": ["path": "/data"],
+        ]
+      ])
+    try await cluster.expect(
+      1, "update persistentvolumes/status disk", "create persistentvolumes disk")
+    try await create(
+      ClusterRoleAggregationController.clusterRoles, "ClusterRole", "union", in: nil, cluster,
+      ["aggregationRule": ["clusterRoleSelectors": [["matchLabels": ["part": "union"]]]]])
+    try await cluster.expect(1, "apply clusterroles union", "create clusterroles union")
   }
 
   private func quota(_ cluster: CauseCluster) async throws {
@@ -43,23 +68,12 @@ import X509
   }
 
   private func volume(_ cluster: CauseCluster) async throws {
-    try await create(
-      .persistentVolumes, "PersistentVolume", "disk", in: nil, cluster,
-      [
-        "spec": [
-          "storageClassName": "manual", "accessModes": ["ReadWriteOnce"],
-          "capacity": ["storage": "1"], "hostPath": ["path": "/data"],
-        ]
-      ])
-    try await cluster.expect(
-      1, "update persistentvolumes/status disk", "create persistentvolumes disk")
     try await cluster.create(.persistentVolumeClaims, "PersistentVolumeClaim", "data", Self.claim)
     try await cluster.expect(
       1, "update persistentvolumes disk", "create persistentvolumeclaims data")
   }
 
   private func token(_ cluster: CauseCluster) async throws {
-    try await create(.serviceAccounts, "ServiceAccount", "robot", in: "default", cluster, [:])
     var secret: JSONValue = ["type": .string(TokenSecret.type)]
     secret.set("robot", at: "metadata", "annotations", TokenSecret.accountName)
     try await create(.secrets, "Secret", "token", in: "default", cluster, secret)
@@ -68,7 +82,6 @@ import X509
 
   /// One pass serves all Services, yet each status names its own Service.
   private func loadBalancers(_ cluster: CauseCluster) async throws {
-    try await setAddress("192.0.2.1", cluster)
     try await withThrowingDiscardingTaskGroup { group in
       for number in 1...8 {
         group.addTask {
@@ -107,12 +120,8 @@ import X509
   }
 
   private func roles(_ cluster: CauseCluster) async throws {
-    let resource = ClusterRoleAggregationController.clusterRoles
     try await create(
-      resource, "ClusterRole", "union", in: nil, cluster,
-      ["aggregationRule": ["clusterRoleSelectors": [["matchLabels": ["part": "union"]]]]])
-    try await create(
-      resource, "ClusterRole", "part", in: nil, cluster,
+      ClusterRoleAggregationController.clusterRoles, "ClusterRole", "part", in: nil, cluster,
       [
         "metadata": ["labels": ["part": "union"]],
         "rules": [["apiGroups": [""], "resources": ["pods"], "verbs": ["get"]]],
@@ -121,7 +130,6 @@ import X509
   }
 
   private func mirroring(_ cluster: CauseCluster) async throws {
-    try await cluster.create(.services, "Service", "manual", #""ports":[{"port":80}]"#)
     try await create(
       .endpoints, "Endpoints", "manual", in: "default", cluster,
       ["subsets": [["addresses": [["ip": "192.0.2.9"]], "ports": [["port": 80]]]]])
@@ -129,9 +137,6 @@ import X509
   }
 
   private func podClaims(_ cluster: CauseCluster) async throws {
-    try await cluster.create(
-      .resourceClaimTemplates, "ResourceClaimTemplate", "gpu",
-      #""spec":{"devices":{"requests":[{"name":"a","exactly":{"deviceClassName":"gpu"}}]}}"#)
     let claim = Self.claim.replacing("manual", with: "absent")
     try await cluster.create(
       .replicationControllers, "ReplicationController", "user",
