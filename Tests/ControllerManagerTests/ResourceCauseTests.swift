@@ -24,7 +24,7 @@ import X509
       try await cluster.expect(1, "update resourcequotas/status limit", "delete services counted")
       try await cluster.delete(.persistentVolumeClaims, "data")
       try await cluster.expect(
-        1, "update persistentvolumes/status disk", "delete persistentvolumeclaims data",
+        1, "update persistentvolumes/status disk", "update persistentvolumeclaims data",
         "delete persistentvolumeclaims data")
       try await cluster.delete(.serviceAccounts, "robot")
       try await cluster.expect(1, "delete secrets token", "delete serviceaccounts robot")

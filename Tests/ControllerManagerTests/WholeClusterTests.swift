@@ -52,19 +52,20 @@ import Testing
   }
 
   static func register(_ name: String, _ client: HTTPSClient) async throws {
-    let made = try await client.create(
+    _ = try await client.create(
       .nodes, namespace: nil,
       object: [
         "apiVersion": "v1", "kind": "Node", "metadata": ["name": .string(name)], "spec": [:],
       ])
-    var node = made
-    node["status"] = [
+    let status: JSONValue = [
       "allocatable": ["cpu": "8", "memory": "16Gi", "pods": "110"],
       "capacity": ["cpu": "8", "memory": "16Gi", "pods": "110"],
       "conditions": [["type": "Ready", "status": "True", "reason": "KubeletReady"]],
     ]
-    _ = try await client.update(
-      .nodes, namespace: nil, name: name, object: node, subresource: "status")
+    // An update would conflict with the controllers that annotate a new node.
+    _ = try await client.patch(
+      .nodes, namespace: nil, name: name, patch: ["status": status], type: .merge,
+      subresource: "status")
   }
 
   static func kubelet(_ pods: Informer, _ client: HTTPSClient) -> Controller<ObjectKey> {
