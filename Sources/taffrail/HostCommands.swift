@@ -1,8 +1,5 @@
 import ArgumentParser
 import ClusterConfiguration
-import ClusterTools
-import ControlPlane
-import EtcdStore
 import Foundation
 import HostAgent
 import HostEnrollment
@@ -43,75 +40,6 @@ struct HostArguments: ParsableArguments {
     (options.apiPort, options.peerPort) = (apiPort, peerPort)
     (options.proxyPort, options.kubeletPort) = (proxyPort, kubeletPort)
     return options
-  }
-}
-
-struct InitCommand: AsyncParsableCommand {
-  static let configuration: CommandConfiguration = CommandConfiguration(
-    commandName: "init",
-    abstract: "Make this host the first server of a new cluster.",
-    discussion: """
-      Writes keys and configuration to TAFFRAIL_HOME (default: /var/lib/taffrail), starts \
-      taffrail.service and waits until the node is Ready. Add hosts with `taffrail token create` \
-      and `taffrail join`. Safe to repeat.
-      """)
-
-  @OptionGroup var host: HostArguments
-  @Option(help: ArgumentHelp("Range of pod IPs (default: 10.244.0.0/16).", valueName: "cidr"))
-  var podRange: String?
-  @Option(help: ArgumentHelp("Range of cluster IPs (default: 10.96.0.0/16).", valueName: "cidr"))
-  var serviceRange: String?
-  @Option(
-    help: ArgumentHelp("YAML file with cluster-wide keys of cluster.conf.", valueName: "file"))
-  var config: String?
-  @OptionGroup(title: "Cluster settings") var overrides: SettingsOptions
-  @Option(
-    help: ArgumentHelp(
-      "Start from a backup or a server's data directory, with its objects, CAs and settings.",
-      valueName: "source"))
-  var restore: String?
-  @OptionGroup(title: "With --restore") var restoring: RestoreOptions
-
-  func validate() throws {
-    guard restore != nil || restoring.isEmpty else {
-      throw ValidationError(
-        "--at, --passphrase-file, --keys and --revision-margin require --restore")
-    }
-  }
-
-  func run() async throws {
-    let backup = try restore.map {
-      try HostRestore(
-        from: $0, at: try restoring.moment(), keys: try restoring.restoreKeys(),
-        margin: restoring.revisionMargin)
-    }
-    let defaults = try ClusterConfiguration.parse(settings: "", path: "")
-    var requested =
-      try config.map(ClusterConfiguration.load(settingsFile:))
-      ?? ClusterConfiguration.parse(settings: backup?.settings ?? "", path: "the backup's settings")
-    // The store is always chosen explicitly: the backup's etcd may still serve the old cluster.
-    if config == nil { requested.settings.etcd = ServerSettings.Etcd() }
-    requested.settings = try overrides.applied(to: requested.settings)
-    if let error = requested.settings.controllerError { throw ValidationError(error) }
-    for warning in requested.settings.warnings { print("warning: \(warning)") }
-    let settings = try requested.settingsText(podRange: podRange, serviceRange: serviceRange)
-    try backup?.checkRanges(of: try ClusterConfiguration.parse(settings: settings, path: ""))
-    var install: HostInit.Restore?
-    let etcd = requested.settings.etcd
-    if let backup { install = { try await backup.install(in: $0, serverID: $1, etcd: etcd) } }
-    if etcd.isEnabled, try HostConfiguration.load(home: .host()) == nil {
-      let cluster = StoredCluster(try EtcdConfiguration(etcd.resolved(in: .host())))
-      guard try await cluster.clusterID() == nil else {
-        throw ClusterAccessError(
-          "\(cluster.name) already holds a cluster; add this host to it with `taffrail join "
-            + "--server`, choose another --etcd-prefix, or delete it with `etcdctl del --prefix`")
-      }
-    }
-    try await HostInit(
-      home: .host(), options: host.options, settings: settings,
-      hasCustomSettings: settings != defaults.settingsText(), restore: install
-    ).run()
-    for line in try backup?.summary() ?? [] { print(line) }
   }
 }
 
