@@ -168,6 +168,16 @@ let package = Package(
         logging,
       ]),
 
+    // Continuous backup to S3-compatible storage.
+    .target(
+      name: "S3Client", dependencies: ["HTTPRelay", nio, nioPosix, nioSSL, nioHTTP1, crypto]),
+    .target(
+      name: "BucketBackup",
+      dependencies: [
+        "ChildProcesses", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesCore",
+        "S3Client", "SecretEncryption", crypto, logging,
+      ]),
+
     // The history in a replica's projection, with Secrets decrypted.
     .target(
       name: "ProjectionHistory",
@@ -226,7 +236,7 @@ let package = Package(
     .target(
       name: "ControlPlane",
       dependencies: [
-        "LogHistory", "ProjectionHistory",
+        "BucketBackup", "LogHistory", "ProjectionHistory",
         "KubernetesCore", "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies",
         "EtcdStore", "EventStore", "APIServer", "ControllerManager", "Scheduler", "KubernetesClient",
         "ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesRules", "Raft",
@@ -295,7 +305,7 @@ let package = Package(
         "LocalCluster", "Kubelet", "EtcdStore", "EventStore", "EventLog", "StoreSimulation",
         "ClusterConfiguration", "KubernetesClient", "APIServer", "JSONDocument", "Keyspace", "Raft",
         logging,
-        "LogRevert", "PastAPI",
+        "LogRevert", "PastAPI", "BucketBackup", "S3Client",
         "TimelineUI",
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ],
@@ -322,7 +332,10 @@ let package = Package(
     .testTarget(name: "TLSCredentialsTests", dependencies: ["TLSCredentials"]),
     .testTarget(
       name: "SecretEncryptionTests",
-      dependencies: ["SecretEncryption", "EventStore", "Keyspace", logging]),
+      dependencies: ["SecretEncryption", "EventStore", "Keyspace", crypto, logging]),
+    .testTarget(
+      name: "BucketBackupTests",
+      dependencies: ["BucketBackup", "EventStore", "Keyspace", "S3Client", "SeededRuns"]),
     .testTarget(
       name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
     .testTarget(
@@ -426,7 +439,8 @@ let package = Package(
       name: "ServerProcessTests",
       dependencies: [
         "ConnectionLimits", "ChildProcesses", "JSONDocument", "KubernetesSchema", "LocalEtcd",
-        "KubernetesCore",
+        "KubernetesCore", "BucketBackup", "ClusterConfiguration", "EventStore", "Keyspace",
+        "S3Client", "SecretEncryption", "SeededRuns", logging,
         "KubernetesClient", nio, nioPosix, nioSSL, nioLocks,
       ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
     .testTarget(

@@ -212,6 +212,17 @@ install_etcd() {
   has_programs etcd
 }
 
+# install_seaweedfs DIRECTORY: puts conda-forge's SeaweedFS in PATH, unless `weed` is already there.
+# Fails if there is none.
+install_seaweedfs() {
+  export PATH="$PATH:$1/bin"
+  if ! command -v weed >/dev/null && command -v micromamba >/dev/null; then
+    rm -rf "$1"
+    (step "Installing SeaweedFS" micromamba create -y -p "$1" -c conda-forge seaweedfs) || true
+  fi
+  command -v weed >/dev/null
+}
+
 # built_program: prints the path of the newest build of taffrail; nothing if there is none.
 built_program() {
   local newest='' candidate

@@ -1,9 +1,26 @@
 import JSONDocument
 
-// Scheduled backups in `cluster status`. Times are RFC 3339 in UTC, which sorts as text.
+// Backups in `cluster status`. Times are RFC 3339 in UTC, which sorts as text.
 extension ClusterStatus {
-  /// One line with the newest scheduled backup; nil if no server schedules backups.
+  /// The lag beyond which continuous backup misses its goal.
+  private static let maximumLagSeconds: Int64 = 10
+
+  /// One line each for scheduled and continuous backups; nil if both are off.
   public var backupSummary: String? {
+    let lines = [scheduledSummary, continuousSummary].compactMap { $0 }
+    return lines.isEmpty ? nil : lines.joined(separator: "\n")
+  }
+
+  private var continuousSummary: String? {
+    let report = leader?.answer?["continuousBackup"]
+    let other = replicas.lazy.compactMap { $0.answer?["continuousBackup"] }.first
+    guard let url = (report ?? other)?["url"]?.stringValue else { return nil }
+    guard let stream = report?["stream"]?.stringValue, let revision = report?["revision"]?.intValue
+    else { return "continuous backup: \(url), no upload confirmed yet" }
+    return "continuous backup: \(url), stream \(stream), through revision \(revision)"
+  }
+
+  private var scheduledSummary: String? {
     let reports = replicas.compactMap { replica in
       replica.answer?["backups"].map { (id: replica.id, backups: $0) }
     }
@@ -14,12 +31,22 @@ extension ClusterStatus {
       + "\(newest.backups["directory"]?.stringValue ?? "")/\(file)"
   }
 
-  /// One line for each server whose latest scheduled backup failed.
+  /// One line for each backup that failed or is behind.
   var backupNotes: [String] {
-    replicas.compactMap { replica in
-      replica.answer?.at("backups", "error")?.stringValue.map {
-        "replica \(replica.id): scheduled backup failed: \($0)"
+    replicas.flatMap { replica -> [String] in
+      var notes: [String] = []
+      if let error = replica.answer?.at("backups", "error")?.stringValue {
+        notes.append("scheduled backup failed: \(error)")
       }
+      if let error = replica.answer?.at("continuousBackup", "error")?.stringValue {
+        notes.append("continuous backup failed: \(error)")
+      }
+      if let lag = replica.answer?.at("continuousBackup", "lagSeconds")?.intValue,
+        lag > Self.maximumLagSeconds
+      {
+        notes.append("continuous backup is \(lag)s behind; the bucket may lack newer writes")
+      }
+      return notes.map { "replica \(replica.id): \($0)" }
     }
   }
 }

@@ -1,11 +1,11 @@
 import Crypto
-import CryptoExtras
 import Foundation
 
 /// The key material in a backup: Secret encryption keys, CAs and service account keys.
 ///
 /// Encoded as the byte 0 and JSON, or, sealed, as the byte 1, the scrypt cost exponent, a salt of
 /// 16 bytes, and the JSON under AES-256-GCM with the preceding bytes as associated data.
+/// A `passphrase` parameter is the content of a passphrase file; see `Passphrase`.
 public struct BackupKeys: Sendable, Equatable {
   private struct Content: Codable {
     var secretKeys: String
@@ -46,28 +46,10 @@ public struct BackupKeys: Sendable, Equatable {
     let json = StoredJSON.encode(Content(secretKeys: keyring.text, pki: pki))
     guard let passphrase else { return [0] + json }
     let header = [1, cost] + (0..<Self.saltBytes).map { _ in UInt8.random(in: .min ... .max) }
-    let key = try Self.key(passphrase, header: header)
+    let key = try Self.key(Passphrase.normalized(passphrase), header: header)
     guard let sealed = (try? AES.GCM.seal(json, using: key, authenticating: header))?.combined
     else { throw EncryptionError("AES-GCM failed to seal the backup's keys") }
     return header + sealed
-  }
-
-  /// Reads a passphrase: the file's content without its final line break.
-  public static func passphrase(file: String) throws(EncryptionError) -> [UInt8] {
-    let limit = 4_096
-    guard let handle = FileHandle(forReadingAtPath: file) else {
-      throw EncryptionError(
-        "cannot open the passphrase file \(file): \(String(cString: strerror(errno)))")
-    }
-    defer { try? handle.close() }
-    var bytes = [UInt8]((try? handle.read(upToCount: limit + 1)) ?? Data())
-    let isTooLong = bytes.count > limit
-    if bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
-    if bytes.last == UInt8(ascii: "\r") { bytes.removeLast() }
-    guard !bytes.isEmpty, !isTooLong else {
-      throw EncryptionError("the passphrase file \(file) must hold 1 to \(limit) bytes")
-    }
-    return bytes
   }
 
   private static let unknownFormat: EncryptionError = EncryptionError(
@@ -83,25 +65,20 @@ public struct BackupKeys: Sendable, Equatable {
       let box = try? AES.GCM.SealedBox(combined: encoded[headerBytes...])
     else { throw unknownFormat }
     let header = Array(encoded[..<headerBytes])
-    let key = try key(passphrase, header: header)
-    guard let json = try? AES.GCM.open(box, using: key, authenticating: header) else {
-      throw EncryptionError(
-        "wrong passphrase for the backup's keys; pass the --passphrase-file that sealed them")
+    for candidate in Passphrase.candidates(passphrase) {
+      let key = try key(candidate, header: header)
+      if let json = try? AES.GCM.open(box, using: key, authenticating: header) {
+        return Array(json)
+      }
     }
-    return Array(json)
+    throw EncryptionError(
+      "wrong passphrase for the backup's keys; pass the --passphrase-file that sealed them")
   }
 
   private static func key(_ passphrase: [UInt8], header: [UInt8]) throws(EncryptionError)
     -> SymmetricKey
   {
-    guard !passphrase.isEmpty else { throw EncryptionError("the passphrase must not be empty") }
     guard costs.contains(header[1]) else { throw unknownFormat }
-    do {
-      return try KDF.Scrypt.deriveKey(
-        from: passphrase, salt: Array(header[2...]), outputByteCount: 32,
-        rounds: 1 << Int(header[1]), blockSize: 8, parallelism: 1)
-    } catch {
-      throw EncryptionError("scrypt failed (\(error)); free some memory and try again")
-    }
+    return try Passphrase.key(passphrase, salt: Array(header[2...]), cost: header[1])
   }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import BucketBackup
 import ClusterConfiguration
 import ClusterTools
 import ControlPlane
@@ -14,7 +15,7 @@ struct PassphraseOptions: ParsableArguments {
   @Option(help: "File holding the passphrase that seals the backup's keys.")
   var passphraseFile: String?
 
-  func read() throws -> [UInt8]? { try passphraseFile.map { try BackupKeys.passphrase(file: $0) } }
+  func read() throws -> [UInt8]? { try passphraseFile.map { try Passphrase.read(file: $0) } }
 }
 
 struct BackupCommand: AsyncParsableCommand {
@@ -130,15 +131,24 @@ struct BackupCommand: AsyncParsableCommand {
       abstract: "Verify a backup's checksums and state hash.",
       discussion: """
         Also verifies the bases of an incremental backup and, with --passphrase-file, that the \
-        passphrase opens its keys. Exits with 1 on failure.
+        passphrase opens its keys. For s3://BUCKET/PREFIX, it rehearses a restore of the newest \
+        state. Exits with 1 on failure.
         """)
 
     @OptionGroup var passphrase: PassphraseOptions
-    @Argument(help: "The backup file.")
+    @OptionGroup var bucket: BucketOptions
+    @Argument(help: "The backup file, or s3://BUCKET/PREFIX.")
     var file: String
 
     func run() async throws {
       let passphrase = try self.passphrase.read()
+      if let download = try await bucket.download(file, at: .newest, passphrase: passphrase) {
+        defer { withExtendedLifetime(download) {} }
+        let restore = try StoreRestore(from: download.file.path, at: download.moment, clusterID: 1)
+        _ = try RestoreKeys().collect(for: restore)
+        print("good: revision \(restore.restored), \(restore.keyCount) objects")
+        return
+      }
       var keys: [UInt8]?
       let headers = try Backup.verify(file) { keys = $0 }
       let isUnopened = passphrase == nil && keys.map(BackupKeys.isSealed) == true

@@ -24,7 +24,7 @@ extension ClusterCommand {
         """)
 
     @OptionGroup var options: ConfigurationOptions
-    @Option(help: "A backup file or a server's data directory.")
+    @Option(help: "A backup file, s3://BUCKET/PREFIX or a server's data directory.")
     var from: String
     @OptionGroup var restore: RestoreOptions
     @OptionGroup(title: "etcd") var etcd: EtcdOptions
@@ -38,14 +38,15 @@ extension ClusterCommand {
             + "this one after `taffrail reset`. To save this host's data first, stop its service "
             + "and run `taffrail backup FILE`")
       }
-      let report = try await ClusterRestore(configuration: configuration, home: home)
-        .runOnConfiguredStore(
-          from: from, at: try restore.moment(), keys: try restore.restoreKeys(),
-          margin: restore.revisionMargin
+      let s3 = configuration.settings.backups.s3.resolved(in: home)
+      let report = try await restore.withSource(from, defaults: s3) { path, moment, keys in
+        try await ClusterRestore(configuration: configuration, home: home).runOnConfiguredStore(
+          from: path, at: moment, keys: keys, margin: restore.revisionMargin
         ) { line in
           print(line)
           fflush(nil)
         }
+      }
       let store = configuration.settings.etcd
       let target =
         store.isEnabled

@@ -1,4 +1,5 @@
 import ArgumentParser
+import BucketBackup
 import ClusterConfiguration
 import ClusterTools
 import ControlPlane
@@ -26,32 +27,38 @@ struct InitCommand: AsyncParsableCommand {
   @OptionGroup(title: "Cluster settings") var overrides: SettingsOptions
   @Option(
     help: ArgumentHelp(
-      "Start from a backup or a server's data directory, with its objects, CAs and settings.",
-      valueName: "source"))
+      """
+      Start from a backup, s3://BUCKET/PREFIX or a server's data directory, with its objects, CAs \
+      and settings.
+      """, valueName: "source"))
   var restore: String?
   @OptionGroup(title: "With --restore") var restoring: RestoreOptions
 
   func validate() throws {
     guard restore != nil || restoring.isEmpty else {
       throw ValidationError(
-        "--at, --passphrase-file, --keys and --revision-margin require --restore")
+        "--at, --passphrase-file, --keys, --revision-margin and --s3 flags require --restore")
     }
   }
 
   func run() async throws {
-    let backup = try restore.map {
-      try HostRestore(
-        from: $0, at: try restoring.moment(), keys: try restoring.restoreKeys(),
-        margin: restoring.revisionMargin)
+    let configured = try config.map(ClusterConfiguration.load(settingsFile:))
+    var backup: HostRestore?
+    if let restore {
+      let s3 = try overrides.applied(to: configured?.settings ?? ServerSettings()).backups.s3
+      backup = try await restoring.withSource(restore, defaults: s3.resolved(in: .host())) {
+        try HostRestore(from: $0, at: $1, keys: $2, margin: restoring.revisionMargin)
+      }
     }
     let defaults = try ClusterConfiguration.parse(settings: "", path: "")
     var requested =
-      try config.map(ClusterConfiguration.load(settingsFile:))
+      try configured
       ?? ClusterConfiguration.parse(settings: backup?.settings ?? "", path: "the backup's settings")
     // The store is always chosen explicitly: the backup's etcd may still serve the old cluster.
     if config == nil { requested.settings.etcd = ServerSettings.Etcd() }
     requested.settings = try overrides.applied(to: requested.settings)
     if let error = requested.settings.controllerError { throw ValidationError(error) }
+    if let error = requested.settings.backups.s3Error { throw ValidationError(error) }
     for warning in requested.settings.warnings { print("warning: \(warning)") }
     let settings = try requested.settingsText(podRange: podRange, serviceRange: serviceRange)
     try backup?.checkRanges(of: try ClusterConfiguration.parse(settings: settings, path: ""))
@@ -71,5 +78,14 @@ struct InitCommand: AsyncParsableCommand {
       hasCustomSettings: settings != defaults.settingsText(), restore: install
     ).run()
     for line in try backup?.summary() ?? [] { print(line) }
+    await warnIfUnusable(requested.settings.backups)
+  }
+
+  /// Only warns: the files may follow later, and a restore must not fail for want of them.
+  private func warnIfUnusable(_ backups: ServerSettings.Backups) async {
+    guard backups.s3.location != nil else { return }
+    do { try await BackupShipper.Configuration(backups, home: .host()).checkFiles() } catch {
+      print("warning: continuous backup cannot start until this is corrected: \(error)")
+    }
   }
 }

@@ -1,4 +1,6 @@
 import ArgumentParser
+import BucketBackup
+import ClusterConfiguration
 import ClusterTools
 import EventStore
 
@@ -16,9 +18,11 @@ struct RestoreOptions: ParsableArguments {
       backup (default: 1000000, or 1000 when moving a cluster whose last revision is known).
       """, valueName: "count"))
   var revisionMargin: UInt64?
+  @OptionGroup var bucket: BucketOptions
 
   var isEmpty: Bool {
     at == nil && passphrase.passphraseFile == nil && keys == nil && revisionMargin == nil
+      && bucket.isEmpty
   }
 
   func validate() throws {
@@ -34,7 +38,19 @@ struct RestoreOptions: ParsableArguments {
     return .time(try Position.time(at, option: "--at"))
   }
 
-  func restoreKeys() throws -> RestoreKeys {
-    RestoreKeys(passphrase: try passphrase.read(), keyFile: keys)
+  /// Calls `body` with a local path for `source`, which is downloaded if it names a bucket.
+  ///
+  /// - Parameter defaults: Settings for the `--s3` flags that were not given.
+  func withSource<Value>(
+    _ source: String, defaults: S3Settings,
+    _ body: (_ path: String, StoreRestore.Moment, RestoreKeys) async throws -> Value
+  ) async throws -> Value {
+    let (moment, passphrase) = (try moment(), try passphrase.read())
+    let download = try await bucket.download(
+      source, at: moment, passphrase: passphrase, defaults: defaults)
+    defer { withExtendedLifetime(download) {} }
+    return try await body(
+      download?.file.path ?? source, download?.moment ?? moment,
+      RestoreKeys(passphrase: passphrase, keyFile: keys))
   }
 }

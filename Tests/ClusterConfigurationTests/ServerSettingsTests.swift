@@ -22,6 +22,9 @@ struct ServerSettingsTests {
       "allowPrivileged": "false", "nodeGracePeriod": "90s", "defaultToleration": "0s",
       "loadBalancer": "false", "drills": "true", "backups.interval": "36h", "backups.keep": "2",
       "backups.directory": "null", "backups.passphraseFile": "/a b/'\"#: c",
+      "backups.s3.url": "s3://bucket/a b/c", "backups.s3.endpoint": "https://[::1]:9000",
+      "backups.s3.region": "auto", "backups.s3.credentialsFile": "s3", "backups.s3.caFile": "/ca",
+      "backups.s3.retention": "30d",
       "logRetention.time": "2d", "logRetention.bytes": "20000000", "quota.objects": "1000",
       "quota.bytes": "512MiB", "leaseReads": "true", "certificateLifetime": "10m",
       "etcd.servers": "https://a:2379,https://[::1]:2379", "etcd.caFile": "ca.crt",
@@ -34,6 +37,8 @@ struct ServerSettingsTests {
     for expected in [settings, ServerSettings(), .hostDefaults] {
       #expect(try Self.parse(expected.yaml) == expected)
     }
+    #expect(!ServerSettings.hostDefaults.yaml.contains("s3"))
+    #expect(settings.backups.s3.endpoint.map { "\($0.host) \($0.port)" } == "::1 9000")
   }
 
   @Test(arguments: [
@@ -50,6 +55,11 @@ struct ServerSettingsTests {
     ("nodeGracePeriod: 5s", "c:7: nodeGracePeriod: \"5s\" is not allowed; expected a duration"),
     ("backups: {kep: 1}", "backups.kep: unknown key; did you mean keep?"),
     ("backups: {keep: 0}", "a number from 1 to 1000"), ("backups: 12h", "expected a mapping"),
+    ("backups: {s3: {ur: x}}", "backups.s3.ur: unknown key; did you mean url?"),
+    ("backups: {s3: {url: bucket}}", "s3://BUCKET/PREFIX"),
+    ("backups: {s3: {url: 's3://b/../c'}}", "s3://BUCKET/PREFIX"),
+    ("backups: {s3: {endpoint: 'https://a:b@example.com'}}", "without a path or credentials"),
+    ("backups: {s3: {endpoint: example.com}}", "https://s3.example.com"),
     ("drills: yes", "true or false"), ("controllers: []", "all, none or a list"),
     ("disableAdmissionPlugins: [[a]]", "a list of admission plugin names"),
   ])

@@ -10,7 +10,7 @@ struct ServerSetting: Sendable {
     case list
   }
 
-  /// A top-level key, or `SECTION.KEY`.
+  /// The names of its sections and its own, joined by dots.
   var key: String
   var summary: String
   /// Completes the phrase "must be".
@@ -61,6 +61,31 @@ struct ServerSetting: Sendable {
     path(
       "backups.passphraseFile", \.backups.passphraseFile, mayBeEmpty: true,
       "File with a passphrase that seals the keys in scheduled backups."),
+    scalar(
+      "backups.s3.url", \.backups.s3.location, "Bucket and prefix for continuous backup.",
+      expected: S3Settings.Location.expected, form: .quoted,
+      parse: { $0.isEmpty ? .some(nil) : S3Settings.Location($0).map(Optional.some) },
+      format: { $0?.description ?? "" }),
+    scalar(
+      "backups.s3.endpoint", \.backups.s3.endpoint, "URL of the S3 API.",
+      expected: "a URL without a path or credentials, such as https://s3.example.com",
+      form: .quoted,
+      parse: { $0.isEmpty ? .some(nil) : S3Settings.Endpoint($0).map(Optional.some) },
+      format: { $0?.description ?? "" }),
+    scalar(
+      "backups.s3.region", \.backups.s3.region, "Region of the bucket.",
+      expected: "a region such as eu-west-1", form: .quoted,
+      parse: { S3Settings.isName($0[...], allowing: "-_.") ? $0 : nil }, format: { $0 }),
+    path(
+      "backups.s3.credentialsFile", \.backups.s3.credentialsFile, mayBeEmpty: true,
+      "File that sets AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."),
+    path(
+      "backups.s3.caFile", \.backups.s3.caFile, mayBeEmpty: true,
+      "CA bundle used to verify the S3 endpoint."),
+    duration(
+      "backups.s3.retention", \.backups.s3.retentionSeconds, 1...3_650 * 86_400,
+      "Time for which the bucket keeps restore points.",
+      expected: "a duration from 1s to 3650d, such as 7d"),
     duration(
       "logRetention.time", \.logRetention.timeSeconds, 60...Int.max / 1_000,
       "Age at which history is compacted.",
@@ -107,10 +132,10 @@ struct ServerSetting: Sendable {
       format: { Quantity.text(bytes: $0) }),
   ]
 
-  /// The key up to its first dot.
-  var topLevelKey: String { String(key.prefix { $0 != "." }) }
+  /// The names of its sections, then its own.
+  var components: [String] { key.components(separatedBy: ".") }
   /// The key after its last dot.
-  var name: String { key.components(separatedBy: ".").last ?? key }
+  var name: String { components.last ?? key }
 
   private typealias Field<Value> = WritableKeyPath<ServerSettings, Value> & Sendable
 

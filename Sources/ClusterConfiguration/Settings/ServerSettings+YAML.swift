@@ -10,20 +10,22 @@ extension TaffrailHome {
 
 extension ServerSettings {
   /// The top-level keys that hold settings.
-  static let keys: [String] = ServerSetting.all.map(\.topLevelKey).reduce(into: []) {
-    if $0.last != $1 { $0.append($1) }
-  }
+  static let keys: [String] = names(of: ServerSetting.all, depth: 0)
 
   /// The settings as YAML, with a comment for each key.
   public var yaml: String {
     var lines: [String] = []
-    var section = ""
-    for setting in ServerSetting.all {
-      let indent = setting.key == setting.name ? "" : "  "
-      if setting.topLevelKey != section {
-        section = setting.topLevelKey
-        lines += indent.isEmpty ? [""] : ["", "\(section):"]
+    var sections: [String] = []
+    // Earlier builds reject these keys, and may share the settings during an upgrade.
+    let omitsS3 = backups.s3 == S3Settings()
+    for setting in ServerSetting.all where !(omitsS3 && setting.key.hasPrefix("backups.s3.")) {
+      let wanted = Array(setting.components.dropLast())
+      if wanted.isEmpty || wanted.first != sections.first { lines.append("") }
+      for depth in wanted.indices where !sections.starts(with: wanted[...depth]) {
+        lines.append(String(repeating: "  ", count: depth) + "\(wanted[depth]):")
       }
+      sections = wanted
+      let indent = String(repeating: "  ", count: wanted.count)
       lines.append("\(indent)# \(setting.summary)")
       lines.append("\(indent)\(setting.name): \(Self.literal(setting.text(self), setting.form))")
     }
@@ -32,16 +34,30 @@ extension ServerSettings {
 
   /// Overrides the settings that `top` has, and reports invalid ones to `reader`.
   mutating func read(_ top: ConfigurationReader.Section, reader: inout ConfigurationReader) {
-    for key in Self.keys {
-      guard let entry = top.entries[key] else { continue }
-      let settings = ServerSetting.all.filter { $0.topLevelKey == key }
-      let section =
-        settings.map(\.key) == [key]
-        ? top
-        : reader.section(entry.value, path: key, line: entry.line, allowed: settings.map(\.name))
-      guard let section else { continue }
-      for setting in settings { read(setting, in: section, reader: &reader) }
+    read(ServerSetting.all, in: top, depth: 0, reader: &reader)
+  }
+
+  /// - Parameter depth: The number of key components that lead to `section`.
+  private mutating func read(
+    _ settings: [ServerSetting], in section: ConfigurationReader.Section, depth: Int,
+    reader: inout ConfigurationReader
+  ) {
+    for name in Self.names(of: settings, depth: depth) {
+      guard let entry = section.entries[name] else { continue }
+      let inner = settings.filter { $0.components[depth] == name }
+      if inner[0].components.count == depth + 1 {
+        read(inner[0], in: section, reader: &reader)
+      } else if let nested = reader.section(
+        entry.value, path: section.key(name), line: entry.line,
+        allowed: Self.names(of: inner, depth: depth + 1))
+      {
+        read(inner, in: nested, depth: depth + 1, reader: &reader)
+      }
     }
+  }
+
+  private static func names(of settings: [ServerSetting], depth: Int) -> [String] {
+    settings.map { $0.components[depth] }.reduce(into: []) { if $0.last != $1 { $0.append($1) } }
   }
 
   private mutating func read(

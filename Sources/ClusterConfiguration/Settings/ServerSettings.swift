@@ -13,6 +13,7 @@ public struct ServerSettings: Sendable, Hashable {
     public var directory: String = "backups"
     /// Relative to the data directory. If empty, the keys in a backup are not sealed.
     public var passphraseFile: String = ""
+    public var s3: S3Settings = S3Settings()
   }
 
   /// An etcd cluster in place of the built-in store. Paths are relative to the data directory.

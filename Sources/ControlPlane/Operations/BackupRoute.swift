@@ -41,7 +41,7 @@ public final class BackupRoute: Sendable {
     logger.notice("preparing a backup for download", metadata: ["user": "\(request.user.name)"])
     // Without a quorum, the local state is still worth saving.
     _ = await source.catchUp()
-    let file = try await source.open(base: base, retaining: seat)
+    let file = try await source.open(base: base, retaining: seat).file
     return NonResourceResponse(contentType: "application/octet-stream") { write in
       defer { withExtendedLifetime(seat) {} }
       while let chunk = try await OwnThread.value({ try file.read(upToCount: Self.chunkBytes) }),

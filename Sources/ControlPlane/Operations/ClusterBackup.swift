@@ -46,6 +46,13 @@ public struct ClusterBackup {
     }
   }
 
+  /// Returns all keys that the server has now.
+  func allKeys() throws -> BackupKeys {
+    BackupKeys(
+      keyring: try Keyring(file: Keyring.file(in: dataDirectory)),
+      pki: try pkiDirectory.map(PKIFiles.read) ?? [:])
+  }
+
   /// - Parameter make: Writes the backup with the given function for its attachment.
   private func withKeys(_ make: ((HistoryReader) throws -> [UInt8]) throws -> Backup.Made) throws
     -> Backup.Made

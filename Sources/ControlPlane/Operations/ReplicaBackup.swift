@@ -42,6 +42,13 @@ struct ReplicaBackup: Sendable {
     }
   }
 
+  /// Like `catchUp`, but throws.
+  func requireUpToDate() async throws(BackupError) {
+    guard await catchUp() else {
+      throw BackupError("the replica is not up to date; check the cluster's quorum and this disk")
+    }
+  }
+
   /// Writes a full backup to `file`.
   func write(to file: String, passphrase: [UInt8]?) async throws {
     try await exclusively { try make(file, base: nil, passphrase: passphrase) }
@@ -50,12 +57,16 @@ struct ReplicaBackup: Sendable {
   /// Returns a backup as an open file without a name, whose space is freed when it is closed.
   ///
   /// - Parameter token: Kept alive until the work ends, even if the caller is cancelled.
-  func open(base: Backup.Base?, retaining token: any Sendable) async throws -> FileHandle {
+  func open(base: Backup.Base?, retaining token: any Sendable) async throws
+    -> (file: FileHandle, header: BackupHeader)
+  {
     try await exclusively {
       defer { withExtendedLifetime(token) {} }
       let file = "\(scratch)/download\(Backup.suffix)"
       try make(file, base: base, passphrase: nil)
-      return try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
+      return (
+        try FileHandle(forReadingFrom: URL(fileURLWithPath: file)), try BackupHeader.read(file)
+      )
     }
   }
 

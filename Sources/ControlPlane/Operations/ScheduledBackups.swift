@@ -60,13 +60,11 @@ final class ScheduledBackups: Sendable {
 
   private func backUp() async throws {
     // A stale copy would only displace an older restore point.
-    guard await source.catchUp() else {
-      throw BackupError("the replica is not up to date; check the cluster's quorum and this disk")
-    }
+    try await source.requireUpToDate()
     await remove(schedule.interrupted(names: await list()))
     let passphrase = try await OwnThread.value { [directory, passphraseFile] in
       try AtomicFile.createFolder(directory)
-      return try passphraseFile.map { try BackupKeys.passphrase(file: $0) }
+      return try passphraseFile.map { try Passphrase.read(file: $0) }
     }
     let now = WallClock.now.seconds
     let file = "\(directory)/\(schedule.name(at: now))"

@@ -11,6 +11,7 @@ struct ServerOperations: Sendable {
   let routes: [NonResourceRoute]
   private let source: ReplicaBackup
   private let scheduled: ScheduledBackups?
+  private let continuous: ContinuousBackup?
   private let allowsDrills: Bool
   private let apiAddresses: @Sendable () -> [Int: HostPort]
 
@@ -29,23 +30,29 @@ struct ServerOperations: Sendable {
     self.apiAddresses = apiAddresses
     source = ReplicaBackup(store: store, home: home)
     scheduled = ScheduledBackups(source: source, settings: settings.backups, logger: logger)
+    continuous = ContinuousBackup(source: source, settings: settings.backups, logger: logger)
     allowsDrills = settings.drills
     routes = [BackupRoute(source: source, logger: logger).route, drill] + relay.routes
   }
 
-  /// Runs scheduled backups until the task is cancelled.
+  /// Runs scheduled and continuous backups until the task is cancelled.
   func run() async {
     source.removeLeftovers()
-    await scheduled?.run()
+    await withDiscardingTaskGroup { group in
+      group.addTask { await scheduled?.run() }
+      group.addTask { await continuous?.run() }
+    }
   }
 
-  var metrics: [MetricFamily] { scheduled?.metrics ?? [] }
+  var metrics: [MetricFamily] { (scheduled?.metrics ?? []) + (continuous?.metrics ?? []) }
 
-  /// Adds `drills`, `backups` and each member's `apiAddress` to a `/taffrail/status` response.
+  /// Adds `drills`, `backups`, `continuousBackup` and each member's `apiAddress` to a
+  /// `/taffrail/status` response.
   func adding(to status: JSONValue) -> JSONValue {
     var status = status
     status["drills"] = .bool(allowsDrills)
     if let scheduled { status["backups"] = scheduled.json }
+    if let continuous { status["continuousBackup"] = continuous.json }
     guard let members = status["members"]?.arrayValue else { return status }
     let addresses = apiAddresses()
     status["members"] = .array(

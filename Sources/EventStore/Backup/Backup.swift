@@ -146,7 +146,7 @@ public enum Backup {
     try connection.execute("PRAGMA journal_mode = DELETE; VACUUM;")
   }
 
-  private static func size(of file: String) throws(ProjectionError) -> UInt64 {
+  static func size(of file: String) throws(ProjectionError) -> UInt64 {
     let attributes = try? FileManager.default.attributesOfItem(atPath: file)
     guard let size = attributes?[.size] as? NSNumber else { throw .failed("\(file) no longer exists") }
     return size.uint64Value

@@ -1,0 +1,138 @@
+import Foundation
+import HTTPRelay
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import NIOSSL
+
+/// Sends signed requests to one S3 endpoint, with timeouts and retries. Follows no redirect.
+public struct S3Connection: Sendable {
+  struct Response: Sendable {
+    var headers: HTTPHeaders
+    var body: ByteBuffer
+
+    var xml: XMLText { XMLText(String(buffer: body)) }
+  }
+
+  private static let attempts: Int = 3
+  /// A request may take this long, plus the time for its data at `minimumBytesPerSecond`.
+  private static let timeoutSeconds: Int = 8
+  private static let minimumBytesPerSecond: Int = 64 << 10
+  private static let maximumXMLBytes: Int = 8 << 20
+
+  private let backend: Backend
+  private let signature: SignatureV4
+
+  /// - Parameter caFile: The CA bundle that verifies the server; `nil` selects the system's.
+  public init(
+    host: String, port: Int, usesTLS: Bool, caFile: String?, region: String,
+    credentials: S3Credentials
+  ) throws(S3Error) {
+    signature = SignatureV4(credentials: credentials, region: region)
+    backend = Backend(
+      host: host, port: port, tls: usesTLS ? try Self.tls(host: host, caFile: caFile) : nil)
+  }
+
+  /// - Parameters:
+  ///   - action: Completes the phrase "cannot" in errors.
+  ///   - responseBytes: The expected size of the response, if it is not XML.
+  func send(_ request: S3Request, action: String, responseBytes: Int = 0) async throws -> Response {
+    var attempt = 1
+    while true {
+      try Task.checkCancellation()
+      do {
+        return try await exchange(request, action: action, responseBytes: responseBytes)
+      } catch {
+        guard error.isTransient, attempt < Self.attempts else { throw error }
+      }
+      try await Task.sleep(for: .milliseconds(100 << attempt))
+      attempt += 1
+    }
+  }
+
+  private func exchange(_ request: S3Request, action: String, responseBytes: Int)
+    async throws(S3Error) -> Response
+  {
+    let context = "cannot \(action) at \(backend.authority)"
+    var seconds =
+      Self.timeoutSeconds + (request.body.count + responseBytes) / Self.minimumBytesPerSecond
+    // A server may copy all parts of an upload before it responds.
+    if request.method == "POST" { seconds += 300 }
+    let status: UInt
+    let response: Response
+    do {
+      let exchange = try await BackendExchange.begin(
+        head(of: request), body: request.body.isEmpty ? .none : .bytes(.init(bytes: request.body)),
+        to: backend, on: MultiThreadedEventLoopGroup.singleton.next(), connectTimeout: .seconds(4),
+        timeout: .seconds(Int64(seconds)))
+      let body = try await withTaskCancellationHandler {
+        try await exchange.collect(limit: max(responseBytes, Self.maximumXMLBytes))
+      } onCancel: {
+        exchange.cancel()
+      }
+      status = exchange.head.status.code
+      response = Response(headers: exchange.head.headers, body: body)
+    } catch is RefusedCertificate {
+      throw S3Error(
+        "\(context): its certificate is expired, for another name or from an unknown CA; check "
+          + "the endpoint and the CA file")
+    } catch {
+      throw S3Error(
+        "\(context): \(Self.describe(error)); check the endpoint and the network",
+        isTransient: true)
+    }
+    // A POST reports late errors in the body of a 200 response.
+    guard (200..<300).contains(status),
+      request.method != "POST" || !response.xml.hasElement("Error")
+    else { throw S3Error(status: status, body: String(buffer: response.body), request: context) }
+    return response
+  }
+
+  private func head(of request: S3Request) -> HTTPRequestHead {
+    let isDefaultPort = backend.port == (backend.tls == nil ? 80 : 443)
+    let host =
+      isDefaultPort
+      ? String(backend.authority.dropLast(":\(backend.port)".count)) : backend.authority
+    let time = Date.ISO8601FormatStyle(dateSeparator: .omitted, timeSeparator: .omitted).format(
+      Date())
+    var headers = HTTPHeaders(
+      signature.headers(for: request, host: host, time: time).map { ($0.key, $0.value) })
+    headers.add(name: "content-length", value: String(request.body.count))
+    headers.add(name: "user-agent", value: "taffrail")
+    let query = request.query.isEmpty ? "" : "?" + request.encodedQuery
+    return HTTPRequestHead(
+      version: .http1_1, method: HTTPMethod(rawValue: request.method),
+      uri: request.encodedPath + query, headers: headers)
+  }
+
+  private static func describe(_ error: any Error) -> String {
+    switch error {
+    case BackendError.timeout, ChannelError.connectTimeout: "no response in time"
+    case BackendError.broken, ChannelError.eof: "the connection ended early"
+    case BackendError.tooLarge: "the response is too large"
+    case let error as NIOConnectionError:
+      error.connectionErrors.first.map { describe($0.error) } ?? "the name does not resolve"
+    case let error as IOError: String(cString: strerror(error.errnoCode))
+    case is NIOSSLError: "TLS failed (\(error))"
+    default: "\(error)"
+    }
+  }
+
+  private static func tls(host: String, caFile: String?) throws(S3Error) -> Backend.TLS {
+    var configuration = TLSConfiguration.makeClientConfiguration()
+    configuration.minimumTLSVersion = .tlsv12
+    do {
+      if let caFile {
+        configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(caFile))
+      }
+      let isAddress = (try? SocketAddress(ipAddress: host, port: 0)) != nil
+      return Backend.TLS(
+        context: try NIOSSLContext(configuration: configuration), serverName: isAddress ? nil : host
+      )
+    } catch {
+      throw S3Error(
+        caFile.map { "cannot load the CA file \($0); it must exist and hold PEM certificates" }
+          ?? "cannot load the system's CAs; install ca-certificates or name a CA file")
+    }
+  }
+}

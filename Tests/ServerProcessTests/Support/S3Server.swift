@@ -1,0 +1,74 @@
+import Foundation
+import Synchronization
+import Testing
+
+extension Trait where Self == ConditionTrait {
+  static var needsS3Server: ConditionTrait {
+    .enabled(if: Command.exists("weed"), "needs SeaweedFS; tools/test installs it with micromamba")
+  }
+}
+
+/// SeaweedFS on loopback, with authentication and the bucket `backups`.
+final class S3Server: Sendable {
+  private static let script: String = URL(fileURLWithPath: #filePath)
+    .appendingPathComponent("../../../../tools/s3-server").standardized.path
+
+  let folder: TestFolder
+  private let arguments: [String]
+  private let process: Mutex<ServerProcess?> = Mutex(nil)
+
+  var credentialsFile: String { folder.path + "/credentials" }
+  var endpoint: String { read("endpoint") }
+
+  /// - Parameter arguments: Further arguments of `weed server`.
+  init(arguments: [String] = []) async throws {
+    folder = try TestFolder()
+    self.arguments = arguments
+    try await start()
+  }
+
+  /// Also restarts a stopped server, with its objects and its port.
+  func start() async throws {
+    try? FileManager.default.removeItem(atPath: folder.path + "/endpoint")
+    let started = try ServerProcess(command: [Self.script, folder.path, "--"] + arguments)
+    process.withLock { $0 = started }
+    try await eventually("SeaweedFS starts") { !endpoint.isEmpty || !started.isRunning }
+    try #require(started.isRunning, "\(started.output)")
+  }
+
+  func stop() async throws {
+    try await process.withLock { $0 }?.stop(SIGKILL)
+    removeSockets()
+  }
+
+  deinit {
+    process.withLock { $0 }?.signal(SIGKILL)
+    removeSockets()
+  }
+
+  /// SeaweedFS has no option for the directory of these.
+  private func removeSockets() {
+    let ports = read("ports").split(separator: " ").enumerated().filter { $0.offset % 2 == 1 }
+    for (service, port) in zip(["master", "volume", "filer", "s3"], ports) {
+      unlink("/tmp/seaweedfs-\(service)-grpc-\(port.element).sock")
+    }
+  }
+
+  private func read(_ name: String) -> String {
+    ((try? String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8)) ?? "")
+      .trimmingCharacters(in: .newlines)
+  }
+}
+
+/// Polls a state that announces no change.
+func eventually(_ expectation: @autoclosure () -> String, _ isMet: () async throws -> Bool)
+  async throws
+{
+  let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
+  while try await !isMet() {
+    guard ContinuousClock.now < deadline else {
+      throw ServerProcess.Failure(description: "timed out waiting until \(expectation())")
+    }
+    try await Task.sleep(for: .milliseconds(50))
+  }
+}
