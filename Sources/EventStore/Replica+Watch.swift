@@ -4,17 +4,28 @@ extension Replica {
   public func watch(
     prefix: Key, after revision: Revision, sink: any WatchSink
   ) throws(StoreError) -> any WatchHandle {
-    try hub.watch(
+    // The client may have seen writes that a recovery lost.
+    if let recovery, revision < recovery.firstRevision {
+      throw .compacted(oldest: oldestWatchRevision)
+    }
+    return try hub.watch(
       prefix: prefix, after: revision, oldest: projector.meta.compactedRevision, sink: sink)
   }
 
   public var oldestWatchRevision: Revision {
-    max(hub.oldestAllowed, min(hub.oldestWindowRevision, projector.meta.compactedRevision))
+    max(
+      hub.oldestAllowed, min(hub.oldestWindowRevision, projector.meta.compactedRevision),
+      recovery?.firstRevision ?? 0)
+  }
+
+  private var recovery: RecoveryRecord? {
+    RecoveryRecord(reading: hub.current, clusterID: configuration.clusterID)
   }
 
   /// As it was at `revision`. What was the present a short while ago comes from memory; what is
   /// older is read from disk whenever the reader is used, so that should not be on an event loop.
   public func history(at revision: Revision) async throws(StoreError) -> any KeyspaceReader {
+    if let recovery, recovery.skips(revision) { throw .compacted(oldest: recovery.firstRevision) }
     switch hub.recent(revision) {
     case .found(let snapshot): return snapshot
     case .future(let current): throw .future(current: current)

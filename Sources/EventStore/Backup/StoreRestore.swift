@@ -12,6 +12,16 @@ public struct StoreRestore: Sendable {
     case time(UInt64)
   }
 
+  /// The relation of the new cluster to its source.
+  public enum Succession: Sendable, Hashable {
+    /// History starts at the restore.
+    case none
+    /// Also writes a `RecoveryRecord`, by which hosts recognize the successor of their cluster.
+    case restore
+    /// Writes the record and keeps the source's history.
+    case recovery
+  }
+
   /// By how much the new cluster's revisions begin beyond the newest that is known of the old
   /// one, so that they never go back: more than what nobody knows of any more.
   public static let revisionMargin: Revision = 1_000_000
@@ -23,6 +33,8 @@ public struct StoreRestore: Sendable {
   /// The new cluster's first revision.
   public let revision: Revision
   public let clusterID: UInt64
+  /// The epoch of the `RecoveryRecord`; 0 if none was written.
+  public let epoch: UInt64
   public let keyCount: Int
   /// For people: what could not be read.
   public let notes: [String]
@@ -43,7 +55,7 @@ public struct StoreRestore: Sendable {
   /// - Parameter isOmitted: Selects keys to leave out of the new cluster.
   public init(
     from source: String, at moment: Moment, clusterID: UInt64, beyond known: Revision = 0,
-    omitting isOmitted: ((Key) -> Bool)? = nil,
+    omitting isOmitted: ((Key) -> Bool)? = nil, succession: Succession = .none,
     margin: (UInt64) -> Revision = { _ in revisionMargin }
   ) throws(BackupError) {
     do throws(ProjectionError) {
@@ -66,13 +78,30 @@ public struct StoreRestore: Sendable {
       let restored = try Self.rewind(database, to: moment)
       let revision = max(meta.revision, known) + margin(meta.clusterID)
       self.revision = revision
+      let keepsHistory = succession == .recovery
       var omitted: [Entry] = []
-      if let isOmitted {
-        // The deletion needs a consistent state, and its history is discarded by the next call.
-        _ = try Self.renew(database, clusterID: clusterID, revision: revision - 1)
-        omitted = try Self.delete(where: isOmitted, in: database)
+      var record: RecoveryRecord?
+      if isOmitted != nil || succession != .none {
+        // The transaction needs a consistent state.
+        let count = try Self.renew(
+          database, clusterID: clusterID, revision: revision - 1, keepsHistory: keepsHistory)
+        try Self.commit(in: database, verb: keepsHistory ? "recover" : "restore") { entries in
+          omitted = entries.filter { isOmitted?($0.key) == true }
+          let deletions = omitted.map { Mutation.delete(key: $0.key) }
+          guard succession != .none, count > 0 else { return deletions }
+          let earlier = RecoveryRecord(
+            value: entries.first { $0.key == RecoveryRecord.key }?.value, clusterID: meta.clusterID)
+          let next = RecoveryRecord(
+            epoch: max(wallClockMilliseconds(), (earlier?.epoch ?? 0) &+ 1),
+            sourceRevision: restored, firstRevision: revision)
+          record = next
+          let value = next.value(clusterID: clusterID)
+          return deletions + [.put(key: RecoveryRecord.key, value: value, revisionOffset: nil)]
+        }
       }
-      keyCount = try Self.renew(database, clusterID: clusterID, revision: revision)
+      epoch = record?.epoch ?? 0
+      keyCount = try Self.renew(
+        database, clusterID: clusterID, revision: revision, keepsHistory: keepsHistory)
       // A server that was wiped, or a slip of the hand: nobody wants an empty cluster restored.
       guard keyCount > 0 else {
         throw .missing("\(source) has no objects at revision \(restored); nothing was restored")
@@ -136,26 +165,27 @@ public struct StoreRestore: Sendable {
     return wanted
   }
 
-  private static func delete(
-    where isOmitted: (Key) -> Bool, in database: String
-  ) throws(ProjectionError) -> [Entry] {
+  /// Applies the mutations that `plan` returns for the current entries, as one transaction.
+  private static func commit(
+    in database: String, verb: String, _ plan: ([Entry]) -> [Mutation]
+  ) throws(ProjectionError) {
     let projection = try Projection(path: database)
     let found = try projection.loadCurrent()
-    let entries = found.entries.filter { isOmitted($0.key) }
-    guard !entries.isEmpty else { return [] }
+    let mutations = plan(found.entries)
+    guard !mutations.isEmpty else { return }
     var state = try found.restored()
     let transaction = Transaction(
-      mutations: entries.map { .delete(key: $0.key) },
-      provenance: Provenance(user: "system:restore", verb: "delete"),
+      mutations: mutations, provenance: Provenance(user: "system:restore", verb: verb),
       timeMilliseconds: wallClockMilliseconds())
     try projection.write(batch: [AppliedEntry(index: 2, term: 1, bytes: 0, transaction, to: &state)])
-    return entries
   }
 
   /// Makes it the first state of a new cluster. Its history begins here: whoever has seen later
   /// revisions of the old one must list anew, which watches and reads of the past then tell.
+  ///
+  /// - Parameter keepsHistory: Keeps the events instead; the `RecoveryRecord` then ends watches.
   private static func renew(
-    _ database: String, clusterID: UInt64, revision: Revision
+    _ database: String, clusterID: UInt64, revision: Revision, keepsHistory: Bool
   ) throws(ProjectionError) -> Int {
     let connection = try SQLiteConnection(path: database, mode: .readWrite)
     // A backup of an earlier version has no such table; whoever belongs to the new cluster is told
@@ -167,16 +197,17 @@ public struct StoreRestore: Sendable {
     try connection.execute(ProjectionSchema.createMembership)
     try connection.transaction { () throws(ProjectionError) in
       // The new cluster has members of its own.
-      try HistoryTables(connection).removeAllButPresent()
+      if !keepsHistory { try HistoryTables(connection).removeAllButPresent() }
+      let compacted = keepsHistory ? "compacted_revision" : String(revision)
       try connection.execute(
         """
         DELETE FROM membership;
         UPDATE meta SET cluster = \(Int64(bitPattern: clusterID)), applied_index = 1,
-          applied_term = 1, revision = \(revision), compacted_revision = \(revision),
+          applied_term = 1, revision = \(revision), compacted_revision = \(compacted),
           state_hash = \(Int64(bitPattern: state.stateHash));
         """)
     }
-    try connection.execute("PRAGMA journal_mode = DELETE; VACUUM;")
+    try connection.execute("PRAGMA journal_mode = DELETE;" + (keepsHistory ? "" : " VACUUM;"))
     return state.count
   }
 

@@ -12,7 +12,8 @@ struct ReplicaLoss: Sendable {
     ReplicaStartError(
       "\(reason). Nothing was changed. This replica has no peers to recover from. Restore "
         + "it from a backup or from the data left in this directory: taffrail "
-        + "cluster restore --from BACKUP, or --from \(folder)")
+        + "cluster restore --from BACKUP, or --from \(folder). On a host, `taffrail cluster "
+        + "recover` keeps the data that is left")
   }
 }
 
