@@ -30,6 +30,10 @@ public enum MemberRequest: Sendable, Hashable {
         "change": "replace", "server": number(server), "by": number(successor),
         "host": .string(host), "port": JSONValue(port),
       ])
+    case .change(.move(let server, let host, let port)):
+      return .object([
+        "change": "move", "server": number(server), "host": .string(host), "port": JSONValue(port),
+      ])
     case .transfer(let server):
       return .object(["change": "transfer", "server": number(server)])
     case .compact(let revision):
@@ -64,6 +68,9 @@ public enum MemberRequest: Sendable, Hashable {
       guard let (host, port) = address() else { return nil }
       self = .change(
         .add(server: server, host: host, port: port, votes: json["votes"]?.boolValue ?? true))
+    case "move":
+      guard let (host, port) = address() else { return nil }
+      self = .change(.move(server: server, host: host, port: port))
     case "replace":
       guard let (host, port) = address(), let by = number("by") else { return nil }
       self = .change(.replace(server: server, by: by, host: host, port: port))

@@ -7,6 +7,8 @@ public enum MembershipChange: Sendable, Hashable {
   case remove(server: ReplicaID)
   /// A new server takes the place of another one, which goes when the new one has its vote.
   case replace(server: ReplicaID, by: ReplicaID, host: String, port: Int)
+  /// Changes a member's peer address. Its role and its log stay as they are.
+  case move(server: ReplicaID, host: String, port: Int)
 }
 
 /// Why a change can't be; says what to do.
@@ -48,6 +50,15 @@ extension Membership {
       guard replaced.part != .removed else { throw leaving(server) }
       try target.insert(
         Server(id: successor, host: host, port: port, part: .voter, replaces: server))
+    case .move(let server, let host, let port):
+      guard let index = servers.firstIndex(where: { $0.id == server }) else {
+        throw unknown(server)
+      }
+      if let taken = servers.first(where: { $0.id != server && $0.host == host && $0.port == port })
+      {
+        throw MembershipError("\(host):\(port) is the address of server \(taken.id)")
+      }
+      (target.servers[index].host, target.servers[index].port) = (host, port)
     }
     return target.following(self)
   }
