@@ -43,7 +43,8 @@ public enum AtomicFile {
   /// The text of the file at `path`, nil if there is none. Reads at most 1 MiB.
   ///
   /// - Throws: `HomeError` if it is there but can't be read as text.
-  public static func read(_ path: String) throws -> String? {
+  /// - Parameter lossy: Replaces invalid UTF-8, for callers that rewrite a corrupt file.
+  public static func read(_ path: String, lossy: Bool = false) throws -> String? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
       if errno == ENOENT || errno == ENOTDIR { return nil }
@@ -56,6 +57,7 @@ public enum AtomicFile {
     } catch {
       throw HomeError(path: path, message: "cannot be read")
     }
+    if lossy { return String(decoding: data, as: UTF8.self) }
     guard let text = String(data: data, encoding: .utf8) else {
       throw HomeError(path: path, message: "is not UTF-8 text")
     }

@@ -43,11 +43,12 @@ struct KeyFolder {
   /// of the previous certificate verify new leaves until those copies expire.
   func renewAuthority(_ name: String) throws -> (authority: Authority, isRenewed: Bool) {
     var authority = try readAuthority(name)
+    let current = authority.certificate
     guard
-      let renewed = try extend(
-        authority.certificate, at: authority.certificatePath, by: authority,
-        lifetimeSeconds: RenewalPolicy.authorityLifetimeSeconds)
+      let validity = RenewalPolicy.authorityValidity(
+        notBefore: current.notValidBefore, notAfter: current.notValidAfter, now: now)
     else { return (authority, false) }
+    let renewed = try reissue(current, at: authority.certificatePath, by: authority, for: validity)
     authority.certificate = renewed
     return (authority, true)
   }
@@ -60,8 +61,12 @@ struct KeyFolder {
     let files = files(name)
     if let certificate = try readLeaf(files, by: authority), profile.matches(certificate) {
       try protect(files.key)
-      _ = try extend(
-        certificate, at: files.certificate, by: authority, lifetimeSeconds: lifetimeSeconds)
+      do {
+        _ = try extend(
+          certificate, at: files.certificate, by: authority, lifetimeSeconds: lifetimeSeconds)
+      } catch _ where certificate.notValidBefore <= now && now < certificate.notValidAfter {
+        // A full disk does not keep a server from starting. Renewal retries and reports the error.
+      }
     } else {
       try issue(files, profile, by: authority)
     }
@@ -113,9 +118,9 @@ struct KeyFolder {
 
   /// Returns nil unless the certificate matches its key and is signed by `authority`.
   private func readLeaf(_ files: Credential, by authority: Authority) throws -> Certificate? {
-    guard let certificateText = try AtomicFile.read(files.certificate),
+    guard let certificateText = try AtomicFile.read(files.certificate, lossy: true),
       let certificate = try? Certificate(pemEncoded: certificateText),
-      let keyText = try AtomicFile.read(files.key),
+      let keyText = try AtomicFile.read(files.key, lossy: true),
       let key = try? P256.Signing.PrivateKey(pemRepresentation: keyText),
       certificate.publicKey == Certificate.PrivateKey(key).publicKey,
       certificate.issuer == authority.certificate.subject,
@@ -146,10 +151,18 @@ struct KeyFolder {
         notBefore: certificate.notValidBefore, notAfter: certificate.notValidAfter,
         lifetimeSeconds: lifetimeSeconds, now: now)
     else { return nil }
+    let start = now.addingTimeInterval(-TimeInterval(RenewalPolicy.backdateSeconds))
+    let end = now.addingTimeInterval(TimeInterval(lifetimeSeconds))
+    return try reissue(certificate, at: file, by: authority, for: start...end)
+  }
+
+  private func reissue(
+    _ certificate: Certificate, at file: String, by authority: Authority,
+    for validity: ClosedRange<Date>
+  ) throws -> Certificate {
     let renewed = try Certificate(
       version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: certificate.publicKey,
-      notValidBefore: now.addingTimeInterval(-TimeInterval(RenewalPolicy.backdateSeconds)),
-      notValidAfter: now.addingTimeInterval(TimeInterval(lifetimeSeconds)),
+      notValidBefore: validity.lowerBound, notValidAfter: validity.upperBound,
       issuer: authority.certificate.subject, subject: certificate.subject,
       signatureAlgorithm: .ecdsaWithSHA256, extensions: certificate.extensions,
       issuerPrivateKey: authority.key)

@@ -6,7 +6,7 @@ extension Kubeconfig {
   /// Writes the kubeconfig, readable by the owner only. An existing file that has this cluster and
   /// user gets only the server address and the credentials; any other file is replaced.
   public func write(to path: String) throws {
-    let existing = try AtomicFile.read(path)
+    let existing = try AtomicFile.read(path, lossy: true)
     let text = existing.flatMap { updating($0, setsServer: true) } ?? yaml
     try Self.replace(existing, with: text, at: path)
   }

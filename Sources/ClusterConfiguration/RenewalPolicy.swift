@@ -8,7 +8,7 @@ public enum RenewalPolicy {
   /// The lifetime of a CA certificate: 10 years.
   static let authorityLifetimeSeconds: Int = 10 * 365 * 86400
   /// How far `notBefore` precedes the time of issue, to tolerate clock skew.
-  static let backdateSeconds: Int = 300
+  public static let backdateSeconds: Int = 300
   /// Describes the values that `lifetimeSeconds(parsing:)` accepts.
   public static let expectedLifetime: String = "a duration from 10s to 1825d, such as 12h or 90d"
 
@@ -25,6 +25,15 @@ public enum RenewalPolicy {
     // Certificates store whole seconds, hence the tolerance.
     return now < notBefore || notAfter.timeIntervalSince(now) <= max(lifetime, 0) / 2
       || lifetime > TimeInterval(lifetimeSeconds + 1)
+  }
+
+  /// Returns the new validity of a CA certificate that is not yet valid or has half of a lifetime
+  /// left; nil otherwise. It only widens, so a CA renewed under a wrong clock stays valid for the
+  /// hosts and pods that copy it.
+  static func authorityValidity(notBefore: Date, notAfter: Date, now: Date) -> ClosedRange<Date>? {
+    let lifetime = TimeInterval(authorityLifetimeSeconds)
+    guard now < notBefore || notAfter.timeIntervalSince(now) <= lifetime / 2 else { return nil }
+    return min(notBefore, now - TimeInterval(backdateSeconds))...max(notAfter, now + lifetime)
   }
 
   /// Returns whether the files must be examined again: twenty times per lifetime, at least once a

@@ -46,9 +46,14 @@ public struct ServiceAccountKeys: Sendable, Hashable {
         path: path,
         message: "is corrupt; restore it, or delete it to invalidate all service account tokens")
     }
-    if try AtomicFile.read(publicPath) != publicKey {
+    if try AtomicFile.read(publicPath, lossy: true) != publicKey {
       try AtomicFile.write(publicKey, to: publicPath, mode: 0o644)
     }
+  }
+
+  /// Returns whether `text` has a key that can sign.
+  static func isValid(_ text: String) -> Bool {
+    privateKeys(in: text).last.flatMap(publicKey) != nil
   }
 
   private static func privateKeys(in text: String) -> [String] {

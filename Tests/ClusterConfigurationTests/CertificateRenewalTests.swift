@@ -96,6 +96,19 @@ struct CertificateRenewalTests {
     #expect(try text(pki.kubeconfig).contains(embedded))
   }
 
+  @Test(arguments: [200, 2_200, 9_000, -9_000] as [Double])
+  func certificatesRecoverFromAWrongClock(offsetDays: Double) throws {
+    func isValid(_ path: String) throws -> Bool {
+      let certificate = try Certificate(pemEncoded: try text(path))
+      return (certificate.notValidBefore...certificate.notValidAfter).contains(start)
+    }
+    #expect(try renew(afterDays: offsetDays).errors == [])
+    // Workers and pods copy the CA certificate meanwhile.
+    #expect(try isValid(pki.authority) && !isValid(pki.admin.certificate))
+    #expect(try renew(afterDays: 0).errors == [])
+    #expect(try pki.certificates.certificatePaths.allSatisfy(isValid))
+  }
+
   @Test func serverWithAnOlderConfigurationKeepsNewerNames() throws {
     var changed = configuration
     changed.endpointAddress.host = "api.example"
