@@ -101,10 +101,13 @@ public struct ClusterStatus: Sendable {
         source == .file
         ? "start the cluster with `taffrail up`" : "check `systemctl status taffrail` on their hosts"
       notes.append("no server responds; \(advice)")
+      if source != .file {
+        notes.append("if quorum is permanently lost, run `taffrail cluster recover` on a surviving server")
+      }
     } else if leader == nil, !usesEtcd {
       notes.append(
         "no leader: writes need a quorum of voters. If quorum is permanently lost, run "
-          + "`taffrail cluster restore` on the data directory of a surviving replica")
+          + "`taffrail cluster recover` on a surviving server")
     }
     return notes
   }

@@ -2,6 +2,7 @@ import ClusterConfiguration
 import ControlPlane
 import EtcdStore
 import EventStore
+import Foundation
 import HostEnrollment
 import JSONDocument
 import Keyspace
@@ -10,9 +11,8 @@ import SecretEncryption
 
 /// The data of `taffrail init --restore`: a backup, prepared for the first server of a new cluster.
 ///
-/// Host registrations and bootstrap tokens are left out, because they describe the old machines and
-/// would revive revoked tokens. Nodes are kept: only an administrator knows whether their pods
-/// still run.
+/// Bootstrap tokens are left out, because they would revive revoked tokens. Host records and Nodes
+/// are kept, so that intact hosts come back with their pods and volumes.
 public struct HostRestore: Sendable {
   private static let settingsKey: Key = systemKey("configmaps", ClusterSettingsObject.name)
 
@@ -24,14 +24,22 @@ public struct HostRestore: Sendable {
     from source: String, at moment: StoreRestore.Moment, keys: RestoreKeys, margin: Revision? = nil
   ) throws {
     let omittedKeys = [Self.settingsKey, Self.systemKey("configmaps", ServerDirectory.objectName)]
-    let omittedPrefixes = [HostRecord.objectName(host: ""), "bootstrap-token-"].map {
-      Self.systemKey("secrets", $0)
-    }
+    let tokens = Self.systemKey("secrets", "bootstrap-token-")
     restore = try StoreRestore(
       from: source, at: moment, clusterID: .random(in: 1 ... .max),
-      omitting: { omittedKeys.contains($0) || omittedPrefixes.contains(where: $0.hasPrefix) },
+      omitting: { omittedKeys.contains($0) || $0.hasPrefix(tokens) }, succession: .restore,
       margin: { _ in margin ?? StoreRestore.revisionMargin })
-    self.keys = try keys.collect(for: restore, dataDirectories: restore.isDirectory ? [source] : [])
+    var found = try keys.collect(for: restore, dataDirectories: restore.isDirectory ? [source] : [])
+    if restore.isDirectory {
+      // `reset` moves the CAs into a replica that it keeps; otherwise they are beside the replica.
+      let directory = ["\(source)/pki", "\(source)/../pki"].first {
+        FileManager.default.fileExists(atPath: $0)
+      }
+      for name in ClusterPKI.sharedFiles {
+        found.pki[name] = try directory.flatMap { try AtomicFile.read("\($0)/\(name)") }
+      }
+    }
+    self.keys = found
   }
 
   /// The cluster settings as YAML; nil if the source is not from a cluster of hosts.
@@ -93,9 +101,9 @@ public struct HostRestore: Sendable {
     let nodes = try objects(Key("nodes/")).count
     if nodes > 0 {
       lines.append(
-        "The backup has \(nodes) Nodes. Once an old host is gone or reset, run `kubectl delete "
-          + "node NAME` to replace its pods and free its name; then add hosts with `taffrail join`."
-      )
+        "The backup has \(nodes) Nodes. Hosts that know this address rejoin by themselves; on any "
+          + "other intact host, repeat `taffrail join` with a new token. For a host that is gone "
+          + "for good, run `kubectl delete node NAME`.")
     }
     return lines
   }

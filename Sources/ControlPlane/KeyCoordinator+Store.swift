@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import EtcdStore
 import EventStore
 import JSONDocument
@@ -11,7 +12,9 @@ extension KeyCoordinator {
   static func start(on store: ServerStore, logger: Logger) async throws -> KeyCoordinator {
     let coordinator = try KeyCoordinator(
       store: store.base, dataDirectory: store.dataDirectory, clusterID: store.clusterID,
-      member: store.memberID, logger: logger
+      member: store.memberID,
+      spareKeyFile: SpareFiles.directory(beside: store.dataDirectory).map(Keyring.file),
+      logger: logger
     ) {
       switch store {
       case .builtIn(let replica):

@@ -11,13 +11,14 @@ struct ConfiguredHost: Sendable {
   /// The CA certificate, in PEM.
   let authority: String
   private let secret: String
+  private let clusterID: UInt64
 
   /// - Throws: `HomeError` if the host is not configured or a file is missing or invalid.
   init(home: TaffrailHome) throws {
     func read(_ path: String) throws -> String {
       guard let text = try AtomicFile.read(path) else {
         throw HomeError(
-          path: path, message: "is missing; restore it, or run `taffrail reset` and join again")
+          path: path, message: "is missing; restart the service, which repairs it or says how")
       }
       return text
     }
@@ -28,7 +29,18 @@ struct ConfiguredHost: Sendable {
     view = try ClusterView.load(home: home)
     authority = try read(home.authorityFile)
     secret = try read(home.hostSecretFile)
+    clusterID = try home.clusterIdentifier()
   }
+
+  /// The cluster that this host belongs to.
+  var cluster: ClusterIdentity {
+    // A server on etcd corrects the file when it starts.
+    let isMutable = host.serverID != nil && configuration.settings.etcd.isEnabled
+    let own = ClusterIdentity(id: (isMutable ? try? home.clusterIdentifier() : nil) ?? clusterID)
+    return view.cluster.flatMap { $0.id == own.id ? $0 : nil } ?? own
+  }
+
+  var isOnlyServer: Bool { host.serverID != nil && configuration.servers.count == 1 }
 
   /// The name of the supervised server process; nil on a worker.
   var serverProcessName: String? { host.serverID.map { "server-\($0)" } }
@@ -49,7 +61,10 @@ struct ConfiguredHost: Sendable {
   }
 
   func request(_ action: HostRequest.Action, keys: NodePublicKeys? = nil) -> HostRequest {
-    HostRequest(action, name: host.name, secret: secret, keys: keys)
+    var request = HostRequest(action, name: host.name, secret: secret, keys: keys)
+    request.cluster = cluster
+    if action == .rejoin { request.host = host }
+    return request
   }
 }
 

@@ -13,7 +13,7 @@ final class EnrollmentClient {
 
   /// The first is the one that responded last.
   private var servers: [HostPort]
-  private let authority: String
+  let authority: String
   private let timeoutSeconds: Int64
   private var connection: (server: HostPort, client: HTTPSClient)?
   /// Whether any server has accepted a request, even if it then failed.
@@ -71,6 +71,9 @@ final class EnrollmentClient {
     servers = current + latest.filter { !current.contains($0) }.shuffled()
   }
 
+  /// Makes the next request start with another server.
+  func skipCurrentServer() { servers = Array(servers.dropFirst() + servers.prefix(1)) }
+
   func join(_ request: JoinRequest, retrySeconds: Int) async throws -> JoinResponse {
     try await post(Wire.joinPath, body: Wire.encode(request), retrySeconds: retrySeconds)
   }
@@ -91,13 +94,15 @@ final class EnrollmentClient {
       guard let server = servers.first else { throw EnrollmentError(503, "no server is known") }
       do {
         return try await post(path, body: body, to: server)
-      } catch let error as EnrollmentError where error.code == 503 {
+      } catch let error as EnrollmentError
+        where [503, EnrollmentError.misdirected].contains(error.code)
+      {
         attempts += 1
         let next = error.leader.flatMap { HostPort($0) } ?? servers[min(1, servers.count - 1)]
         servers = [next] + servers.filter { $0 != next && $0 != server }
         if next != server { servers.append(server) }
         guard attempts > servers.count else { continue }
-        guard ContinuousClock.now < deadline else { throw error }
+        guard error.code == 503, ContinuousClock.now < deadline else { throw error }
         try await Task.sleep(for: .milliseconds(200))
       }
     }

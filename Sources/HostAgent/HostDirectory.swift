@@ -6,8 +6,8 @@ import LocalCluster
 /// Exclusive access to a host's data directory during `init`, `join` and `reset`.
 ///
 /// A setup writes a marker first and `host.json` last, so an interrupted one is recognized and
-/// discarded. Only entries that Taffrail creates are ever deleted; backups, registry settings and
-/// other files stay.
+/// discarded. Only entries that Taffrail creates are ever deleted; volumes, backups, retired
+/// replicas, registry settings and other files stay.
 struct HostDirectory {
   /// Exists from the start of a setup until `host.json` is written.
   private static let marker: String = ".incomplete"
@@ -15,7 +15,8 @@ struct HostDirectory {
   private static let createdMarker: String = ".created"
   private static let lockName: String = ".setup.lock"
   private static let ownNames: Set<String> = [
-    "host.json", "cluster.json", "cluster-id", "kubeconfig", "pki", "logs", "run", "node", ".lock",
+    "host.json", "cluster.json", "cluster-id", "kubeconfig", "pki", "logs", "run", ".lock",
+    SpareFiles.directoryName,
   ]
 
   let home: TaffrailHome
@@ -35,12 +36,24 @@ struct HostDirectory {
     self.lock = lock
   }
 
-  /// Whether `home` holds a configured host or an interrupted setup.
+  /// Whether `home` holds a host, even a damaged one, or an interrupted setup.
   static func isUsed(_ home: TaffrailHome) -> Bool {
-    [home.hostFile, "\(home.path)/\(marker)"].contains {
-      FileManager.default.fileExists(atPath: $0)
-    }
+    let spare = "\(home.path)/\(SpareFiles.directoryName)"
+    return [
+      home.hostFile, home.clusterViewFile, home.hostSecretFile, spare, "\(home.path)/\(marker)",
+    ]
+    .contains(where: FileManager.default.fileExists(atPath:))
   }
+
+  /// Whether a setup was completed in `home` and no reset has begun. Files may have been lost since.
+  static func holdsHost(_ home: TaffrailHome) -> Bool {
+    FileManager.default.fileExists(atPath: home.hostFile)
+      || isUsed(home) && !FileManager.default.fileExists(atPath: "\(home.path)/\(marker)")
+  }
+
+  /// Removes the marker of a setup that was interrupted after its last write, which would
+  /// otherwise discard the host if it ever lost `host.json`.
+  static func confirmSetup(_ home: TaffrailHome) { unlink("\(home.path)/\(marker)") }
 
   /// Throws unless a setup may start in `home`, which has no `host.json`. Changes nothing.
   static func checkAvailable(_ home: TaffrailHome) throws {
@@ -68,11 +81,12 @@ struct HostDirectory {
   /// - Returns: The host secret. That of an interrupted join is kept, because a server may have
   ///   reserved the host's name for it.
   func beginSetup() throws -> String {
-    guard !FileManager.default.fileExists(atPath: home.hostFile) else {
+    guard !Self.holdsHost(home) else {
       throw HomeError(path: home.path, message: "was configured meanwhile; repeat the command")
     }
     try AtomicFile.write("", to: path(Self.marker), mode: 0o600)
-    let secret = try AtomicFile.read(home.hostSecretFile) ?? Secrets.generate()
+    let isKept = SpareFiles(home: home).isIntact("pki/host-secret")
+    let secret = try (isKept ? AtomicFile.read(home.hostSecretFile) : nil) ?? Secrets.generate()
     try removeOwnEntries()
     for folder in [home.pkiFolder, home.logsFolder, home.runFolder] {
       try AtomicFile.createFolder(folder)
@@ -81,11 +95,24 @@ struct HostDirectory {
     return secret
   }
 
-  /// Completes a setup.
-  func commit(_ host: HostConfiguration, view: ClusterView) throws {
+  /// Completes a setup, or changes a host whose processes are stopped.
+  ///
+  /// - Returns: The new paths of replicas that the host no longer runs.
+  @discardableResult
+  func commit(_ host: HostConfiguration, view: ClusterView, clusterID: UInt64? = nil) throws
+    -> [String]
+  {
+    let retired = try HostData(home: home).replicaIDs.filter { $0 != host.serverID }.map {
+      try HostData(home: home).retire(replica: $0, before: "rejoin")
+    }
+    if let clusterID, !home.exists { try home.replaceClusterIdentifier(by: clusterID) }
     try JSONFile.write(view, to: home.clusterViewFile)
     try JSONFile.write(host, to: home.hostFile)
-    unlink(path(Self.marker))
+    // Last, so that an interrupted move to another cluster is repeated.
+    if let clusterID { try home.replaceClusterIdentifier(by: clusterID) }
+    Self.confirmSetup(home)
+    SpareFiles(home: home).save()
+    return retired
   }
 
   /// Removes everything that Taffrail created.
@@ -97,6 +124,8 @@ struct HostDirectory {
     try? AtomicFile.write("", to: path(Self.marker), mode: 0o600)
     unlink(home.hostFile)
     try removeOwnEntries()
+    // These go only if no volume is left.
+    for name in ["node/kubelet/volumes", "node/kubelet", "node"] { rmdir(path(name)) }
     let wasCreated = unlink(path(Self.createdMarker)) == 0
     unlink(path(Self.marker))
     unlink(path(Self.lockName))
@@ -115,7 +144,7 @@ struct HostDirectory {
       guard fields.count >= 2 else { continue }
       let point = fields[1].replacingOccurrences(of: "\\040", with: " ")
       if entries.contains(where: { (point + "/").hasPrefix("\(real)/\($0)/") }) {
-        throw OperationError("\(point) is still mounted; unmount it and run `taffrail reset`")
+        throw OperationError("\(point) is still mounted; unmount it and repeat the command")
       }
     }
   }
@@ -137,7 +166,7 @@ struct HostDirectory {
     ((try? FileManager.default.contentsOfDirectory(atPath: home.path)) ?? []).sorted().filter {
       entry in
       let isTemporary = entry.hasSuffix(".tmp") && ownNames.contains { entry.hasPrefix($0 + ".") }
-      let isReplica = entry.hasPrefix("server-") && entry.dropFirst(7).first?.isNumber == true
+      let isReplica = entry.wholeMatch(of: /server-\d+(\.restoring)?/) != nil
       return ownNames.contains(entry) || isTemporary || isReplica
     }
   }

@@ -31,25 +31,56 @@ public struct HostInit: Sendable {
 
   /// Safe to repeat. A failure before the service starts leaves no files behind.
   public func run() async throws {
-    if let existing = try HostConfiguration.load(home: home) {
-      guard restore == nil else {
-        throw OperationError(
-          "this host is already part of a cluster, so nothing was restored; run `taffrail reset` "
-            + "first, or `taffrail init` without --restore to start it")
-      }
-      try options.checkRepeats(existing, isServer: true)
-      guard try !hasCustomSettings || ClusterView.load(home: home).settings == settings else {
-        throw OperationError(
-          "this host is already part of a cluster with other settings; change them with `kubectl "
-            + "-n kube-system edit configmap \(ClusterSettingsObject.name)`, or run `taffrail "
-            + "reset` first")
-      }
-      progress.note("This host is already the server \(existing.name).")
+    if HostDirectory.holdsHost(home) {
+      try await repeatSetup()
     } else {
       try await configure()
     }
     try await HostStart(host: ConfiguredHost(home: home), progress: progress)
       .run(starts: options.starts)
+  }
+
+  /// Repairs the host's files and applies a changed address, port or alternative name.
+  private func repeatSetup() async throws {
+    guard restore == nil else {
+      throw OperationError(
+        "this host is already part of a cluster, so nothing was restored. To restore here, first "
+          + "run `taffrail reset --force`, which keeps the replica and the volumes")
+    }
+    let directory = try HostDirectory(locking: home)
+    let repair = HostRepair(home: home, log: progress.note)
+    try repair.restoreSpares()
+    let existing = try HostConfiguration.load(home: home)
+    let current = try existing ?? options.rebuilding(home, on: .current)
+    guard current.serverID != nil else {
+      throw OperationError("this host is the worker of a cluster; repeat `taffrail join` instead")
+    }
+    let host = try options.updating(current, isServer: true, on: .current)
+    if existing == nil { try JSONFile.write(current, to: home.hostFile) }
+    let configured = try repair.load()
+    guard !hasCustomSettings || configured.view.settings == settings else {
+      throw OperationError(
+        "this host is already part of a cluster with other settings; change them with `kubectl "
+          + "-n kube-system edit configmap \(ClusterSettingsObject.name)`")
+    }
+    guard host != current else {
+      return progress.note("This host is already the server \(host.name).")
+    }
+    guard configured.isOnlyServer || host.server == current.server else {
+      throw OperationError(
+        "the other servers must learn the new address; run `taffrail join https://OTHER:6443 "
+          + "--server` with the same options and a token")
+    }
+    try await progress.step("Reconfiguring \(host.name) at \(host.address)") {
+      try await HostPause.perform(home: home) {
+        var view = configured.view
+        view.servers = view.servers(including: host)
+        try directory.commit(host, view: view)
+      }
+    }
+    if configured.isOnlyServer, host.server?.apiAddress != current.server?.apiAddress {
+      progress.note("Repeat `taffrail join` on each worker, with this server's new address.")
+    }
   }
 
   private func configure() async throws {

@@ -34,37 +34,56 @@ public struct HostJoin: Sendable {
   }
 
   /// Safe to repeat and to interrupt. A rejected join leaves no files behind.
+  ///
+  /// On a configured host it repairs lost files, applies a changed address, and moves the host to
+  /// the cluster that a restore or a recovery made of its own.
   public func run() async throws {
     let machine = Machine.current
-    let existing = try HostConfiguration.load(home: home)
-    let host = try existing ?? options.resolve(on: machine)
-    try await progress.step("Checking this host") {
-      guard existing != nil else {
-        return try Preflight.check(host, isServer: isServer, starts: options.starts, home: home)
-      }
-      let authority = try AtomicFile.read(home.authorityFile)
-      guard authority == nil || authority.flatMap(JoinToken.pin) == token.pin else {
-        throw OperationError(
-          "this host already belongs to another cluster; run `taffrail reset` to leave it")
-      }
-      try options.checkRepeats(host, isServer: isServer)
+    let directory = HostDirectory.holdsHost(home) ? try HostDirectory(locking: home) : nil
+    let host = try await progress.step("Checking this host") {
+      guard directory == nil else { return try repeatedConfiguration(on: machine) }
+      let host = try options.resolve(on: machine)
+      try Preflight.check(host, isServer: isServer, starts: options.starts, home: home)
+      return host
     }
     let authority = try await progress.step("Verifying the CA of https://\(server)") {
       try await EnrollmentClient.discover(server, token: token)
     }
     let role = isServer ? "server" : "worker"
-    try await progress.step("Joining as the \(role) \(host.name) at \(host.address)") {
+    let retired = try await progress.step("Joining as the \(role) \(host.name) at \(host.address)")
+    {
       let client = EnrollmentClient(servers: [server], authority: authority)
-      if existing == nil {
-        try await enroll(host, routes: machine.routes, client)
+      var retired: [String] = []
+      if let directory {
+        retired = try await repeatEnrollment(host, routes: machine.routes, client, directory)
       } else {
-        try await repeatEnrollment(host, client)
+        try await enroll(host, routes: machine.routes, client)
       }
       // Makes the reservation permanent. If this fails, the first sync of `taffrail run` does it.
       _ = try? await client.send(ConfiguredHost(home: home).request(.status), retrySeconds: 5)
+      return retired
     }
+    for path in retired { progress.note(HostData.retiredNote(path)) }
     try await HostStart(host: ConfiguredHost(home: home), progress: progress)
       .run(starts: options.starts)
+  }
+
+  private func repeatedConfiguration(on machine: Machine) throws -> HostConfiguration {
+    try HostRepair(home: home, log: progress.note).restoreSpares()
+    if let pin = (try? AtomicFile.read(home.authorityFile)).flatMap(JoinToken.pin), pin != token.pin
+    {
+      throw OperationError(
+        "this host already belongs to another cluster; check the URL and the token, or leave that "
+          + "cluster with `taffrail reset`, which keeps the volumes")
+    }
+    if let existing = try HostConfiguration.load(home: home) {
+      return try options.updating(existing, isServer: isServer, on: machine)
+    }
+    let host = try options.rebuilding(home, on: machine)
+    guard isServer || host.serverID == nil else {
+      throw OperationError("this host has a replica; repeat the command with --server")
+    }
+    return host
   }
 
   private func enroll(_ host: HostConfiguration, routes: [HostRoute], _ client: EnrollmentClient)
@@ -73,11 +92,8 @@ public struct HostJoin: Sendable {
     let directory = try HostDirectory(locking: home)
     let secret = try directory.beginSetup()
     do {
-      // The body of a public route is small, and routes to distant networks can be many.
-      let nearest = routes.filter { $0.gateway == nil } + routes.filter { $0.gateway != nil }
       let response = try await client.join(
-        request(host, secret: secret, routes: Array(nearest.prefix(500))),
-        retrySeconds: Self.retrySeconds)
+        request(host, secret: secret, routes: routes), retrySeconds: Self.retrySeconds)
       try install(response, for: host, in: directory)
     } catch let error as EnrollmentError where error.code < 500 {
       try directory.remove()
@@ -86,54 +102,93 @@ public struct HostJoin: Sendable {
       // A server may hold a reservation for the host secret, so the secret stays.
       _ = try? directory.beginSetup()
       throw OperationError(
-        "the join did not complete: \(error); repeat the command, or run `taffrail reset` to give up"
-      )
+        "the join did not complete: \(error); repeat the command")
     }
   }
 
-  /// Refreshes the server list and a worker's certificates.
-  private func repeatEnrollment(_ host: HostConfiguration, _ client: EnrollmentClient) async throws
-  {
-    let directory = try HostDirectory(locking: home)
-    guard let secret = try AtomicFile.read(home.hostSecretFile) else {
-      throw HomeError(
-        path: home.hostSecretFile, message: "is missing; run `taffrail reset`, then join again")
+  /// Joins again with the host's secret, and restarts the host's processes if anything changes.
+  ///
+  /// - Returns: The new paths of retired replicas.
+  private func repeatEnrollment(
+    _ host: HostConfiguration, routes: [HostRoute], _ client: EnrollmentClient,
+    _ directory: HostDirectory
+  ) async throws -> [String] {
+    let before = try? ConfiguredHost(home: home)
+    let hadSecret = SpareFiles(home: home).isIntact("pki/host-secret")
+    let secret = try HostRepair(home: home, log: progress.note).ensureSecret()
+    let isMoving = before?.host.address != host.address
+    var request = try request(host, secret: secret, routes: isMoving ? routes : [])
+    request.clusterID = (try? home.clusterIdentifier()).map { ClusterIdentity(id: $0).id }
+    if let former = before?.host.server, former != host.server {
+      return try await move(former, request, authority: client.authority, directory)
     }
-    let response = try await client.join(
-      request(host, secret: secret, routes: []), retrySeconds: Self.retrySeconds)
-    try install(response, for: host, in: directory)
+    let response = try await client.join(request, retrySeconds: Self.retrySeconds)
+    if let before, hadSecret, before.host == host, response.serverID == host.serverID,
+      before.cluster.id == response.clusterID, before.view.servers == response.view.servers
+    {
+      return try install(response, for: host, in: directory)
+    }
+    return try await HostPause.perform(home: home) {
+      try install(response, for: host, in: directory)
+    }
+  }
+
+  /// Changes a server's address. The server is stopped meanwhile, so the change is committed only
+  /// if the other voters form a quorum without it.
+  private func move(
+    _ former: ClusterView.Server, _ request: JoinRequest, authority: String,
+    _ directory: HostDirectory
+  ) async throws -> [String] {
+    let known = ((try? ClusterView.load(home: home))?.servers ?? []).map(\.apiAddress)
+    let others = ([server] + known.filter { $0 != server }).filter { $0 != former.apiAddress }
+    guard !others.isEmpty else {
+      throw OperationError("this is the only server; change its address with `taffrail init`")
+    }
+    return try await HostPause.perform(home: home) {
+      do {
+        let response = try await EnrollmentClient(servers: others, authority: authority)
+          .join(request, retrySeconds: Self.retrySeconds)
+        return try install(response, for: request.host, in: directory)
+      } catch let error as EnrollmentError where error.code == 503 {
+        throw OperationError(
+          "\(error). The other servers must form a quorum without this one; start them and repeat "
+            + "the command. With only two servers, run `taffrail cluster recover` on the other first"
+        )
+      }
+    }
   }
 
   private func request(_ host: HostConfiguration, secret: String, routes: [HostRoute]) throws
     -> JoinRequest
   {
-    JoinRequest(
-      token: token, hostSecret: secret, host: host, isServer: isServer, routes: routes,
+    // The body of a public route is small, and routes to distant networks can be many.
+    let nearest = routes.filter { $0.gateway == nil } + routes.filter { $0.gateway != nil }
+    return JoinRequest(
+      token: token, hostSecret: secret, host: host, isServer: isServer,
+      routes: Array(nearest.prefix(500)),
       keys: isServer ? nil : try NodeCredentials(host: host, home: home).ensureKeys())
   }
 
+  @discardableResult
   private func install(
     _ response: JoinResponse, for requested: HostConfiguration, in directory: HostDirectory
-  ) throws {
+  ) throws -> [String] {
     var host = requested
     host.serverID = response.serverID
     guard let clusterID = UInt64(response.clusterID, radix: 16), !response.view.servers.isEmpty,
       isServer ? host.serverID != nil : response.certificates != nil
     else { throw OperationError("the server's response is incomplete") }
     let configuration = try ClusterConfiguration(host: host, view: response.view, home: home)
-    try home.replaceClusterIdentifier(by: clusterID)
     if isServer {
-      for name in ClusterPKI.sharedFiles {
-        let path = "\(home.pkiFolder)/\(name)"
-        guard let text = response.sharedFiles?[name], try AtomicFile.read(path) == nil else {
-          continue
-        }
-        try AtomicFile.write(text, to: path, mode: name.hasSuffix(".key") ? 0o600 : 0o644)
+      for name in ClusterPKI.sharedFiles where !SpareFiles(home: home).isIntact("pki/\(name)") {
+        guard let text = response.sharedFiles?[name] else { continue }
+        try AtomicFile.write(
+          text, to: "\(home.pkiFolder)/\(name)", mode: name.hasSuffix(".key") ? 0o600 : 0o644)
       }
       try ClusterPKI.ensure(configuration: configuration, home: home)
     } else if let certificates = response.certificates {
       try NodeCredentials(host: host, home: home).install(certificates, cluster: configuration.name)
     }
-    try directory.commit(host, view: response.view)
+    return try directory.commit(host, view: response.view, clusterID: clusterID)
   }
 }

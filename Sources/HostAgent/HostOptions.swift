@@ -31,21 +31,42 @@ public struct HostOptions: Sendable {
       host.ports.proxy = host.ports.api &+ (address == "127.0.0.1" ? 1 : 0)
     }
     if let error = host.validationError { throw OperationError(error) }
-    guard machine.hasAddress(address) else {
-      let known = machine.addresses.map(\.address).joined(separator: ", ")
-      throw OperationError(
-        "\(address) is not an address of this host; give one of \(known) with --address")
-    }
+    try machine.require(address: address)
     return host
   }
 
-  /// Throws unless the options agree with a host that is already configured.
-  func checkRepeats(_ existing: HostConfiguration, isServer: Bool) throws {
-    let isSameRole = (existing.serverID != nil) == isServer
-    guard !isSameRole || applied(to: existing) != existing else { return }
-    throw OperationError(
-      "this host is already the \(existing.serverID == nil ? "worker" : "server") \(existing.name) "
-        + "at \(existing.address), with other options; run `taffrail reset` first to change them")
+  /// Returns the configuration of an existing host with the options applied.
+  ///
+  /// - Throws: `OperationError` if they change its name, its role or whether it runs a node.
+  func updating(_ existing: HostConfiguration, isServer: Bool, on machine: Machine) throws
+    -> HostConfiguration
+  {
+    let host = applied(to: existing)
+    guard (existing.serverID != nil) == isServer, host.name == existing.name,
+      host.runsNode == existing.runsNode
+    else {
+      throw OperationError(
+        "this host is already the \(existing.serverID == nil ? "worker" : "server") \(existing.name)"
+          + "\(existing.runsNode ? "" : ", without a node"); its name and role cannot change in "
+          + "place, so repeat the command with those")
+    }
+    if let error = host.validationError { throw OperationError(error) }
+    if host.address != existing.address { try machine.require(address: host.address) }
+    return host
+  }
+
+  /// Returns the configuration of a host that lost `host.json`, from the options and from its
+  /// remaining files.
+  func rebuilding(_ home: TaffrailHome, on machine: Machine) throws -> HostConfiguration {
+    let id = HostData(home: home).replicaIDs.last
+    var options = self
+    if let server = (try? ClusterView.load(home: home))?.servers.first(where: { $0.id == id }) {
+      (options.name, options.address) = (name ?? server.name, address ?? server.address)
+      (options.apiPort, options.peerPort) = (apiPort ?? server.apiPort, peerPort ?? server.peerPort)
+    }
+    var host = try options.resolve(on: machine)
+    host.serverID = id
+    return host
   }
 
   private func applied(to base: HostConfiguration) -> HostConfiguration {
@@ -87,5 +108,12 @@ struct Machine: Sendable {
 
   func hasAddress(_ address: String) -> Bool {
     address.hasPrefix("127.") || addresses.contains { $0.address == address }
+  }
+
+  func require(address: String) throws {
+    guard !hasAddress(address) else { return }
+    let known = addresses.map(\.address).joined(separator: ", ")
+    throw OperationError(
+      "\(address) is not an address of this host; give one of \(known) with --address")
   }
 }

@@ -2,6 +2,7 @@ import ClusterConfiguration
 import Foundation
 import HostEnrollment
 import LocalCluster
+import PodNetwork
 
 /// `taffrail reset`: removes this host from its cluster and undoes `init` or `join`.
 public struct HostReset: Sendable {
@@ -16,67 +17,115 @@ public struct HostReset: Sendable {
     self.progress = progress
   }
 
-  /// Whether this host holds the only replica, so that a reset deletes the cluster's data.
-  public var deletesCluster: Bool { (try? ConfiguredHost(home: home))?.isOnlyServer == true }
-
   /// Safe to repeat. It also cleans up a host whose cluster is unreachable or whose files are
   /// corrupt, and then prints what remains to be done in the cluster.
   ///
-  /// - Parameter force: Continues even if a running cluster cannot remove the host's server.
-  public func run(force: Bool) async throws {
-    guard HostDirectory.isUsed(home) else {
+  /// - Parameter confirm: Asks the user a question; throws unless the user agrees.
+  public func run(_ policy: ResetPolicy, confirm: (String) throws -> Void) async throws {
+    let data = HostData(home: home)
+    guard HostDirectory.isUsed(home) || policy.deletesVolumes && !data.volumes.isEmpty else {
       guard access(home.path, R_OK | X_OK) == 0 || errno == ENOENT else {
         throw HomeError(path: home.path, message: "is not readable; run this command as root")
       }
-      return progress.note("There is no host in \(home.path); nothing was changed.")
+      progress.note("There is no host in \(home.path); nothing was changed.")
+      return noteVolumes()
     }
     let directory = try HostDirectory(locking: home)
+    try? HostRepair(home: home, log: progress.note).restoreSpares()
     let host = try? HostConfiguration.load(home: home)
     await refreshView()
     let configured = try? ConfiguredHost(home: home)
     var failure: String?
+    var standing: ResetPolicy.Standing = configured == nil ? .unknown : .onlyServer
     if let configured, configured.host.serverID != nil, !configured.isOnlyServer {
-      let client = Self.client(for: configured)
       failure = await attempt("Removing this server from the cluster") {
-        try await leave(configured, client)
+        try await leave(configured, Self.client(for: configured))
       }
-      if let failure, client.hasReachedServer, !force {
-        throw OperationError(
-          "the cluster cannot remove this server: \(failure). Deleting its replica could cost the "
-            + "cluster its quorum, so nothing was deleted. Start or remove the servers that are "
-            + "down and try again, or use --force")
-      }
+      standing = failure.map { .member(failure: $0) } ?? .removed
     }
+    // The replica of an interrupted `init` or `reset` was never served, or was already given up.
+    let replicas = HostDirectory.holdsHost(home) ? data.replicaIDs : []
+    let paths = replicas.map(home.serverFolder).joined(separator: ", ")
+    let fate = replicas.isEmpty ? .delete : try policy.fate(of: paths, standing)
+    if case .ask(let question) = fate { try confirm(question) }
+
     try await SystemService(home: home).remove()
-    // The configuration only tells `ClusterStop` that there are no nodes in namespaces.
-    try await ClusterStop(
-      configuration: ClusterConfiguration.parse(settings: "", path: home.hostFile), home: home,
-      progress: progress
-    ).stopProcesses(of: "host")
+    try await home.stopProcesses(progress: progress)
+    try requireStopped()
     if let configured, !configured.isOnlyServer, failure == nil {
       // After the kubelet has stopped, so that it does not register its Node again.
       failure = await attempt("Removing \(configured.host.name) from the cluster") {
         try await send(.unregister, configured, Self.client(for: configured))
       }
     }
-    if host?.runsNode ?? FileManager.default.fileExists(atPath: "\(home.path)/node") {
-      try await progress.step("Removing containers and network configuration") {
-        let node = HostNode(host: host ?? .init(name: "unknown", address: ""), home: home)
-        let failures = await node.tearDown()
-        guard failures.isEmpty else {
-          throw OperationError(
-            "cleanup is incomplete; run `taffrail reset` again after resolving:\n"
-              + failures.joined(separator: "\n"))
-        }
+    try await tearDownNode(host)
+    if policy.deletesVolumes { try deleteVolumes() }
+    for id in replicas {
+      if fate == .keep {
+        try keep(replica: id)
+      } else {
+        progress.note("Deleting the replica in \(home.serverFolder(id)).")
       }
     }
     let kept = try await progress.step("Removing the host's files in \(home.path)") {
       try directory.remove()
     }
     if !kept.isEmpty { progress.note("Kept in \(home.path): \(kept.joined(separator: ", "))") }
+    noteVolumes()
     if let host, let cause = configured == nil ? "its files are incomplete" : failure {
       progress.note(Self.manualSteps(for: host, cause: cause))
     }
+  }
+
+  /// Catches a `taffrail run` that could not write its pid file.
+  private func requireStopped() throws {
+    let path = "\(home.runFolder)/supervisor.lock"
+    guard access(path, F_OK) == 0, try FileLock.attempt(path: path) == nil else { return }
+    throw OperationError("`taffrail run` is still running; stop it and repeat this command")
+  }
+
+  private func tearDownNode(_ host: HostConfiguration?) async throws {
+    var unknown = HostConfiguration(name: "unknown", address: "")
+    unknown.runsNode = FileManager.default.fileExists(atPath: "\(home.path)/node/containerd.toml")
+    try await progress.step("Removing containers and network configuration") {
+      let failures = await HostNode(host: host ?? unknown, home: home).tearDown()
+      guard failures.isEmpty else {
+        throw OperationError(
+          "cleanup is incomplete; run `taffrail reset` again after resolving:\n"
+            + failures.joined(separator: "\n"))
+      }
+    }
+  }
+
+  /// Retires a replica together with the CAs, which makes it a source for `init --restore`.
+  private func keep(replica id: Int) throws {
+    rename(home.pkiFolder, "\(home.serverFolder(id))/pki")
+    let path = try HostData(home: home).retire(replica: id, before: "reset")
+    progress.note(
+      "The replica may be the last copy of the cluster, so it is kept with its keys in \(path). "
+        + "`taffrail init --restore` accepts that directory.")
+  }
+
+  private func deleteVolumes() throws {
+    let volumes = HostData(home: home).volumes
+    guard MountTable.unmount(below: volumes) else {
+      throw OperationError("a file system is mounted in \(home.volumesFolder); unmount it")
+    }
+    for path in volumes {
+      progress.note("Deleting the volume \(path).")
+      do { try FileManager.default.removeItem(atPath: path) } catch {
+        throw HomeError(path: path, message: "cannot be removed: \(error.localizedDescription)")
+      }
+    }
+  }
+
+  private func noteVolumes() {
+    let count = HostData(home: home).volumes.count
+    guard count > 0 else { return }
+    progress.note(
+      "Kept \(count) \(count == 1 ? "volume" : "volumes") in \(home.volumesFolder). If this host "
+        + "joins again under its name, its pods find them; `taffrail reset --delete-volumes` "
+        + "deletes them.")
   }
 
   /// Updates `cluster.json` on a running server, where it can lag behind a membership change.
@@ -84,7 +133,8 @@ public struct HostReset: Sendable {
     guard home.supervisor != nil, let configured = try? ConfiguredHost(home: home),
       configured.host.serverID != nil,
       let view = try? await configured.client(timeoutSeconds: 3)
-        .send(configured.request(.status), retrySeconds: 0).view, !view.servers.isEmpty
+        .send(configured.request(.status), retrySeconds: 0).view, !view.servers.isEmpty,
+      configured.cluster.includes(view.cluster)
     else { return }
     try? JSONFile.write(view, to: home.clusterViewFile)
   }
@@ -123,7 +173,10 @@ public struct HostReset: Sendable {
         _ = try await client.send(configured.request(action), retrySeconds: Self.retrySeconds)
       }
     } catch let error as EnrollmentError where error.code == 403 {
-      // The cluster no longer knows this host.
+      // The cluster no longer knows this host, or its secret. Only a server that has seen its own
+      // removal can tell which.
+      let isListed = configured.view.servers.contains { $0.id == configured.host.serverID }
+      if action == .leave, isListed { throw error }
     }
   }
 
@@ -145,8 +198,4 @@ public struct HostReset: Sendable {
     return "\nWarning: the cluster still lists this host (\(cause)). If the cluster stays in use, "
       + "run on a server:\n\n" + commands.map { "  \($0)" }.joined(separator: "\n")
   }
-}
-
-extension ConfiguredHost {
-  fileprivate var isOnlyServer: Bool { host.serverID != nil && configuration.servers.count == 1 }
 }

@@ -1,77 +1,84 @@
 import ChildProcesses
 import ClusterConfiguration
 import Foundation
+import HostEnrollment
 import LocalCluster
+import Synchronization
 
-/// `taffrail run`: supervises a host's processes and serves its local API proxy.
+/// `taffrail run`: runs a host's processes, and restarts them when its configuration changes.
 public enum HostRun {
-  private static let rotationSeconds: Int = 5
-
   /// Runs until `waitForStop` returns. Containers keep running afterwards.
   ///
   /// - Throws: An error that names what keeps the host from starting.
   public static func run(
-    home: TaffrailHome, log: @escaping @Sendable (String) -> Void,
-    waitForStop: @Sendable () async -> Void
+    home: TaffrailHome, storedView: @escaping StoredViewReader,
+    log: @escaping @Sendable (String) -> Void, waitForStop: @escaping @Sendable () async -> Void
   ) async throws {
-    let configured = try ConfiguredHost(home: home)
-    let host = configured.host
-    if let error = Preflight.missingPrerequisites(host) { throw OperationError(error) }
+    let repair = HostRepair(home: home, storedView: storedView, log: log)
+    if !HostPause.isRequested(home) { _ = try repair.load() }
     try home.prepare()
     guard let lock = try FileLock.attempt(path: "\(home.runFolder)/supervisor.lock") else {
       throw HomeError(
         path: home.path, message: "is in use by another `taffrail run`; stop it first")
     }
     defer { withExtendedLifetime(lock) {} }
-    if host.serverID != nil {
-      try ClusterPKI.ensure(configuration: configured.configuration, home: home)
-    } else {
-      // Picks up an edited proxy port. Missing files are replaced by the first sync.
-      try? NodeCredentials(host: host, home: home)
-        .writeKubeconfig(cluster: configured.configuration.name)
-    }
+    defer { unlink(home.pidFile("supervisor")) }
     OOMProtection.protectCurrentProcess()
-
-    let proxy = EndpointProxy(
-      backends: configured.configuration.servers.map(\.apiAddress),
-      preferred: host.server?.apiAddress, log: log)
-    let closeListener: @Sendable () async -> Void
-    do {
-      let listener = try await proxy.listen(on: host.proxyAddress)
-      closeListener = { try? await listener.close() }
-    } catch {
-      let cause = PortCheck.holder(of: host.proxyAddress).map { "it is in use by \($0)" }
-      throw OperationError(
-        "the API proxy cannot listen on \(host.proxyAddress): \(cause ?? "\(error)"); free the "
-          + "port, or change ports.proxy in \(home.hostFile)")
+    let stop = StopSignal(waitForStop)
+    while !stop.isSet {
+      while HostPause.isRequested(home), !stop.isSet {
+        try await Task.sleep(for: .milliseconds(100))
+      }
+      let session = HostPause.lockSession(home)
+      defer { withExtendedLifetime(session) {} }
+      // Checked again under the lock, which a command may have just seen free.
+      guard !HostPause.isRequested(home), !stop.isSet else { continue }
+      let configured = try repair.load()
+      if let response = try await HostSession(configured: configured, log: log).run(until: stop) {
+        do { try move(configured, to: response, log: log) } catch {
+          log("cannot move to the recovered cluster; retrying: \(error)")
+          try await Task.sleep(for: .seconds(1))
+        }
+      }
     }
-    if let own = ProcessIdentity.running(pid: getpid()) {
-      try AtomicFile.write(own.text, to: home.pidFile("supervisor"), mode: 0o644)
-    }
-    log("starting \(host.name) at \(host.address); process logs are in \(home.logsFolder)")
-
-    let executable = ClusterPlan.ownExecutable()
-    let supervisor = Supervisor(home: home, log: log)
-    if let server = configured.serverProcess(executable: executable) { supervisor.add(server) }
-    let sync = Task { await HostSync(configured, proxy: proxy, log: log).run() }
-    let node = Task {
-      guard host.runsNode else { return }
-      await HostNode(host: host, home: home).start(
-        configuration: configured.configuration, executable: executable, supervisor: supervisor)
-    }
-    let rotation = Task.detached {
-      repeat {
-        LogRotation.rotate(folder: home.logsFolder)
-      } while (try? await Task.sleep(for: .seconds(rotationSeconds))) != nil
-    }
-
-    await waitForStop()
-    supervisor.stop()
-    for task in [sync, node, rotation] { task.cancel() }
-    await node.value
-    await supervisor.waitUntilFinished()
-    await closeListener()
     log("stopped")
-    unlink(home.pidFile("supervisor"))
   }
+
+  /// Stores the response of a successor cluster that admitted the host.
+  private static func move(
+    _ configured: ConfiguredHost, to response: HostResponse, log: (String) -> Void
+  ) throws {
+    var host = configured.host
+    host.serverID = response.serverID
+    guard let cluster = response.view.cluster, let id = UInt64(cluster.id, radix: 16),
+      !response.view.servers.isEmpty, (host.serverID == nil) == (configured.host.serverID == nil)
+    else { throw OperationError("the server's response is incomplete") }
+    let retired = try HostDirectory(locking: configured.home)
+      .commit(host, view: response.view, clusterID: id)
+    log("moved from cluster \(configured.cluster) to its successor \(cluster)")
+    for path in retired { log(HostData.retiredNote(path)) }
+  }
+}
+
+/// Records that the process was asked to stop.
+final class StopSignal: Sendable {
+  private final class Flag: Sendable {
+    let value: Atomic<Bool> = Atomic(false)
+  }
+
+  private let flag: Flag
+  private let task: Task<Void, Never>
+
+  init(_ wait: @escaping @Sendable () async -> Void) {
+    let flag = Flag()
+    self.flag = flag
+    task = Task {
+      await wait()
+      flag.value.store(true, ordering: .releasing)
+    }
+  }
+
+  var isSet: Bool { flag.value.load(ordering: .acquiring) }
+
+  func wait() async { await task.value }
 }

@@ -94,7 +94,7 @@ struct HostStart: Sendable {
           let path = home.logFile(log)
           throw OperationError(
             "not ready after \(Self.timeoutSeconds) s: \(reason). The service keeps trying: repeat "
-              + "this command to wait again, or run `taffrail reset` to give up. See `journalctl "
+              + "this command to wait again. See `journalctl "
               + "-u \(SystemService.name)`"
               + (LogRotation.tail(path, lines: 8).map { " and \(path):\n\($0)" } ?? ""))
         }

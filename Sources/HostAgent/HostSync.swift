@@ -3,6 +3,7 @@ import HostEnrollment
 import LocalCluster
 
 /// Keeps a running host current: the proxy's servers, `cluster.json` and a worker's certificates.
+/// It also notices when a known server belongs to a successor of the host's cluster.
 final class HostSync {
   private static let intervalMilliseconds: Int = 2_000
   /// The interval of the first attempts, while the host's own server starts.
@@ -11,17 +12,24 @@ final class HostSync {
 
   private let configured: ConfiguredHost
   private let proxy: EndpointProxy
-  private let client: EnrollmentClient
+  private let observations: ServerObservations
+  private var client: EnrollmentClient
+  private var authority: String
   private let log: @Sendable (String) -> Void
   private var view: ClusterView
   private var configuration: ClusterConfiguration
   private var backends: [HostPort] = []
   private var healthChecks: Task<Void, any Error>?
   private var member: String?
+  private var hasSavedSpares: Bool = false
+  private var rejoinError: String?
 
   init(
-    _ configured: ConfiguredHost, proxy: EndpointProxy, log: @escaping @Sendable (String) -> Void
+    _ configured: ConfiguredHost, proxy: EndpointProxy, observations: ServerObservations,
+    log: @escaping @Sendable (String) -> Void
   ) {
+    self.observations = observations
+    authority = configured.authority
     self.configured = configured
     self.proxy = proxy
     self.log = log
@@ -31,13 +39,17 @@ final class HostSync {
   }
 
   /// Syncs until the task is cancelled. Without a reachable server, the cached view stays in use.
-  func run() async {
+  ///
+  /// - Returns: The response of a successor cluster that admitted the host; nil if cancelled.
+  func run() async -> HostResponse? {
     followServers()
     defer { healthChecks?.cancel() }
     var startupAttempts = Self.startupAttempts
     var lastError: Int?
     while !Task.isCancelled {
+      if let response = await rejoinSuccessor() { return response }
       do {
+        try refreshAuthority()
         try await sync()
         if lastError != nil { log("in sync with the cluster again") }
         (startupAttempts, lastError) = (0, nil)
@@ -53,6 +65,42 @@ final class HostSync {
       let pause = startupAttempts > 0 ? Self.startupIntervalMilliseconds : Self.intervalMilliseconds
       try? await Task.sleep(for: .milliseconds(pause))
     }
+    return nil
+  }
+
+  private func rejoinSuccessor() async -> HostResponse? {
+    // A server that an administrator removed stays out.
+    guard member != "none", let server = observations.successor(of: configured.cluster) else {
+      return nil
+    }
+    do {
+      let response = try await EnrollmentClient(servers: [server], authority: authority)
+        .send(configured.request(.rejoin), retrySeconds: 0)
+      // The observation was not authenticated, and this response is.
+      return response.view.cluster?.succeeds(configured.cluster) == true ? response : nil
+    } catch {
+      if "\(error)" != rejoinError, !Task.isCancelled {
+        log("\(server) belongs to a restored or recovered cluster; cannot move to it yet: \(error)")
+      }
+      rejoinError = "\(error)"
+      return nil
+    }
+  }
+
+  /// Replaces a worker's CA certificate that is outside its validity with one for the same key.
+  private func refreshAuthority() throws {
+    let credentials = NodeCredentials(host: configured.host, home: configured.home)
+    if configured.host.serverID == nil, credentials.authorityIsInvalid(),
+      let renewed = observations.authority(withKeyOf: authority), renewed != authority
+    {
+      try AtomicFile.write(renewed, to: configured.home.authorityFile, mode: 0o644)
+      try credentials.writeKubeconfig(cluster: configuration.name)
+    }
+    guard let current = try? AtomicFile.read(configured.home.authorityFile), current != authority,
+      JoinToken.pin(ofAuthority: current) == JoinToken.pin(ofAuthority: authority)
+    else { return }
+    authority = current
+    client = EnrollmentClient(servers: backends, authority: current, timeoutSeconds: 3)
   }
 
   private func sync() async throws {
@@ -63,7 +111,17 @@ final class HostSync {
       && credentials.needsRenewal(lifetimeSeconds: configuration.certificateLifetimeSeconds)
     let response = try await client.send(
       configured.request(.sync, keys: isDue ? credentials.ensureKeys() : nil), retrySeconds: 0)
+    // An earlier build does not compare the cluster in the request.
+    guard configured.cluster.includes(response.view.cluster) else {
+      client.skipCurrentServer()
+      throw EnrollmentError(EnrollmentError.misdirected, "a server of another cluster responded")
+    }
     if let certificates = response.certificates {
+      guard certificates.areValid() else {
+        client.skipCurrentServer()
+        throw OperationError(
+          "a server issued certificates that are not valid now; check the clocks")
+      }
       try credentials.install(certificates, cluster: configuration.name)
       log("renewed the node's certificates")
     }
@@ -72,16 +130,21 @@ final class HostSync {
       log(
         state == "voter" || state == "learner"
           ? "this host's server is a \(state)"
-          : "this host's server was removed from the cluster; run `taffrail reset`")
+          : "this host's server is not a member; repeat `taffrail join --server` to add it again")
     }
-    guard response.view != view, !response.view.servers.isEmpty else { return }
+    defer {
+      if !hasSavedSpares { SpareFiles(home: home).save() }
+      hasSavedSpares = true
+    }
+    // A cancelled sync must not overwrite the files of the command that paused the host.
+    guard !Task.isCancelled, response.view != view, !response.view.servers.isEmpty else { return }
     configuration = try ClusterConfiguration(host: host, view: response.view, home: home)
     followServers()
     try JSONFile.write(response.view, to: home.clusterViewFile)
     if response.view.settings != view.settings, host.serverID != nil {
       log("the cluster settings changed; restart the service to apply them to this server")
     }
-    view = response.view
+    (view, hasSavedSpares) = (response.view, false)
   }
 
   private func followServers() {

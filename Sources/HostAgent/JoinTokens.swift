@@ -23,7 +23,8 @@ public final class JoinTokens: Sendable {
       throw OperationError("this host is a worker; manage tokens on a server host")
     }
     guard let pin = JoinToken.pin(ofAuthority: configured.authority) else {
-      throw HomeError(path: home.authorityFile, message: "is corrupt; copy it from another server")
+      throw HomeError(
+        path: home.authorityFile, message: "is corrupt; restart the service to repair it")
     }
     self.server = server.apiAddress
     self.home = home

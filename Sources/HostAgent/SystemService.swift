@@ -61,7 +61,7 @@ public struct SystemService: Sendable {
     let isDefaultUsed = FileManager.default.fileExists(
       atPath: root + TaffrailHome(path: TaffrailHome.defaultHostPath).hostFile)
     guard servesHome || localUnit == nil && (isDefaultHome || !isDefaultUsed) else {
-      return "\(Self.name) already serves another data directory; reset that host, or \(manual)"
+      return "\(Self.name) already serves another data directory; \(manual)"
     }
     return nil
   }

@@ -22,6 +22,8 @@ public struct JoinPolicy: Sendable {
   public var members: Set<Int>
   public var directory: ServerDirectory
   public var now: Date
+  /// The identity of this cluster.
+  public var cluster: ClusterIdentity?
 
   public init(
     configuration: ClusterConfiguration, records: [HostRecord], nodes: Set<String>,
@@ -71,55 +73,106 @@ public struct JoinPolicy: Sendable {
     guard request.hostSecret.utf8.count >= 32, request.isServer || request.keys?.isValid == true
     else { throw EnrollmentError(400, "the request lacks a host secret or valid public keys") }
     let own = records.first { $0.isOwned(bySecret: request.hostSecret) }
-    if let own, own.phase != .reserved || host.serverID != nil { return try readmit(request, own) }
-    guard host.serverID == nil else { throw Self.removedServer }
+    if let own, own.phase != .reserved || host.serverID != nil {
+      return try readmit(
+        host, isServer: request.isServer, from: request.clusterID, routes: request.routes, own)
+    }
     if !request.isServer { host.alternativeNames = [] }
-    let rivals = records.filter {
-      $0 == own || $0.host.name == host.name || conflicts(host, isServer: request.isServer, $0.host)
-    }
-    // The host's own reservation is left from an interrupted join, whose options may differ.
-    let holders = rivals.filter { $0 != own && !isAbandoned($0) }
-    try checkName(host.name, holder: holders.first { $0.host.name == host.name })
-    try checkAddress(of: host, holder: holders.first)
-    if let overlap = HostRoute.overlap(
-      address: host.address, routes: request.routes, with: configuration)
-    {
-      throw EnrollmentError(409, "\(overlap); remove or renumber that network, then join again")
-    }
-    if request.isServer {
-      guard members.count < Self.maximumServers || configuration.settings.etcd.isEnabled,
-        let id = own?.host.serverID ?? directory.nextID(members: members)
-      else {
-        throw EnrollmentError(409, "the cluster has no room for another server; join as a worker")
-      }
-      host.serverID = id
-    }
+    let released = try claim(host, isServer: request.isServer, routes: request.routes, own: own)
+    let reserved = own.flatMap { directory.serverID(of: $0.host) }
+    let former = host.serverID
+    host.serverID = request.isServer ? reserved : nil
+    if request.isServer, reserved == nil { host.serverID = try newID(avoiding: former) }
     return Admission(
       record: HostRecord(host: host, secret: request.hostSecret, phase: .reserved, joined: now),
-      released: rivals)
+      released: [own].compactMap { $0 } + released)
+  }
+
+  /// Admits a host of a preceding cluster, which has no token and so may change nothing.
+  public func rejoin(_ host: HostConfiguration, from cluster: ClusterIdentity, _ own: HostRecord)
+    throws(EnrollmentError) -> Admission
+  {
+    var recorded = own.host
+    recorded.serverID = host.serverID
+    guard recorded.address == host.address, recorded.server == host.server else {
+      throw EnrollmentError(
+        409, "the cluster knows this host at \(own.host.address); repeat `taffrail join`")
+    }
+    return try readmit(recorded, isServer: host.serverID != nil, from: cluster.id, routes: [], own)
   }
 
   /// The limit of `cluster.conf`, which is below Raft's.
   private static let maximumServers: Int = 9
 
-  private static let removedServer: EnrollmentError = EnrollmentError(
-    409, "this server was removed from the cluster; run `taffrail reset`, then join again")
-
-  private func readmit(_ request: JoinRequest, _ own: HostRecord) throws(EnrollmentError)
-    -> Admission
-  {
-    guard own.host.name == request.host.name, own.host.address == request.host.address,
-      (own.host.serverID != nil) == request.isServer
-    else {
+  /// Admits a host that has a record. It keeps its name and role, and may change its addresses.
+  private func readmit(
+    _ requested: HostConfiguration, isServer: Bool, from clusterID: String?, routes: [HostRoute],
+    _ own: HostRecord
+  ) throws(EnrollmentError) -> Admission {
+    guard own.host.name == requested.name, (own.host.serverID != nil) == isServer else {
       throw EnrollmentError(
         409,
-        "this host already joined as a \(own.host.serverID == nil ? "worker" : "server") at "
-          + "\(own.host.address); repeat the same options, or run `taffrail reset` first")
+        "this host already joined as the \(own.host.serverID == nil ? "worker" : "server") "
+          + "\(own.host.name); repeat the command with that name and role")
     }
-    if let id = own.host.serverID, own.phase == .started, !members.contains(id) {
-      throw Self.removedServer
+    var record = own
+    record.host = requested
+    record.host.serverID = own.host.serverID
+    if !isServer { record.host.alternativeNames = [] }
+    var released: [HostRecord] = []
+    if (record.host.address, record.host.alternativeNames)
+      != (own.host.address, own.host.alternativeNames)
+    {
+      released = try claim(record.host, isServer: isServer, routes: routes, own: own, hasNode: true)
     }
-    return Admission(record: own, released: [])
+    guard isServer else { return Admission(record: record, released: released) }
+    // A replica of another cluster, or of a removed member, must not come back under its ID.
+    let isReplicaForeign =
+      clusterID != nil && clusterID != cluster?.id && requested.serverID == own.host.serverID
+    let isPending = own.phase != .started && directory.serverID(of: own.host) != nil
+    if !isMember(own) && (!isPending || isReplicaForeign) {
+      record.host.serverID = try newID(avoiding: requested.serverID)
+      (record.phase, record.joined) = (.configured, now)
+    } else if isReplicaForeign, !configuration.settings.etcd.isEnabled {
+      throw EnrollmentError(
+        409,
+        "this host is a member with the replica of another cluster; run `taffrail cluster remove "
+          + "\(own.host.serverID ?? 0)` on another server, then repeat `taffrail join --server`")
+    }
+    return Admission(record: record, released: released)
+  }
+
+  /// Checks that the name and addresses of `host` are free.
+  ///
+  /// - Returns: The abandoned records that hold them.
+  private func claim(
+    _ host: HostConfiguration, isServer: Bool, routes: [HostRoute], own: HostRecord?,
+    hasNode: Bool = false
+  ) throws(EnrollmentError) -> [HostRecord] {
+    let rivals = records.filter {
+      $0 != own && ($0.host.name == host.name || conflicts(host, isServer: isServer, $0.host))
+    }
+    let holders = rivals.filter { !isAbandoned($0) }
+    if !hasNode { try checkName(host.name, holder: holders.first { $0.host.name == host.name }) }
+    try checkAddress(of: host, holder: holders.first)
+    if let overlap = HostRoute.overlap(address: host.address, routes: routes, with: configuration) {
+      throw EnrollmentError(409, "\(overlap); remove or renumber that network, then join again")
+    }
+    return rivals
+  }
+
+  /// - Parameter former: The host's previous ID, which names the directory of its old replica.
+  private func newID(avoiding former: Int?) throws(EnrollmentError) -> Int {
+    guard members.count < Self.maximumServers || configuration.settings.etcd.isEnabled,
+      let id = directory.nextID(members: members.union([former].compactMap { $0 }))
+    else {
+      throw EnrollmentError(409, "the cluster has no room for another server; join as a worker")
+    }
+    return id
+  }
+
+  private func isMember(_ record: HostRecord) -> Bool {
+    directory.serverID(of: record.host).map(members.contains) == true
   }
 
   private func checkName(_ name: String, holder: HostRecord?) throws(EnrollmentError) {
@@ -127,7 +180,8 @@ public struct JoinPolicy: Sendable {
     throw EnrollmentError(
       409,
       "duplicate name: the cluster already has a host or node named \(name); choose another with "
-        + "--name. If that host is gone for good, run \(release(name, holder))")
+        + "--name. If that is this machine, or one that is gone for good, run "
+        + "\(release(name, holder)); its volumes stay")
   }
 
   private func checkAddress(of host: HostConfiguration, holder: HostRecord?)
@@ -159,12 +213,11 @@ public struct JoinPolicy: Sendable {
 
   /// Whether a join never completed, or the administrator removed the host's server and Node.
   private func isAbandoned(_ record: HostRecord) -> Bool {
-    if nodes.contains(record.host.name) || record.host.serverID.map(members.contains) == true {
-      return false
-    }
+    if nodes.contains(record.host.name) || isMember(record) { return false }
     return switch record.phase {
     case .reserved: now.timeIntervalSince(record.joined) > HostRecord.reservationSeconds
-    case .configured: false
+    // A host without a Node that has not come back since a restore or a recovery.
+    case .configured: record.joined.timeIntervalSince1970 * 1000 < Double(cluster?.epoch ?? 0)
     case .started: true
     }
   }
@@ -172,7 +225,7 @@ public struct JoinPolicy: Sendable {
   /// Returns the commands that release a host's name and address.
   private func release(_ name: String, _ record: HostRecord?) -> String {
     var commands: [String] = []
-    if let id = record?.host.serverID, members.contains(id) {
+    if let record, let id = record.host.serverID, isMember(record) {
       commands.append("taffrail cluster remove \(id)")
     }
     if nodes.contains(name) { commands.append("kubectl delete node \(name)") }

@@ -30,10 +30,13 @@ public struct AuthorityResponse: Sendable, Codable {
   public var certificate: String
   /// The server's clock, which explains a TLS failure caused by clock skew.
   public var time: Date
+  /// Nil from an earlier build.
+  public var cluster: ClusterIdentity?
 
-  public init(certificate: String, time: Date) {
+  public init(certificate: String, time: Date, cluster: ClusterIdentity? = nil) {
     self.certificate = certificate
     self.time = time
+    self.cluster = cluster
   }
 }
 
@@ -49,6 +52,8 @@ public struct JoinRequest: Sendable, Codable {
   public var routes: [HostRoute]
   /// The keys to certify; nil for a server, which issues its own certificates.
   public var keys: NodePublicKeys?
+  /// The ID of the cluster in which `host.serverID` was allocated; nil if unknown.
+  public var clusterID: String?
 
   public init(
     token: JoinToken, hostSecret: String, host: HostConfiguration, isServer: Bool,
@@ -91,6 +96,8 @@ public struct HostRequest: Sendable, Codable {
     case leave
     /// Deletes the host's Node and releases its name.
     case unregister
+    /// Moves the host to this cluster, which succeeds its own. A server gets a new Raft ID.
+    case rejoin
   }
 
   public var action: Action
@@ -98,6 +105,10 @@ public struct HostRequest: Sendable, Codable {
   public var secret: String
   /// The keys of a worker whose certificates are due for renewal.
   public var keys: NodePublicKeys?
+  /// The host's cluster. A server of another cluster accepts only `rejoin`.
+  public var cluster: ClusterIdentity?
+  /// For `rejoin`: the host's current configuration.
+  public var host: HostConfiguration?
 
   public init(_ action: Action, name: String, secret: String, keys: NodePublicKeys? = nil) {
     self.action = action
@@ -114,6 +125,8 @@ public struct HostResponse: Sendable, Codable {
   /// For `status`: nil if the host's Node is Ready, and otherwise the reason.
   public var nodeNotReady: String?
   public var certificates: NodeCertificates?
+  /// For the `rejoin` of a server: its Raft ID in this cluster.
+  public var serverID: Int?
 
   public init(view: ClusterView, member: String?) {
     self.view = view
@@ -123,6 +136,9 @@ public struct HostResponse: Sendable, Codable {
 
 /// The error response of an enrollment route.
 public struct EnrollmentError: Error, Sendable, Hashable, Codable, CustomStringConvertible {
+  /// The status of a request that reached a server of another cluster.
+  public static let misdirected: Int = 421
+
   /// The HTTP status. With 503, the client may retry.
   public var code: Int
   public var message: String

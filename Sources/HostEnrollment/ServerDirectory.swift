@@ -30,6 +30,12 @@ public struct ServerDirectory: Sendable, Hashable, Codable {
 
   public mutating func remove(id: Int) { servers.removeAll { $0.id == id } }
 
+  /// Returns the Raft ID of `host`, unless another server has it. Host records outlive a restore,
+  /// after which IDs are allocated from 1 again.
+  public func serverID(of host: HostConfiguration) -> Int? {
+    host.serverID.flatMap { self[$0]?.name ?? host.name == host.name ? $0 : nil }
+  }
+
   /// Returns an ID for a new server; nil if all 255 are in use.
   ///
   /// A removed server may still run, so IDs are reused only after all have been allocated once.

@@ -9,7 +9,8 @@ extension NodeRuntime {
   /// and records of the CNI plugins.
   ///
   /// - Parameter removingState: whether the folder goes as well, with the logs of the node's pods;
-  ///   otherwise images, logs and volumes stay, and a new `prepare()` starts from them.
+  ///   otherwise images, logs and volumes stay, and a new `prepare()` starts from them. A host
+  ///   always keeps its volumes.
   public func destroy(removingState: Bool) async throws {
     try await Self.blocking { try destroyBlocking(removingState: removingState) }
   }
@@ -40,9 +41,19 @@ extension NodeRuntime {
     if removingState {
       let pods = try? FileManager.default.contentsOfDirectory(atPath: "\(kubeletDirectory)/pods")
       PodLogs().remove(pods: Set(pods ?? []))
-      try remove(directory)
+      for path in statePaths { try remove(path) }
     } else {
       try remove(ipamDirectory)
+    }
+  }
+
+  /// The node's directory or, on a host, everything in it except the volumes, which may also be a
+  /// mounted file system.
+  private var statePaths: [String] {
+    guard placement == .host else { return [directory] }
+    return [(directory, "kubelet"), (kubeletDirectory, "volumes")].flatMap { parent, kept in
+      let names = (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? []
+      return names.filter { $0 != kept }.map { "\(parent)/\($0)" }
     }
   }
 
@@ -153,7 +164,7 @@ extension NodeRuntime {
   }
 
   private func unmount() throws {
-    if MountTable.unmount(below: [directory, runDirectory]) { return }
+    if MountTable.unmount(below: statePaths + [runDirectory]) { return }
     throw CommandError(
       command: Command(["umount", directory]), status: 1,
       output: "mounts below \(directory) are still busy; stop the processes that use them and try again")

@@ -44,13 +44,14 @@ public actor KeyCoordinator {
   /// - Throws: If the key file is unreadable, or the data requires a feature this build lacks.
   public init(
     store base: any EventStore, dataDirectory: String, clusterID: UInt64, member: UInt64,
-    logger: Logger, memberView: @escaping @Sendable () async -> MemberView?
+    spareKeyFile: String? = nil, logger: Logger,
+    memberView: @escaping @Sendable () async -> MemberView?
   ) throws(EncryptionError) {
     let required = ClusterFeatures(reading: base.current(), clusterID: clusterID).required
     if let feature = required.subtracting(KeyPlanner.features).min() {
       throw EncryptionError("\(dataDirectory) requires the feature \(feature); run a newer build")
     }
-    let keys = try LocalKeys(dataDirectory: dataDirectory)
+    let keys = try LocalKeys(dataDirectory: dataDirectory, spareFile: spareKeyFile)
     self.keys = keys
     self.base = base
     self.clusterID = clusterID

@@ -5,14 +5,22 @@ import Synchronization
 /// The keys of one server. A key is usable in memory only after it is durable in the key file.
 final class LocalKeys: Sendable {
   let file: String
+  /// A second copy, which is written with the key file and makes up for its loss.
+  private let spareFile: String?
   private let memory: Mutex<Keyring>
   /// Serializes file updates without blocking readers during `fsync`.
   private let fileLock: Mutex<Void> = Mutex(())
 
   /// Loads the key file. The caller holds the data directory's lock.
-  init(dataDirectory: String) throws(EncryptionError) {
+  init(dataDirectory: String, spareFile: String? = nil) throws(EncryptionError) {
     let file = Keyring.file(in: dataDirectory)
-    let keyring = try Keyring(file: file)
+    let stored = try Keyring(file: file)
+    let spare = spareFile.flatMap { try? Keyring(file: $0) } ?? Keyring()
+    let keyring = stored.union(spare)
+    // A full disk does not keep the server from starting; the next update repeats these writes.
+    if keyring != stored { try? keyring.write(to: file) }
+    if let spareFile, keyring != spare { try? keyring.write(to: spareFile) }
+    self.spareFile = spareFile
     self.file = file
     memory = Mutex(keyring)
     chmod(file, 0o600)
@@ -35,6 +43,9 @@ final class LocalKeys: Sendable {
         let stored = try Keyring(file: file)
         let updated = stored.union(keyring).union(added).filter { !removed.contains($0) }
         if updated != stored { try updated.write(to: file) }
+        if let spareFile, (try? Keyring(file: spareFile)) != updated {
+          try updated.write(to: spareFile)
+        }
         memory.withLock { $0 = updated }
       }
     }

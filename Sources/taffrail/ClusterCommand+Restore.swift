@@ -11,8 +11,8 @@ extension ClusterCommand {
       discussion: """
         Stop the cluster first. Every server in cluster.conf gets a new data directory, and the \
         old ones are renamed. The restored cluster has a new ID, so old replicas cannot join it, \
-        and higher revisions, so clients relist. After a permanent loss of quorum, restore --from \
-        the data directory of a surviving server.
+        and higher revisions, so clients relist. After a permanent loss of quorum, `taffrail \
+        cluster recover` also keeps the history.
 
         CAs and service account keys from the backup are installed if the pki directory has none. \
         If a Secret's encryption key is missing, the command fails and changes nothing.
@@ -34,9 +34,8 @@ extension ClusterCommand {
       configuration.settings = try etcd.applied(to: configuration.settings)
       guard !FileManager.default.fileExists(atPath: home.hostFile) else {
         throw BackupError(
-          "a cluster of hosts is restored with `taffrail init --restore FILE` on a new host, or on "
-            + "this one after `taffrail reset`. To save this host's data first, stop its service "
-            + "and run `taffrail backup FILE`")
+          "a cluster of hosts is restored with `taffrail init --restore FILE`. To continue from this "
+            + "host's replica, use `taffrail cluster recover`")
       }
       let s3 = configuration.settings.backups.s3.resolved(in: home)
       let report = try await restore.withSource(from, defaults: s3) { path, moment, keys in

@@ -13,7 +13,7 @@ struct ClusterCommand: AsyncParsableCommand {
     discussion: ClusterTarget.discussion,
     subcommands: [
       Status.self, Watch.self, Add.self, Promote.self, Remove.self, Replace.self, Transfer.self,
-      Compact.self, KillLeader.self, Restore.self,
+      Compact.self, KillLeader.self, Recover.self, Restore.self,
     ])
 
   struct Status: AsyncParsableCommand {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterConfiguration
+import ClusterTools
 import Foundation
 import HostAgent
 import HostEnrollment
@@ -49,8 +50,10 @@ struct JoinCommand: AsyncParsableCommand {
     abstract: "Add this host to a cluster, as a worker or a server.",
     discussion: """
       Verifies the server's CA against the token, writes keys and configuration to TAFFRAIL_HOME \
-      (default: /var/lib/taffrail), starts taffrail.service and waits until the node is Ready. \
-      Safe to repeat.
+      (default: /var/lib/taffrail), starts taffrail.service and waits until the node is Ready.
+
+      On a host that has already joined, it keeps all data: it repairs lost files, applies a new \
+      --address, --san or port, and moves the host to a restored or recovered cluster.
       """)
 
   @Argument(help: "URL of any server: https://HOST:6443.")
@@ -99,37 +102,36 @@ struct RunCommand: AsyncParsableCommand {
       return print(unit, terminator: "")
     }
     logFormat.apply()
-    try await HostRun.run(home: .host(), log: logFormat.lines(of: "taffrail.host")) {
-      await Signals.waitForStop()
-    }
+    try await HostRun.run(
+      home: .host(), storedView: { ClusterView(replicaDirectory: $0) },
+      log: logFormat.lines(of: "taffrail.host"), waitForStop: { await Signals.waitForStop() })
   }
 }
 
 struct ResetCommand: AsyncParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "reset",
-    abstract: "Remove this host from its cluster and delete its data.",
+    abstract: "Remove this host from its cluster, keeping its volumes.",
     discussion: """
       Removes the host's server and node from the cluster, stops the service and all containers, \
-      and removes the network configuration and the files that `init` or `join` created. Backups \
-      are kept. Safe to repeat.
+      and removes the network configuration and the files that `init` or `join` created. Volumes \
+      and backups are kept. Safe to repeat.
+
+      A replica is deleted once the cluster has removed its server. For the last server, the \
+      command asks first. If the cluster cannot remove the server, it changes nothing.
       """)
 
-  @Flag(name: .shortAndLong, help: "Do not ask on a terminal before resetting the last server.")
+  @Flag(name: .shortAndLong, help: "Agree to delete a replica that is or may be the last one.")
   var yes: Bool = false
-  @Flag(help: "Reset a server even if its cluster would lose quorum.")
+  @Flag(
+    help: "Reset a server even if its cluster would lose quorum. Without --yes, keeps its replica.")
   var force: Bool = false
+  @Flag(help: "Also delete the local-path volumes on this host, with all application data in them.")
+  var deleteVolumes: Bool = false
 
   func run() async throws {
-    let reset = HostReset(home: .host())
-    if !yes, isatty(STDIN_FILENO) == 1, reset.deletesCluster {
-      let question = "This is the last server. Delete the cluster and all its data? [y/N] "
-      try FileHandle.standardError.write(contentsOf: Data(question.utf8))
-      guard ["y", "yes"].contains(readLine()?.lowercased()) else {
-        print("Nothing was changed.")
-        throw ExitCode.failure
-      }
-    }
-    try await reset.run(force: force)
+    try await HostReset(home: .host()).run(
+      ResetPolicy(yes: yes, force: force, deletesVolumes: deleteVolumes),
+      confirm: Confirmation.require)
   }
 }

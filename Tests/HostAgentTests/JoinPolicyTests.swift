@@ -86,12 +86,46 @@ struct JoinPolicyTests {
       (try outcome("new", "192.0.2.50", isServer: true, san: ["192.0.2.2"]), "duplicate address"),
       (try outcome("other", "192.0.2.9", isServer: true, owner: "joining"), #"3 ["joining"]"#),
       (try outcome("worker", "192.0.2.2", owner: "worker"), "admitted 0 []"),
-      (try outcome("worker", "192.0.2.1", owner: "worker"), "already joined as a worker"),
-      (try outcome("first", "192.0.2.2", owner: "worker"), "already joined as a worker"),
+      (try outcome("worker", "192.0.2.60", owner: "worker"), "admitted 0 []"),
+      (try outcome("worker", "192.0.2.1", owner: "worker"), "duplicate address: host first"),
+      (try outcome("first", "192.0.2.60", isServer: true, owner: "first"), "admitted 1 []"),
+      (try outcome("first", "192.0.2.2", owner: "worker"), "already joined as the worker"),
       (try outcome("worker", "192.0.2.2", isServer: true, owner: "worker"), "already joined"),
-      (try outcome("removed", "192.0.2.7", isServer: true, owner: "removed"), "was removed"),
+      (try outcome("removed", "192.0.2.7", isServer: true, owner: "removed"), "admitted 4 []"),
     ]
     for (outcome, expected) in cases { #expect(outcome.contains(expected), "\(outcome)") }
+  }
+
+  /// After a restore, `new` has ID 1 and the records of the old servers still name theirs.
+  @Test func serversOfARestoredClusterReturnUnderNewIDs() throws {
+    let directory = try TemporaryDirectory()
+    let new = Self.record("new", 9, id: 1, .started)
+    var servers = ServerDirectory(object: nil)
+    servers.insert(try #require(new.host.server))
+    var policy = JoinPolicy(
+      configuration: try ClusterConfiguration(
+        host: new.host, view: .init(settings: "", servers: []), home: directory.home),
+      records: Self.records + [new], nodes: [], members: [1], directory: servers, now: Self.now)
+    policy.cluster = ClusterIdentity(id: 2, epoch: 1)
+    let old = ClusterIdentity(id: 1)
+    for (record, expected) in [(Self.records[0], 2), (Self.records[6], 3), (Self.records[4], 4)] {
+      let admitted = try policy.rejoin(record.host, from: old, record).record
+      #expect(admitted.host.serverID == expected && admitted.phase == .configured)
+      // A host that did not store the response gets the same ID again.
+      #expect(try policy.rejoin(record.host, from: old, admitted).record == admitted)
+    }
+    var moved = Self.records[1].host
+    moved.address = "192.0.2.60"
+    #expect(throws: EnrollmentError.self) { try policy.rejoin(moved, from: old, Self.records[1]) }
+  }
+
+  @Test(
+    arguments: [
+      ([1: 0, 2: 5, 3: -5], []), ([1: 0, 2: 1, 3: 17_000_000], [3]), ([1: 0, 2: -301], [2]),
+      ([1: 0, 2: -9_000, 3: -9_001], [1]),
+    ] as [([Int: Double], Set<Int>)])
+  func theMinorityOfClocksIsSkewed(offsets: [Int: Double], expected: Set<Int>) {
+    #expect(ServerClocks.skewed(offsets: offsets) == expected)
   }
 
   @Test(

@@ -128,6 +128,33 @@ struct HealthCheckTests {
     await silent.stop()
   }
 
+  @Test func onlyInspectedMembersGetConnectionsAndSkewedOnesLast() async throws {
+    // The length of a response stands for its content.
+    let standings: [Int: ServerInspection.Standing] = [1: .member, 2: .skewed, 3: .foreign]
+    var servers: [PretendedAPIServer] = []
+    for bytes in 1...3 {
+      servers.append(try await PretendedAPIServer(.answers(200, bytes: bytes), keys: keys))
+    }
+    let proxy = EndpointProxy(
+      backends: servers.map(\.address), preferred: servers[2].address,
+      inspection: ServerInspection(path: "/identity") { standings[$1.count] ?? .foreign },
+      checkTimeoutMilliseconds: 2_000)
+    let listener = try await proxy.listen(on: HostPort(host: "127.0.0.1", port: 0))
+    let port = try #require(listener.localAddress?.port)
+    let checks = Task { try await proxy.checkServers() }
+    defer { checks.cancel() }
+    #expect(await eventually { proxy.checks == [.ready, .ready, .ready] })
+    #expect(try await distribution(proxy, port: port, clients: 4) == [4, 0, 0])
+    // A server that turns into another cluster's loses its connections.
+    let client = try await TestClient(port: port)
+    #expect(await eventually { proxy.connections == [1, 0, 0] })
+    servers[0].become(.answers(200, bytes: 3))
+    #expect(await eventually { !client.channel.isActive || proxy.connections == [0, 0, 0] })
+    #expect(try await distribution(proxy, port: port, clients: 2) == [0, 2, 0])
+    try await listener.close()
+    for server in servers { await server.stop() }
+  }
+
   @Test func aServerThatIsNotReadyIsLeftOutUntilItIs() async throws {
     let first = try await PretendedAPIServer(.answers(500), keys: keys)
     let second = try await PretendedAPIServer(.answers(200), keys: keys)

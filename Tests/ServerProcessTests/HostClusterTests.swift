@@ -3,70 +3,8 @@ import JSONDocument
 import LocalEtcd
 import Testing
 
-/// A host without a node on a loopback address of its own.
-private struct LoopbackHost {
-  let name: String
-  let address: String
-  let home: String
-  private let ports: [Int]
-
-  init(_ name: String, _ number: Int, in folder: TestFolder, directory: String? = nil) throws {
-    self.name = name
-    address = "127.0.0.\(number)"
-    home = "\(folder.path)/\(directory ?? name)"
-    ports = try FreePorts.find(3)
-  }
-
-  var url: String { "https://\(address):\(ports[0])" }
-  var isAbsent: Bool { !FileManager.default.fileExists(atPath: home) }
-
-  var options: [String] {
-    ["--no-node", "--no-start", "--name", name, "--address", address]
-      + zip(["--api-port", "--peer-port", "--proxy-port"], ports).flatMap { [$0, String($1)] }
-  }
-
-  func start(_ arguments: [String] = ["run"]) throws -> ServerProcess {
-    try ServerProcess(arguments, environment: ["TAFFRAIL_HOME": home])
-  }
-
-  func taffrail(_ arguments: [String]) async throws -> ProcessEnd {
-    try await start(arguments).ended()
-  }
-
-  func token(_ options: String...) async throws -> String {
-    let end = try await taffrail(["token", "create", "--quiet"] + options)
-    try #require(end.status == 0, "\(end)")
-    return end.output.trimmingCharacters(in: .newlines)
-  }
-
-  func join(_ url: String, _ token: String, _ flags: String...) async throws -> ProcessEnd {
-    try await taffrail(["join", url, "--token", token] + options + flags)
-  }
-
-  /// A client of the host's local proxy.
-  func client(_ credential: String = "admin") -> APIClient {
-    let path = "\(home)/pki/\(credential)"
-    return APIClient(
-      port: ports[2], credential: .init(certificate: path + ".crt", key: path + ".key"))
-  }
-}
-
 /// Forms clusters with `init`, `token`, `join`, `run` and `reset`.
 struct HostClusterTests {
-  /// Runs `body`, then stops the hosts that it started, whose servers would outlive a SIGKILL.
-  private func withHosts(_ body: (TestFolder, inout [ServerProcess]) async throws -> Void)
-    async throws
-  {
-    let folder = try TestFolder()
-    var running: [ServerProcess] = []
-    var failure: (any Error)?
-    do { try await body(folder, &running) } catch { failure = error }
-    for process in running { process.signal(SIGTERM) }
-    for process in running { _ = try await process.ended() }
-    withExtendedLifetime(folder) {}
-    if let failure { throw failure }
-  }
-
   @Test(.needsEtcd) func serversOnEtcdJoinAndNeedNoQuorum() async throws {
     try await EtcdCluster.withMember { url in
       try await withHosts { folder, running in
@@ -202,7 +140,7 @@ struct HostClusterTests {
       try await one.taffrail(create + ["--pod-range", "10.96.0.0/16"]).expect("overlaps")
       #expect(one.isAbsent)
       for _ in 0..<2 { try await one.taffrail(create).expect(status: 0) }
-      try await one.taffrail(create + ["--name", "other"]).expect("taffrail reset")
+      try await one.taffrail(create + ["--name", "other"]).expect("cannot change in place")
       running.append(try one.start())
       let (token, expiring, revoked) = try await (
         one.token(), one.token("--ttl", "1s"), one.token()
@@ -242,7 +180,7 @@ struct HostClusterTests {
       running.append(try worker.start())
       try await running[1].printed("renewed the node's certificates")
       #expect(try await worker.client("node-worker-client").get("/api").status == 200)
-      try await one.taffrail(["reset"]).expect(status: 0)
+      try await one.taffrail(["reset", "--yes"]).expect("Deleting the replica", status: 0)
       try await worker.taffrail(["reset"]).expect("still lists this host", status: 0)
       try await worker.taffrail(["reset"]).expect("nothing was changed", status: 0)
       #expect(one.isAbsent && worker.isAbsent && twin.isAbsent)

@@ -62,10 +62,14 @@ extension ClusterPKI {
       throw HomeError(path: home.path, message: "belongs to a worker; run this on a server host")
     }
     guard configuration.servers.count > 1 else { return }
+    // A CA certificate is reissued from its key.
     for name in sharedFiles
-    where !FileManager.default.fileExists(atPath: "\(home.pkiFolder)/\(name)") {
+    where name.hasSuffix(".key")
+      && !FileManager.default.fileExists(atPath: "\(home.pkiFolder)/\(name)")
+    {
       throw HomeError(
-        path: "\(home.pkiFolder)/\(name)", message: "is missing; copy it from another server host")
+        path: "\(home.pkiFolder)/\(name)",
+        message: "is missing; repeat `taffrail join --server`, which fetches it")
     }
   }
 }

@@ -25,10 +25,13 @@ public struct ClusterView: Sendable, Hashable, Codable {
   public var settings: String
   /// The voters and learners, ordered by ID.
   public var servers: [Server]
+  /// Nil in a view that an earlier build produced.
+  public var cluster: ClusterIdentity?
 
-  public init(settings: String, servers: [Server]) {
+  public init(settings: String, servers: [Server], cluster: ClusterIdentity? = nil) {
     self.settings = settings
     self.servers = servers
+    self.cluster = cluster
   }
 
   /// Returns the servers including that of `host`, which may not be a member yet.
@@ -41,11 +44,11 @@ public struct ClusterView: Sendable, Hashable, Codable {
   ///
   /// - Throws: `HomeError` if it is missing or invalid.
   public static func load(home: TaffrailHome) throws -> ClusterView {
-    guard let view = try JSONFile.read(Self.self, at: home.clusterViewFile), !view.servers.isEmpty
+    guard let view = try? JSONFile.read(Self.self, at: home.clusterViewFile), !view.servers.isEmpty
     else {
       throw HomeError(
         path: home.clusterViewFile,
-        message: "is missing or lists no server; copy it from another host, or repeat "
+        message: "is missing or corrupt; restart the service, which rebuilds it, or repeat "
           + "`taffrail join`")
     }
     return view

@@ -84,8 +84,13 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
   ///
   /// - Throws: `HomeError` if the file is unreadable or invalid.
   public static func load(home: TaffrailHome) throws -> HostConfiguration? {
-    guard let host = try JSONFile.read(Self.self, at: home.hostFile) else { return nil }
-    if let error = host.validationError { throw HomeError(path: home.hostFile, message: error) }
-    return host
+    do {
+      guard let host = try JSONFile.read(Self.self, at: home.hostFile) else { return nil }
+      if let error = host.validationError { throw HomeError(path: home.hostFile, message: error) }
+      return host
+    } catch var error as HomeError where access(home.hostFile, R_OK) == 0 {
+      error.message += ". If you delete it, `taffrail run`, `init` or `join` rebuilds it"
+      throw error
+    }
   }
 }

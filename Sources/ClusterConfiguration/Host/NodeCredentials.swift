@@ -38,6 +38,16 @@ public struct NodeCertificates: Sendable, Hashable, Codable {
     client = try sign(keys.client, .node(name: host.name))
     serving = try sign(keys.serving, .kubelet(of: host))
   }
+
+  /// Returns false if the signing server's clock or this host's is wrong.
+  public func areValid(at now: Date = Date()) -> Bool {
+    [authority, client, serving].allSatisfy { Self.isValid($0, at: now) }
+  }
+
+  fileprivate static func isValid(_ pem: String, at now: Date) -> Bool {
+    guard let certificate = try? Certificate(pemEncoded: pem) else { return false }
+    return certificate.notValidBefore <= now && now <= certificate.notValidAfter
+  }
 }
 
 /// The files with which a host's kubelet authenticates and serves.
@@ -91,6 +101,12 @@ public struct NodeCredentials: Sendable {
     try AtomicFile.write(certificates.client, to: client.certificate, mode: 0o644)
     try AtomicFile.write(certificates.serving, to: serving.certificate, mode: 0o644)
     try writeKubeconfig(cluster: cluster)
+  }
+
+  /// Returns whether the CA certificate is corrupt or outside its validity, so that no server can
+  /// be verified with it.
+  public func authorityIsInvalid(now: Date = Date()) -> Bool {
+    !NodeCertificates.isValid((try? AtomicFile.read(home.authorityFile)) ?? "", at: now)
   }
 
   /// Writes the kubeconfig from the current files and the host's proxy address.

@@ -51,7 +51,11 @@ struct HostObjects: Sendable {
 
   /// Deletes a host's record and directory entry.
   func delete(_ record: HostRecord) async throws {
-    if let id = record.host.serverID { try await modifyDirectory { $0.remove(id: id) } }
+    if record.host.serverID != nil {
+      try await modifyDirectory { directory in
+        if let id = directory.serverID(of: record.host) { directory.remove(id: id) }
+      }
+    }
     try await delete(.secrets, HostRecord.objectName(host: record.host.name), in: Self.namespace)
   }
 

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import EtcdStore
 import EventStore
 import HostEnrollment
@@ -42,6 +43,16 @@ extension HostService {
         staying: Set(directory.servers.map(\.id)), leader: running.first ?? 0,
         isLeader: etcd.isCoordinator, responsive: Set(running), membership: nil)
     }
+  }
+
+  /// Makes the membership follow a server whose address changed. Only the leader can.
+  func updatePeerAddress(of server: ClusterView.Server, _ members: HostMembers) async throws {
+    guard case .builtIn(let replica) = store, members.isLeader,
+      let member = members.membership?.server(ReplicaID(server.id)),
+      (member.host, member.port) != (server.address, server.peerPort)
+    else { return }
+    _ = try await replica.changeMembership(
+      .move(server: member.id, host: server.address, port: server.peerPort))
   }
 
   /// Handles `taffrail cluster remove` on etcd, which deletes a stopped server from the directory.

@@ -13,28 +13,16 @@ extension HostService {
     try requireLeader(try await self.members())
     try JoinPolicy.authenticate(
       request, token: try await objects.token(id: request.tokenID), now: Date())
-    guard !isAdmitting.exchange(true, ordering: .acquiring) else {
-      throw EnrollmentError(503, "another host is joining")
-    }
-    defer { isAdmitting.store(false, ordering: .releasing) }
-    let (records, nodes) = (try await objects.records(), try await objects.nodeNames())
-    let members = try await members()
-    let admission = try JoinPolicy(
-      configuration: configuration, records: records, nodes: nodes, members: members.staying,
-      directory: directory, now: Date()
-    ).admit(request)
+    let admission = try await admit(objects) { try $0.admit(request) }
     let joining = admission.record.host
     var response = JoinResponse(
-      clusterID: String(store.clusterID, radix: 16), view: view(members))
+      clusterID: String(store.clusterID, radix: 16), view: view(try await members()))
     if joining.serverID != nil {
       response.serverID = joining.serverID
       response.sharedFiles = try sharedFiles()
     } else {
       response.certificates = try request.keys.map { try sign($0, for: joining) }
     }
-    for record in admission.released { try await objects.delete(record) }
-    if let server = joining.server { try await objects.modifyDirectory { $0.insert(server) } }
-    try await objects.save(admission.record)
     logger.notice(
       "admitted a host",
       metadata: [
@@ -44,16 +32,66 @@ extension HostService {
     return response
   }
 
+  /// Decides on a host with the current state, and stores the result.
+  private func admit(_ objects: HostObjects, _ decide: (JoinPolicy) throws -> JoinPolicy.Admission)
+    async throws -> JoinPolicy.Admission
+  {
+    guard !isAdmitting.exchange(true, ordering: .acquiring) else {
+      throw EnrollmentError(503, "another host is joining")
+    }
+    defer { isAdmitting.store(false, ordering: .releasing) }
+    let (records, nodes) = (try await objects.records(), try await objects.nodeNames())
+    let members = try await members()
+    var policy = JoinPolicy(
+      configuration: configuration, records: records, nodes: nodes, members: members.staying,
+      directory: directory, now: Date())
+    policy.cluster = identity
+    let admission = try decide(policy)
+    for record in admission.released { try await objects.delete(record) }
+    if let server = admission.record.host.server {
+      try await updatePeerAddress(of: server, members)
+      try await objects.modifyDirectory { $0.insert(server) }
+    }
+    try await objects.save(admission.record)
+    return admission
+  }
+
+  /// Moves a host of a preceding cluster to this one.
+  private func rejoin(_ request: HostRequest, _ record: HostRecord, _ objects: HostObjects)
+    async throws -> HostResponse
+  {
+    guard let joining = request.host, let former = request.cluster, identity.succeeds(former) else {
+      throw EnrollmentError(
+        409, "this cluster was not restored or recovered after the host's; repeat `taffrail join`")
+    }
+    var serverID: Int?
+    // A worker's record stays as it is, so any number of them can return at once.
+    if joining.serverID != nil || joining.address != record.host.address {
+      try requireLeader(try await members())
+      serverID = try await admit(objects) { try $0.rejoin(joining, from: former, record) }
+        .record.host.serverID
+    }
+    logger.notice("a host rejoined", metadata: ["name": "\(request.name)"])
+    var response = HostResponse(view: view(try await members()), member: nil)
+    response.serverID = serverID
+    return response
+  }
+
   /// Serves a request of a host that has joined.
   func respond(to request: HostRequest) async throws -> HostResponse {
+    guard request.action == .rejoin || request.cluster?.includes(identity) != false else {
+      throw EnrollmentError(
+        EnrollmentError.misdirected, "server \(host.name) belongs to another cluster")
+    }
     let objects = try objects()
     guard let record = try await objects.record(name: request.name),
       record.isOwned(bySecret: request.secret)
     else {
       throw EnrollmentError(
-        403, "this host is not registered in the cluster; run `taffrail reset`, then join again")
+        403, "this host is not registered in the cluster; repeat `taffrail join` with a new token")
     }
     switch request.action {
+    case .rejoin: return try await rejoin(request, record, objects)
     case .status:
       if record.phase == .reserved { try await objects.advance(record, to: .configured) }
     case .sync: try await noteStart(of: record, objects)
@@ -67,7 +105,9 @@ extension HostService {
     let members = try await members()
     var response = HostResponse(
       view: view(members),
-      member: record.host.serverID.map(members.state))
+      member: record.host.serverID.map { _ in
+        directory.serverID(of: record.host).map(members.state) ?? "none"
+      })
     if request.action == .status, record.host.runsNode {
       response.nodeNotReady = Self.notReadyReason(try await objects.node(name: request.name))
     }
@@ -83,6 +123,7 @@ extension HostService {
   private func noteStart(of record: HostRecord, _ objects: HostObjects) async throws {
     guard record.phase != .started else { return }
     if let server = record.host.server {
+      guard directory.serverID(of: record.host) != nil else { return }
       let members = try await members()
       if case .builtIn(let replica) = store, !members.staying.contains(server.id) {
         try requireLeader(members)
@@ -99,7 +140,9 @@ extension HostService {
 
   /// Returns only when another server leads and no quorum depends on the host's server any more.
   private func removeServer(of record: HostRecord) async throws {
-    guard let id = record.host.serverID, case .builtIn(let replica) = store else { return }
+    guard let id = directory.serverID(of: record.host), case .builtIn(let replica) = store else {
+      return
+    }
     let members = try await members()
     try requireLeader(members)
     if members.staying.contains(id) {
@@ -120,7 +163,7 @@ extension HostService {
     var files: [String: String] = [:]
     for name in ClusterPKI.sharedFiles {
       guard let text = try AtomicFile.read("\(home.pkiFolder)/\(name)") else {
-        throw EnrollmentError(500, "server \(host.name) lacks pki/\(name); restore that file")
+        throw EnrollmentError(500, "server \(host.name) lacks pki/\(name); restart its service")
       }
       files[name] = text
     }

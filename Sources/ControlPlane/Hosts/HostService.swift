@@ -26,6 +26,8 @@ final class HostService: Sendable {
   let logger: Logger
   /// Set while a join is in flight, because its checks and writes are not one transaction.
   let isAdmitting: Atomic<Bool> = Atomic(false)
+  /// The servers whose clocks differ from the majority's. Maintained on the leader.
+  let skewed: Mutex<Set<Int>> = Mutex([])
   /// Nil until this server has registered itself.
   private let registered: Mutex<HostObjects?> = Mutex(nil)
   private let settings: Mutex<Settings>
@@ -35,6 +37,10 @@ final class HostService: Sendable {
     throws
   {
     guard let host = configuration.host else { return nil }
+    // On etcd, the first server learns the cluster ID when it creates the prefix.
+    if (try? home.clusterIdentifier()) != store.clusterID {
+      try home.replaceClusterIdentifier(by: store.clusterID)
+    }
     let text = try ClusterView.load(home: home).settings
     settings = Mutex(Settings(text: text, checked: text))
     self.configuration = configuration
@@ -46,8 +52,10 @@ final class HostService: Sendable {
 
   var routes: [NonResourceRoute] {
     [
-      route(.get, Wire.authorityPath) { [home] _ in
-        AuthorityResponse(certificate: try AtomicFile.read(home.authorityFile) ?? "", time: Date())
+      route(.get, Wire.authorityPath) { [self] _ in
+        AuthorityResponse(
+          certificate: try AtomicFile.read(home.authorityFile) ?? "", time: Date(),
+          cluster: identity)
       },
       route(.post, Wire.joinPath) { try await self.join(Self.decode($0)) },
       route(.post, Wire.hostPath) { try await self.respond(to: Self.decode($0)) },
@@ -60,6 +68,8 @@ final class HostService: Sendable {
     let user = UserInfo(name: "system:taffrail:hosts", groups: ["system:masters"])
     let objects = HostObjects(
       client: InProcessClient(api: api, user: user, agent: "taffrail-hosts", logger: logger))
+    let clockChecks = Task { await checkClocks() }
+    defer { clockChecks.cancel() }
     var live = LiveServers()
     var lastError = ""
     repeat {
@@ -117,10 +127,15 @@ final class HostService: Sendable {
   /// The directory as this replica has applied it, which needs no quorum to read.
   var directory: ServerDirectory { ServerDirectory(object: configMap(ServerDirectory.objectName)) }
 
+  var identity: ClusterIdentity {
+    let recovery = RecoveryRecord(reading: store.base.current(), clusterID: store.clusterID)
+    return ClusterIdentity(id: store.clusterID, epoch: recovery?.epoch ?? 0)
+  }
+
   func view(_ members: HostMembers) -> ClusterView {
     ClusterView(
       settings: validSettings(),
-      servers: directory.servers.filter { members.staying.contains($0.id) })
+      servers: directory.servers.filter { members.staying.contains($0.id) }, cluster: identity)
   }
 
   private func configMap(_ name: String) -> JSONValue? {
@@ -166,6 +181,7 @@ final class HostService: Sendable {
     let members = try await members()
     if members.membership == nil || members.staying.contains(server.id) {
       try await objects.seedSettings(validSettings())
+      if members.staying == [server.id] { try await updatePeerAddress(of: server, members) }
       try await objects.modifyDirectory { $0.insert(server) }
       if let secret = try AtomicFile.read(home.hostSecretFile) {
         let joined = try await objects.record(name: host.name)?.joined ?? Date()
@@ -181,9 +197,10 @@ final class HostService: Sendable {
       live = LiveServers()
       return
     }
-    guard
-      let endpoints = live.observe(responsive: members.responsive, servers: view(members).servers)
-    else { return }
+    let usable = members.responsive.subtracting(skewed.withLock { $0 })
+    guard let endpoints = live.observe(responsive: usable, servers: view(members).servers) else {
+      return
+    }
     try await objects.publishEndpoints(addresses: endpoints.addresses, port: endpoints.port)
   }
 

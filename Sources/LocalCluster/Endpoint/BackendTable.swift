@@ -42,6 +42,8 @@ public struct BackendTable: Sendable {
     var reads = 0
     /// No longer a member. It keeps its index, which open connections refer to.
     var isRetired: Bool = false
+    /// Nil until inspected, and after a refused connection: another server may take the address.
+    var standing: ServerInspection.Standing?
   }
 
   private var backends: [Backend]
@@ -49,10 +51,15 @@ public struct BackendTable: Sendable {
   private var turn = 0
 
   private let preferred: HostPort?
+  private let requiresInspection: Bool
 
   /// - Parameter preferred: The server on this host. It comes first while it is ready, so that the
   ///   loss of another host interrupts no connection.
-  public init(_ addresses: [HostPort], preferred: HostPort? = nil) {
+  /// - Parameter requiresInspection: Leaves a server out of the order until it is known to be a
+  ///   member of the cluster.
+  public init(_ addresses: [HostPort], preferred: HostPort? = nil, requiresInspection: Bool = false)
+  {
+    self.requiresInspection = requiresInspection
     backends = addresses.map { Backend(address: $0) }
     self.preferred = preferred
   }
@@ -96,11 +103,23 @@ public struct BackendTable: Sendable {
     }
     func rank(_ index: Int) -> (Int, Int, Int, Int) {
       (
-        group(index), isPenalized(index) ? 1 : 0, backends[index].connections,
+        group(index) + (backends[index].standing == .skewed ? 10 : 0), isPenalized(index) ? 1 : 0, backends[index].connections,
         (index + backends.count - turn) % backends.count
       )
     }
-    return members.sorted { rank($0) < rank($1) }
+    return members.filter {
+      !requiresInspection || backends[$0].standing == .member || backends[$0].standing == .skewed
+    }.sorted { rank($0) < rank($1) }
+  }
+
+  public func standing(_ index: Int) -> ServerInspection.Standing? { backends[index].standing }
+
+  /// Records an inspection, and returns whether the server's connections must be closed.
+  public mutating func inspected(_ index: Int, _ standing: ServerInspection.Standing) -> Bool {
+    backends[index].standing = standing
+    return standing == .foreign
+      || standing == .skewed
+        && backends.contains { $0.standing == .member && $0.lastCheck == .ready && !$0.isRetired }
   }
 
   public mutating func connected(_ index: Int) {
@@ -133,7 +152,10 @@ public struct BackendTable: Sendable {
     backends[index].silentChecks = result == .silent ? backends[index].silentChecks + 1 : 0
     backends[index].muteChecks = isMute ? backends[index].muteChecks + 1 : 0
     if result == .ready { backends[index].failedAtMilliseconds = nil }
-    let ready = backends.filter { $0.lastCheck == .ready && !$0.isRetired }
+    if result == .refused { backends[index].standing = nil }
+    let ready = backends.filter {
+      $0.lastCheck == .ready && !$0.isRetired && $0.standing != .foreign && $0.standing != .skewed
+    }
     guard !ready.isEmpty else { return [] }
     let isPrompt = ready.contains { $0.checkMilliseconds <= Self.promptMilliseconds }
     return backends.indices.filter {

@@ -40,20 +40,22 @@ public final class EndpointProxy: Sendable {
   private let saturation: SaturationLog
   private let start = NIODeadline.now()
   private let checkTimeoutMilliseconds: Int64
+  private let inspection: ServerInspection?
 
   /// - Parameter preferred: The server on this host; see `BackendTable`.
+  /// - Parameter inspection: If given, only servers that pass it get connections.
   public convenience init(
-    backends: [HostPort], preferred: HostPort? = nil,
+    backends: [HostPort], preferred: HostPort? = nil, inspection: ServerInspection? = nil,
     group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
     log: (@Sendable (String) -> Void)? = nil
   ) {
     self.init(
-      backends: backends, preferred: preferred, group: group,
+      backends: backends, preferred: preferred, inspection: inspection, group: group,
       checkTimeoutMilliseconds: HealthCheck.timeoutMilliseconds, log: log)
   }
 
   init(
-    backends: [HostPort], preferred: HostPort? = nil,
+    backends: [HostPort], preferred: HostPort? = nil, inspection: ServerInspection? = nil,
     group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
     checkTimeoutMilliseconds: Int64, log: (@Sendable (String) -> Void)? = nil
   ) {
@@ -61,7 +63,9 @@ public final class EndpointProxy: Sendable {
     self.checkTimeoutMilliseconds = checkTimeoutMilliseconds
     precondition(!backends.isEmpty)
     self.group = group
-    table = NIOLockedValueBox(BackendTable(backends, preferred: preferred))
+    self.inspection = inspection
+    table = NIOLockedValueBox(
+      BackendTable(backends, preferred: preferred, requiresInspection: inspection != nil))
   }
 
   /// Replaces the servers for new connections. Restart `checkServers` afterwards.
@@ -125,7 +129,10 @@ public final class EndpointProxy: Sendable {
           address: address, eventLoop: group.next(), tls: tls,
           timeoutMilliseconds: checkTimeoutMilliseconds)
         tasks.addTask {
-          await check.run { self.note(index, address, $0, milliseconds: $1, changed: changed) }
+          await check.run(
+            inspection: self.inspection,
+            inspected: { self.note(index, address, $0, changed: changed) },
+            report: { self.note(index, address, $0, milliseconds: $1, changed: changed) })
         }
       }
     }
@@ -150,10 +157,31 @@ public final class EndpointProxy: Sendable {
       case .silent: changed("\(address) is not responding; preferring other servers")
       }
     }
-    for index in hung {
-      for server in relayed.withLockedValue({ Array($0[index, default: [:]].values) }) {
-        server.close(promise: nil)
-      }
+    for index in hung { closeConnections(to: index) }
+  }
+
+  private func note(
+    _ index: Int, _ address: HostPort, _ standing: ServerInspection.Standing,
+    changed: (String) -> Void
+  ) {
+    let (last, closes) = table.withLockedValue { ($0.standing(index), $0.inspected(index, standing)) }
+    if closes { closeConnections(to: index) }
+    guard standing != last ?? .member else { return }
+    switch standing {
+    case .member: changed("\(address) is in the rotation again")
+    case .skewed: changed("\(address) and this host have different clocks; preferring other servers")
+    case .foreign: changed("\(address) belongs to another cluster; not using it")
+    }
+  }
+
+  /// Closes all relayed connections.
+  public func closeConnections() {
+    for index in relayed.withLockedValue({ Array($0.keys) }) { closeConnections(to: index) }
+  }
+
+  private func closeConnections(to index: Int) {
+    for server in relayed.withLockedValue({ Array($0[index, default: [:]].values) }) {
+      server.close(promise: nil)
     }
   }
 

@@ -43,21 +43,54 @@ final class HealthCheck: Sendable {
   }
 
   /// Checks until the task is cancelled, and reports what it found and how many milliseconds that took.
-  func run(report: @Sendable (BackendTable.CheckResult, Int64) -> Void) async {
+  ///
+  /// - Parameter inspected: Receives each result of `inspection`, which precedes the checks on
+  ///   every connection.
+  func run(
+    inspection: ServerInspection? = nil,
+    inspected: @Sendable (ServerInspection.Standing) -> Void = { _ in },
+    report: @Sendable (BackendTable.CheckResult, Int64) -> Void
+  ) async {
+    var lastInspection: NIODeadline?
     while !Task.isCancelled {
-      let begin = NIODeadline.now()
-      let result = await check()
+      var begin = NIODeadline.now()
+      var failure: BackendTable.CheckResult?
+      if let inspection, await needsInspection(after: lastInspection) {
+        let first = max(timeoutMilliseconds, ServerInspection.firstTimeoutMilliseconds)
+        let response = await get(
+          inspection.path, timeoutMilliseconds: lastInspection == nil ? first : timeoutMilliseconds)
+        switch response.result {
+        case .ready:
+          inspected(inspection.evaluate(address, response.body))
+          begin = .now()
+          lastInspection = begin
+        case .notReady: break
+        case .refused, .silent: failure = response.result
+        }
+      }
+      let result = if let failure { failure } else { await check() }
+      if result == .refused { lastInspection = nil }
       report(result, (NIODeadline.now() - begin).nanoseconds / 1_000_000)
       try? await Task.sleep(for: .milliseconds(Int.random(in: Self.pauseMilliseconds)))
     }
     eventLoop.execute { self.drop() }
   }
 
+  private func needsInspection(after last: NIODeadline?) async -> Bool {
+    guard let last, NIODeadline.now() < last + .milliseconds(ServerInspection.intervalMilliseconds)
+    else { return true }
+    return (try? await eventLoop.submit { self.channel.value?.isActive }.get()) != true
+  }
+
   /// One question; always answered within the timeout.
   func check() async -> BackendTable.CheckResult {
-    let promise = eventLoop.makePromise(of: BackendTable.CheckResult.self)
-    eventLoop.execute { self.begin(ProbeAnswer(promise)) }
-    return (try? await promise.futureResult.get()) ?? .silent
+    await get("/readyz", timeoutMilliseconds: timeoutMilliseconds).result
+  }
+
+  private func get(_ path: String, timeoutMilliseconds: Int64) async -> ProbeResponse {
+    let promise = eventLoop.makePromise(of: ProbeResponse.self)
+    eventLoop.execute { self.begin(ProbeAnswer(path: path, promise), within: timeoutMilliseconds) }
+    return (try? await promise.futureResult.get()) ?? ProbeResponse(result: .silent, body: [])
   }
 
   private func drop() {
@@ -65,9 +98,9 @@ final class HealthCheck: Sendable {
     channel.value = nil
   }
 
-  private func begin(_ answer: ProbeAnswer) {
+  private func begin(_ answer: ProbeAnswer, within milliseconds: Int64) {
     let bound = NIOLoopBound(answer, eventLoop: eventLoop)
-    let deadline = eventLoop.scheduleTask(in: .milliseconds(timeoutMilliseconds)) {
+    let deadline = eventLoop.scheduleTask(in: .milliseconds(milliseconds)) {
       if bound.value.give(.silent) { self.drop() }
     }
     answer.whenGiven { deadline.cancel() }
@@ -111,13 +144,24 @@ final class HealthCheck: Sendable {
   }
 }
 
+/// The outcome of one request; `ready` stands for status 200.
+private struct ProbeResponse: Sendable {
+  var result: BackendTable.CheckResult
+  var body: [UInt8]
+}
+
 /// What becomes of one question: given once, whoever comes first. Used on one event loop.
 private final class ProbeAnswer {
-  private let promise: EventLoopPromise<BackendTable.CheckResult>
+  let path: String
+  var body: [UInt8] = []
+  private let promise: EventLoopPromise<ProbeResponse>
   private(set) var isGiven = false
   private var action: (() -> Void)?
 
-  init(_ promise: EventLoopPromise<BackendTable.CheckResult>) { self.promise = promise }
+  init(path: String, _ promise: EventLoopPromise<ProbeResponse>) {
+    self.path = path
+    self.promise = promise
+  }
 
   func whenGiven(_ action: @escaping () -> Void) { self.action = action }
 
@@ -128,7 +172,7 @@ private final class ProbeAnswer {
     isGiven = true
     action?()
     action = nil
-    promise.succeed(result)
+    promise.succeed(ProbeResponse(result: result, body: body))
     return true
   }
 }
@@ -155,7 +199,7 @@ private final class ProbeHandler: ChannelInboundHandler {
     status = nil
     receivedBytes = 0
     let headers: HTTPHeaders = ["Host": host, "User-Agent": "taffrail-endpoint"]
-    let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/readyz", headers: headers)
+    let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: answer.path, headers: headers)
     context.write(wrapOutboundOut(.head(head)), promise: nil)
     context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
   }
@@ -166,6 +210,7 @@ private final class ProbeHandler: ChannelInboundHandler {
     case .body(let part):
       receivedBytes += part.readableBytes
       if receivedBytes > HealthCheck.maximumAnswerBytes { end(context, .notReady) }
+      answer?.body += part.readableBytesView
     case .end:
       answer?.give(status == .ok ? .ready : .notReady)
       answer = nil

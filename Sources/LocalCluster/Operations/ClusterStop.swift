@@ -31,6 +31,7 @@ public struct ClusterStop: Sendable {
       progress.note("There is no cluster in \(home.path).")
       return
     }
+    if wipe { progress.note("Deleting \(dataSummary).") }
     try await stopProcesses()
     if !configuration.nodes.isEmpty, NodeRequirements.missing().isEmpty {
       let failures = await NodeSetup.tearDown(
@@ -50,6 +51,17 @@ public struct ClusterStop: Sendable {
         try home.wipe()
       }
     }
+  }
+
+  /// Names the data that a wipe deletes.
+  private var dataSummary: String {
+    let volumes = configuration.nodes.flatMap { node in
+      let directory = "\(home.nodeFolder(node.name))/kubelet/volumes"
+      return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
+        .filter { !$0.hasPrefix(".") }
+    }
+    return "all replicas, keys and backups in \(home.path)"
+      + (volumes.isEmpty ? "" : ", and the volumes \(volumes.sorted().joined(separator: ", "))")
   }
 
   /// Stops the supervisor, and then any process that it left running.

@@ -1,0 +1,50 @@
+import ClusterConfiguration
+import Foundation
+
+/// The parts of a host's data directory that cannot be recreated: replicas and volumes.
+struct HostData: Sendable {
+  let home: TaffrailHome
+
+  /// The IDs of the `server-N` directories, ascending.
+  var replicaIDs: [Int] {
+    Self.entries(home.path).compactMap { $0.wholeMatch(of: /server-(\d+)/).flatMap { Int($0.1) } }
+      .sorted()
+  }
+
+  /// The paths of the volume directories.
+  var volumes: [String] {
+    Self.entries(home.volumesFolder).filter { !$0.hasPrefix(".") && $0 != "lost+found" }.sorted()
+      .map { "\(home.volumesFolder)/\($0)" }
+  }
+
+  /// Returns whether the directory of server `id` has a projection or a log.
+  func hasReplica(_ id: Int) -> Bool {
+    let directory = home.serverFolder(id)
+    return Self.entries(directory).contains("projection.sqlite")
+      || Self.entries("\(directory)/log").contains { $0 != "lock" }
+  }
+
+  /// Renames a replica's directory to `server-N.before-EVENT-K`, which no command deletes.
+  ///
+  /// - Returns: The new path.
+  func retire(replica id: Int, before event: String) throws -> String {
+    let prefix = "\(home.serverFolder(id)).before-\(event)-"
+    var number = 1
+    while FileManager.default.fileExists(atPath: prefix + String(number)) { number += 1 }
+    guard rename(home.serverFolder(id), prefix + String(number)) == 0 else {
+      throw HomeError(
+        path: home.serverFolder(id),
+        message: "cannot be renamed: \(String(cString: strerror(errno)))")
+    }
+    return prefix + String(number)
+  }
+
+  static func retiredNote(_ path: String) -> String {
+    "The previous replica is kept in \(path); read it with `taffrail log list --data`, and delete "
+      + "it when you no longer need it."
+  }
+
+  private static func entries(_ directory: String) -> [String] {
+    (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+  }
+}

@@ -1,0 +1,60 @@
+import ClusterConfiguration
+import Foundation
+import LocalCluster
+
+/// The host's part of `taffrail cluster recover`: makes its server the only one of a new cluster.
+public struct HostRecovery: Sendable {
+  /// Creates a replica in the directory `target` from the one in `source`.
+  public typealias Rebuild =
+    @Sendable (_ source: String, _ target: String) throws -> ClusterIdentity
+
+  public let serverID: Int
+  private let configured: ConfiguredHost
+  private let progress: ProgressReport
+
+  public var configuration: ClusterConfiguration { configured.configuration }
+
+  /// Loads the host, repairing its files.
+  public init(
+    home: TaffrailHome, storedView: @escaping StoredViewReader,
+    progress: ProgressReport = ProgressReport()
+  ) throws {
+    configured = try HostRepair(home: home, storedView: storedView, log: progress.note).load()
+    guard let id = configured.host.serverID else {
+      throw OperationError("this host is a worker and has no replica; run this on a server host")
+    }
+    serverID = id
+    self.progress = progress
+  }
+
+  /// Replaces the replica and keeps the old one. An interrupted run can be repeated.
+  public func run(rebuild: Rebuild) async throws {
+    let (home, host) = (configured.home, configured.host)
+    let directory = try HostDirectory(locking: home)
+    let replica = home.serverFolder(serverID)
+    let staged = replica + ".restoring"
+    let retired = try await progress.step("Making \(host.name) the only voter") {
+      try await HostPause.perform(home: home) {
+        try? FileManager.default.removeItem(atPath: staged)
+        let cluster = try rebuild(replica, staged)
+        let view = ClusterView(
+          settings: configured.view.settings, servers: [host.server].compactMap { $0 },
+          cluster: cluster)
+        // From here on, the old replica does not start, because it has another cluster ID.
+        try directory.commit(host, view: view, clusterID: UInt64(cluster.id, radix: 16))
+        let retired = try HostData(home: home).retire(replica: serverID, before: "recovery")
+        try FileManager.default.moveItem(atPath: staged, toPath: replica)
+        SpareFiles(home: home).save()
+        sync()
+        return retired
+      }
+    }
+    progress.note(HostData.retiredNote(retired))
+    guard Machine.current.hasAddress(host.address) else {
+      return progress.note(
+        "This machine no longer has the address \(host.address); run `taffrail init --address IP`.")
+    }
+    let starts = home.supervisor != nil || SystemService(home: home).unavailability == nil
+    try await HostStart(host: ConfiguredHost(home: home), progress: progress).run(starts: starts)
+  }
+}

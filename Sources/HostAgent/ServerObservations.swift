@@ -1,0 +1,42 @@
+import ClusterConfiguration
+import Foundation
+import HostEnrollment
+import LocalCluster
+import Synchronization
+
+/// The latest response of each server to the proxy's inspection. None is authenticated.
+final class ServerObservations: Sendable {
+  /// Bounds the responses of servers that have left.
+  private static let capacity: Int = 256
+
+  private let responses: Mutex<[HostPort: AuthorityResponse]> = Mutex([:])
+
+  /// Returns an inspection that admits only the servers of `host`'s cluster.
+  func inspection(for host: ConfiguredHost) -> ServerInspection {
+    ServerInspection(path: Wire.authorityPath) { [self] server, body in
+      guard let response = try? Wire.decode(AuthorityResponse.self, from: body) else {
+        return .foreign
+      }
+      responses.withLock { responses in
+        if responses.count >= Self.capacity { responses.removeAll() }
+        responses[server] = response
+      }
+      guard host.cluster.includes(response.cluster) else { return .foreign }
+      return ServerClocks.isSkewed(offsetSeconds: response.time.timeIntervalSinceNow)
+        ? .skewed : .member
+    }
+  }
+
+  /// Returns a server of the newest cluster that succeeds `cluster`.
+  func successor(of cluster: ClusterIdentity) -> HostPort? {
+    responses.withLock { $0 }.shuffled().filter { $0.value.cluster?.succeeds(cluster) == true }
+      .max { $0.value.cluster?.epoch ?? 0 < $1.value.cluster?.epoch ?? 0 }?.key
+  }
+
+  /// Returns the CA certificate of any server whose CA has the same key as `authority`.
+  func authority(withKeyOf authority: String) -> String? {
+    guard let pin = JoinToken.pin(ofAuthority: authority) else { return nil }
+    return responses.withLock { $0 }.values.map(\.certificate).shuffled()
+      .first { JoinToken.pin(ofAuthority: $0) == pin }
+  }
+}

@@ -1,0 +1,26 @@
+import ClusterConfiguration
+
+/// A request beside `/readyz` that determines whether the proxy may relay to a server at all.
+public struct ServerInspection: Sendable {
+  public enum Standing: Sendable, Hashable {
+    case member
+    /// A member whose clock is so far off that its certificate cannot be trusted to be valid.
+    case skewed
+    /// A server of another cluster.
+    case foreign
+  }
+
+  /// The interval on an open connection. A new connection is inspected first.
+  static let intervalMilliseconds: Int64 = 2_000
+  /// The timeout while a server's standing is unknown, so that a busy server is still admitted.
+  static let firstTimeoutMilliseconds: Int64 = 5_000
+
+  let path: String
+  let evaluate: @Sendable (HostPort, _ body: [UInt8]) -> Standing
+
+  /// - Parameter evaluate: Classifies the body of a successful response to `GET path`.
+  public init(path: String, evaluate: @escaping @Sendable (HostPort, _ body: [UInt8]) -> Standing) {
+    self.path = path
+    self.evaluate = evaluate
+  }
+}

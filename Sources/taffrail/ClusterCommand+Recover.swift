@@ -1,0 +1,84 @@
+import ArgumentParser
+import ClusterConfiguration
+import ClusterTools
+import Foundation
+import HostAgent
+
+extension ClusterCommand {
+  struct Recover: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+      abstract: "Continue the cluster from this server after a permanent loss of quorum.",
+      discussion: """
+        Run it on the surviving server host with the newest revision. The server becomes the only \
+        voter and keeps its objects, history, host records and volumes. The command first shows \
+        what may be lost and asks, and it changes nothing while a quorum responds.
+
+        The cluster gets a new ID and higher revisions, so clients relist. Workers and returning \
+        servers rejoin by themselves. The previous replica is renamed, not deleted.
+
+        With a cluster.conf, stop the cluster first; every server then gets a copy of the replica \
+        with the newest revision.
+        """)
+
+    @OptionGroup var options: ConfigurationOptions
+    @Flag(name: .shortAndLong, help: "Accept the possible loss of writes without asking.")
+    var yes: Bool = false
+
+    func run() async throws {
+      let hostHome = TaffrailHome.host()
+      let isHost =
+        options.existingPath == nil
+        || options.config == nil && FileManager.default.fileExists(atPath: hostHome.hostFile)
+          && (try? options.loadLocal().home) == hostHome
+      if isHost { return try await recoverHost(hostHome) }
+      let (configuration, home) = try options.loadLocal()
+      if configuration.host != nil { return try await recoverHost(home) }
+      let restore = ClusterRestore(configuration: configuration, home: home)
+      let survivor = try restore.survivor(status: try await status(configuration, home))
+      print("Every server gets a copy of \(survivor.directory), with its objects and history.")
+      print("Later writes that only lost replicas had will be lost.")
+      if !yes { try Confirmation.require("Recover the cluster?") }
+      let report = try restore.recover(from: survivor.directory)
+      for note in report.notes { print("note: \(note)") }
+      for directory in report.kept { print("kept: \(directory)") }
+      print("recovered revision \(report.restore.restored); start the cluster with `taffrail up`")
+    }
+
+    private func recoverHost(_ home: TaffrailHome) async throws {
+      let host = try HostRecovery(home: home) { ClusterView(replicaDirectory: $0) }
+      let id = host.serverID
+      func plan() async throws -> [String] {
+        try QuorumRecovery.plan(
+          survivor: id, directory: home.serverFolder(id),
+          status: try await status(host.configuration, home))
+      }
+      for line in try await plan() { print(line) }
+      fflush(nil)
+      if !yes {
+        try Confirmation.require("Recover the cluster?")
+        // The other servers may have come back while the question was open.
+        _ = try await plan()
+      }
+      try await host.run { source, target in
+        try QuorumRecovery.rebuild(source, into: target, serverID: id) { print("note: \($0)") }
+      }
+      print(
+        "Hosts that know this server's address rejoin by themselves; on any other, repeat `taffrail "
+          + "join`. For a host that is gone for good, run `kubectl delete node NAME`.")
+    }
+
+    private func status(_ configuration: ClusterConfiguration, _ home: TaffrailHome) async throws
+      -> ClusterStatus
+    {
+      guard !configuration.settings.etcd.isEnabled else {
+        throw ClusterAccessError(
+          "this cluster runs on etcd, whose quorum Taffrail does not manage; recover the etcd cluster"
+        )
+      }
+      let clients = try ClusterClients(
+        configuration: configuration, home: home, userAgent: "taffrail-cluster")
+      defer { clients.shutDown() }
+      return await clients.status()
+    }
+  }
+}

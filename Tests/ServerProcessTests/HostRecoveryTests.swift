@@ -1,0 +1,180 @@
+import Foundation
+import JSONDocument
+import Testing
+
+/// Recovers, restores, readdresses and resets hosts, and checks that their data survives.
+struct HostRecoveryTests {
+  private static let configMaps: String = "/api/v1/namespaces/default/configmaps"
+
+  /// Starts three servers and a worker at consecutive addresses; `running` gets them in order.
+  private func form(from number: Int, _ folder: TestFolder, _ running: inout [ServerProcess])
+    async throws -> [LoopbackHost]
+  {
+    let hosts = try ["one", "two", "three", "worker"].enumerated().map {
+      try LoopbackHost($1, number + $0, in: folder)
+    }
+    try await hosts[0].initialize()
+    running.append(try hosts[0].start())
+    for host in hosts.dropFirst() {
+      running.append(try await host.start(joining: hosts[0], asServer: host.name != "worker"))
+    }
+    return hosts
+  }
+
+  @Test func aSurvivorRecoversAndTheOtherHostsFollow() async throws {
+    try await withHosts { folder, running in
+      let hosts = try await form(from: 51, folder, &running)
+      let (one, two, three, worker) = (hosts[0], hosts[1], hosts[2], hosts[3])
+      var written = Acknowledged()
+      try await written.write(3, to: two.client())
+      let secret = RandomSecret("kept")
+      try await secret.write(to: two.client())
+      let list = try await two.client().get(Self.configMaps).json
+      let revision = try #require(
+        list.at("metadata", "resourceVersion")?.stringValue.flatMap { Int($0) })
+      try await two.taffrail(["cluster", "recover", "--yes"]).expect("a quorum responds")
+      try await worker.taffrail(["cluster", "recover", "--yes"]).expect("is a worker")
+
+      for index in [0, 2] { try await running[index].stop() }
+      try await two.taffrail(["cluster", "status"]).expect("taffrail cluster recover")
+      try await two.taffrail(["cluster", "recover"])
+        .expect("newest revision is", "server 1 at", "--yes", "Nothing was changed")
+      try await two.taffrail(["cluster", "recover", "--yes"])
+        .expect("server-2.before-recovery-1", "two is ready", status: 0)
+      try await written.write(1, to: two.client())
+      try await secret.expectServed(by: two.client())
+      let name = try #require(list["items"]?.arrayValue?.last?.at("metadata", "name")?.stringValue)
+      try await two.taffrail(["log", "list", "-n", "default"]).expect(name, status: 0)
+      try await two.taffrail(["log", "at", String(revision), "get", "configmaps", "-n", "default"])
+        .expect(name, status: 0)
+      // A lost server may have issued this revision.
+      let watch = try await two.client().get(
+        "\(Self.configMaps)?watch=1&timeoutSeconds=5&resourceVersion=\(revision + 500)")
+      #expect(watch.body.contains("410"), "\(watch)")
+
+      try await running[3].printed("to its successor")
+      try await worker.client(as: two).untilReady(running[3])
+      try await written.expectAll(from: worker.client(as: two))
+      // The returning servers are a quorum of the old cluster.
+      running += try [one.start(), three.start()]
+      for (host, process) in [(one, running[4]), (three, running[5])] {
+        try await process.printed("to its successor")
+        try await host.client().untilReady(process)
+        try await written.expectAll(from: host.client())
+        try await secret.expectServed(by: host.client())
+        #expect(host.entries.contains { $0.hasSuffix(".before-rejoin-1") })
+      }
+    }
+  }
+
+  @Test func hostsJoinAClusterThatWasRestoredElsewhereAndNeverGoBack() async throws {
+    try await withHosts { folder, running in
+      let old = try LoopbackHost("one", 61, in: folder)
+      let worker = try LoopbackHost("worker", 62, in: folder)
+      let new = try LoopbackHost("new", 63, in: folder)
+      try await old.initialize()
+      running.append(try old.start())
+      running.append(try await worker.start(joining: old, asServer: false))
+      let volumes = try [old.makeVolume(), worker.makeVolume()]
+      let file = folder.path + "/old.backup"
+      try await old.taffrail(["backup", file]).expect(status: 0)
+      try await new.taffrail(["init", "--restore", file] + new.options).expect(status: 0)
+      running.append(try new.start())
+      let token = try await new.token("--server")
+      var written = Acknowledged()
+      try await written.write(1, to: new.client())
+
+      // The old cluster is still running.
+      try await worker.join(new.url, token).expect(status: 0)
+      try await worker.client(as: new).untilReady(running[1])
+      for _ in 0..<5 { try await written.expectAll(from: worker.client(as: new)) }
+      try await old.join(new.url, token, "--server").expect("server-1.before-rejoin-1", status: 0)
+      try await old.client().untilReady(running[0])
+      try await written.expectAll(from: old.client())
+      #expect(volumes.allSatisfy(FileManager.default.fileExists(atPath:)))
+    }
+  }
+
+  @Test func resetKeepsVolumesAndAReplicaThatMayBeNeeded() async throws {
+    try await withHosts { folder, running in
+      let (one, two) = (
+        try LoopbackHost("one", 71, in: folder), try LoopbackHost("two", 72, in: folder)
+      )
+      try await one.initialize()
+      running.append(try one.start())
+      try await one.client().untilReady(running[0])
+      var written = Acknowledged()
+      try await written.write(2, to: one.client())
+      try await one.taffrail(["reset"]).expect("last server", "server-1", "Nothing was changed")
+      running.append(try await two.start(joining: one, asServer: true))
+      let volume = try two.makeVolume()
+
+      try await running[0].stop()
+      try await two.taffrail(["reset", "--yes"]).expect("nothing was changed", "cluster recover")
+      try await two.taffrail(["reset", "--force"])
+        .expect("server-2.before-reset-1", "Kept 1 volume", status: 0)
+      #expect(two.entries.sorted() == ["node", "server-2.before-reset-1"])
+      try await two.taffrail(
+        ["init", "--restore", two.home + "/server-2.before-reset-1"] + two.options
+      ).expect(status: 0)
+      running.append(try two.start())
+      // The kept replica has the CA, so the old credentials work.
+      try await two.client(as: one).untilReady(running[2])
+      try await written.expectAll(from: two.client(as: one))
+
+      try await two.taffrail(["reset", "--yes"]).expect("Kept 1 volume", status: 0)
+      #expect(FileManager.default.contents(atPath: volume) == Data("precious".utf8))
+      try await two.taffrail(["reset", "--delete-volumes"]).expect("volumes/pvc-1", status: 0)
+      #expect(two.entries == ["server-2.before-reset-1"])
+    }
+  }
+
+  @Test func hostsChangeTheirAddresses() async throws {
+    try await withHosts { folder, running in
+      var one = try LoopbackHost("one", 81, in: folder)
+      try await one.initialize()
+      running.append(try one.start())
+      var worker = try LoopbackHost("worker", 82, in: folder)
+      running.append(try await worker.start(joining: one, asServer: false))
+      var written = Acknowledged()
+      try await written.write(1, to: one.client())
+
+      one.address = "127.0.0.83"
+      try await one.taffrail(["init"] + one.options).expect("Repeat `taffrail join`", status: 0)
+      worker.address = "127.0.0.84"
+      try await worker.join(one.url, try await one.token()).expect(status: 0)
+      try await worker.client(as: one).untilReady(running[1])
+      // A new server catches up only if the membership has the first one's new address.
+      let two = try LoopbackHost("two", 85, in: folder)
+      var three = try LoopbackHost("three", 86, in: folder)
+      running.append(try await two.start(joining: one, asServer: true))
+      running.append(try await three.start(joining: one, asServer: true))
+
+      three.address = "127.0.0.87"
+      try await three.taffrail(["init"] + three.options).expect("taffrail join")
+      try await three.join(two.url, try await one.token("--server"), "--server").expect(status: 0)
+      try await three.client().untilReady(running[3])
+      try await running[2].printed(three.url.dropFirst(8) + " is ready")
+      try await running[0].stop()
+      try await three.client().untilReady(running[3])
+      try await written.write(1, to: three.client())
+      try await written.expectAll(from: three.client())
+      #expect(three.entries.filter { $0.hasPrefix("server-") } == ["server-3"])
+    }
+  }
+
+  @Test func aLocalClusterRecoversWithItsHistory() async throws {
+    let home = try ServerHome(ids: [1, 2, 3])
+    var written = Acknowledged()
+    try await home.whileRunning { client in
+      try await written.write(2, to: client)
+      try await home.run("cluster", "recover", "--yes").expect("a quorum responds")
+    }
+    for id in [2, 3] { try FileManager.default.removeItem(atPath: home.serverFolder(id)) }
+    try await home.run("cluster", "recover", "--yes").expect("recovered revision", status: 0)
+    try await home.whileRunning { try await written.expectAll(from: $0) }
+    let name = try #require(written.values.keys.first)
+    try await runTaffrail(["log", "list", "-n", "default", "--data", home.serverFolder(3)])
+      .expect(name, status: 0)
+  }
+}
