@@ -56,9 +56,11 @@ public final class APIServer: Sendable {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
     do {
       let authorizer = Authorizer(store: store, logger: logger)
+      let tunnels = try PodTunnels(configuration, store: store)
       let registry = Registry(
         store: store, configuration: settings, loops: group, access: authorizer,
-        webhooks: configuration.readOnly ?? WebhookCaller(group: group), logger: logger)
+        webhooks: configuration.readOnly ?? WebhookCaller(group: group, tunnels: tunnels),
+        logger: logger)
       let limiter = RequestLimiter(
         reading: .init(places: max(1, configuration.maximumRequestsInFlight)),
         mutating: .init(places: max(1, configuration.maximumMutatingInFlight)),
@@ -70,7 +72,7 @@ public final class APIServer: Sendable {
       let handlers = try Handlers(
         configuration: configuration, registry: registry, authorizer: authorizer, tokens: tokens,
         servingTLS: tls, limiter: limiter, flowControl: flowControl, serverMetrics: serverMetrics,
-        history: history, logger: logger)
+        history: history, tunnels: tunnels, logger: logger)
       let dispatcher = RequestDispatcher(
         filters: FilterChain(
           authenticator: Authenticator(
@@ -83,7 +85,7 @@ public final class APIServer: Sendable {
           extensions: NonResourceRoute.cluster(status: clusterStatus, change: clusterChange)
             + routes, registry: registry),
         handlers: handlers)
-      let listener = try await listen(configuration, tls, dispatcher, on: group)
+      let listener = try await listen(configuration, tls, dispatcher, on: group, logger)
       return APIServer(configuration, registry, dispatcher, listener, group, logger)
     } catch {
       try? await group.shutdownGracefully()
@@ -93,11 +95,15 @@ public final class APIServer: Sendable {
 
   private static func listen(
     _ configuration: APIServerConfiguration, _ tls: Reloading<ServingTLS>,
-    _ dispatcher: RequestDispatcher, on group: MultiThreadedEventLoopGroup
+    _ dispatcher: RequestDispatcher, on group: MultiThreadedEventLoopGroup, _ logger: Logger
   ) async throws -> HTTPListener {
     do {
       return try await HTTPListener.start(
         name: "the API server", addresses: configuration.addresses.map { ($0.host, $0.port) },
+        floating: configuration.floatingAddresses.map { ($0.host, $0.port) },
+        floatingFailed: { host, error in
+          logger.warning("not listening on \(host): \(error); free the port and restart the server")
+        },
         tls: {
           let current = tls.current
           return ListenerTLS(context: current.context) { current.verifier.verify($0, into: $1) }

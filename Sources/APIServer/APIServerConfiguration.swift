@@ -19,6 +19,10 @@ public struct APIServerConfiguration: Sendable {
   }
 
   public var addresses: [Address]
+  /// Further IPv4 addresses, which are served whenever the host has them.
+  public var floatingAddresses: [Address] = []
+  /// Whether pods are reached through their kubelets, because the host has no routes to them.
+  public var tunnelsToPods: Bool = false
   /// The address under which clients inside the cluster reach this server, for the endpoints of
   /// the `kubernetes` Service; empty leaves that Service without this server.
   public var advertiseAddress: String

@@ -6,6 +6,7 @@ import EventStore
 import Foundation
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 import Logging
 import Scheduler
 import SecretEncryption
@@ -175,9 +176,10 @@ public struct Server: Sendable {
     if let host = configuration.host {
       // `HostService` maintains the `kubernetes` Service's endpoints.
       result.advertiseAddress = ""
-      let others = Set(InterfaceAddress.all().map(\.address)).intersection(host.alternativeNames)
-        .subtracting([host.address, host.proxyAddress.host])
-      result.addresses += others.sorted().map { .init(host: $0, port: host.ports.api) }
+      let others = Set(host.alternativeNames.filter { IPAddress(ipv4: $0) != nil })
+        .subtracting([host.address, host.proxyAddress.host, "0.0.0.0"])
+      result.floatingAddresses = others.sorted().map { .init(host: $0, port: host.ports.api) }
+      result.tunnelsToPods = !host.runsNode
     }
     result.frontProxyCertificatePath = keys.frontProxy.certificate
     result.frontProxyKeyPath = keys.frontProxy.key

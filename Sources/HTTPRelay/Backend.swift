@@ -23,6 +23,8 @@ public struct Backend: Sendable {
   public var port: Int
   /// nil: what is said is not encrypted.
   public var tls: TLS?
+  /// Nil to connect directly.
+  public var tunnel: Tunnel?
 
   public init(host: String, port: Int, tls: TLS? = nil) {
     self.host = host

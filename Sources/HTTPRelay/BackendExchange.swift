@@ -45,12 +45,13 @@ public final class BackendExchange: Sendable {
     on eventLoop: any EventLoop, connectTimeout: TimeAmount = .seconds(10),
     timeout: TimeAmount? = nil
   ) async throws -> BackendExchange {
-    let answer = eventLoop.makePromise(of: BackendExchange.self)
     let connectTimeout = timeout.map { min($0, connectTimeout) } ?? connectTimeout
     let deadline = timeout.map { .now() + $0 } as NIODeadline?
+    let socket = try await backend.tunnel?.open(to: backend, on: eventLoop, timeout: connectTimeout)
+    let answer = eventLoop.makePromise(of: BackendExchange.self)
     let connection = Mutex<(channel: (any Channel)?, isCancelled: Bool)>((nil, false))
     return try await withTaskCancellationHandler {
-      ClientBootstrap(group: eventLoop)
+      let bootstrap = ClientBootstrap(group: eventLoop)
         .connectTimeout(connectTimeout)
         .channelOption(.tcpOption(.tcp_nodelay), value: 1)
         .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
@@ -75,7 +76,10 @@ public final class BackendExchange: Sendable {
               BackendHandler(request, body: body, deadline: deadline, answer: answer))
           }
         }
-        .connect(host: backend.host, port: backend.port)
+      let connected =
+        socket.map { bootstrap.withConnectedSocket($0) }
+        ?? bootstrap.connect(host: backend.host, port: backend.port)
+      connected
         .whenComplete { result in
           switch result {
           case .failure(let error): answer.fail(error)

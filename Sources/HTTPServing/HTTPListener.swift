@@ -36,10 +36,14 @@ package final class HTTPListener: Sendable {
 
   /// - Parameters:
   ///   - name: Names the listener in log messages.
+  ///   - floating: IPv4 addresses that the host may get only later.
+  ///   - floatingFailed: Called for each of those that cannot be bound; the others still serve.
   ///   - tls: Called for each new connection, so that certificates can change. With nil the
   ///     listener speaks plain HTTP/1.1, which is only safe on loopback.
   package static func start(
     name: String, addresses: [(host: String, port: Int)],
+    floating: [(host: String, port: Int)] = [],
+    floatingFailed: (_ host: String, any Error) -> Void = { _, _ in },
     tls: (@Sendable () -> ListenerTLS)?,
     group: any EventLoopGroup, limits: HTTPLimits,
     application: any HTTPApplication
@@ -79,6 +83,17 @@ package final class HTTPListener: Sendable {
     } catch {
       for channel in channels { try? await channel.close() }
       throw error
+    }
+    // IP_FREEBIND: the socket accepts connections whenever the host has the address.
+    let freeBind = ChannelOptions.Types.SocketOption(level: .ip, name: .init(rawValue: 15))
+    for (host, port) in floating {
+      do {
+        channels.append(
+          try await bootstrap.serverChannelOption(freeBind, value: 1).bind(host: host, port: port)
+            .get())
+      } catch {
+        floatingFailed(host, error)
+      }
     }
     return HTTPListener(channels: channels, connections: connections)
   }

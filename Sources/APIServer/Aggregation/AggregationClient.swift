@@ -27,6 +27,7 @@ struct AggregationClient: Sendable {
   let contexts: TLSContexts
   let certificatePath: String
   let keyPath: String
+  var tunnels: PodTunnels?
 
   /// Where an API may be reached now.
   func way(to api: AggregatedService) throws(APIStatus) -> ServiceAvailability.Way {
@@ -45,9 +46,11 @@ struct AggregationClient: Sendable {
     let peer = TLSContexts.Peer(
       authorities: api.authorities, isVerified: api.isVerified, certificatePath: certificatePath,
       keyPath: keyPath)
-    return Backend(
+    var backend = Backend(
       host: endpoint.address, port: endpoint.port,
       tls: Backend.TLS(context: try contexts.context(for: peer), serverName: api.serverName))
+    backend.tunnel = try tunnels?.tunnel(to: endpoint.address)
+    return backend
   }
 
   /// What an API has: its APIResourceList; nil where it answers with something else.

@@ -36,6 +36,7 @@ struct ConnectHandler: Sendable {
   let authorizer: Authorizer
   let kubelets: KubeletClient
   let tlsContexts: TLSContexts
+  var tunnels: PodTunnels?
 
   func respond(to call: ConnectCall) async throws(APIStatus) -> HTTPResponse {
     if call.info.subresource != "proxy" { try authorizeUpgrade(call) }
@@ -46,11 +47,14 @@ struct ConnectHandler: Sendable {
       let kind = call.resource.kind.lowercased()
       throw .badRequest("invalid \(kind) request \(GoFormat.quoted(asked))")
     }
-    let backend: Backend
+    var backend: Backend
     switch call.resource.groupResource {
     case "pods": backend = try await podBackend(name, call)
     case "services": backend = try await serviceBackend(name, call)
     default: backend = try await nodeBackend(name, call)
+    }
+    if call.resource.groupResource != "nodes" {
+      backend.tunnel = try tunnels?.tunnel(to: backend.host)
     }
     let isReading = call.request.method == .GET || call.request.method == .HEAD
     if call.path.isEmpty, isReading, !ForwardedHeaders.isUpgrade(call.request.headers) {

@@ -28,7 +28,7 @@ final class Handlers: Sendable {
     configuration: APIServerConfiguration, registry: Registry, authorizer: Authorizer,
     tokens: ServiceAccountTokens, servingTLS: Reloading<ServingTLS>, limiter: RequestLimiter,
     flowControl: FlowControl, serverMetrics: @escaping @Sendable () async -> [MetricFamily],
-    history: (any HistoryStore)?, logger: Logger
+    history: (any HistoryStore)?, tunnels: PodTunnels?, logger: Logger
   ) throws {
     let tlsContexts = TLSContexts()
     let kubelets = try KubeletClient(configuration, contexts: tlsContexts)
@@ -45,7 +45,8 @@ final class Handlers: Sendable {
       watches: WatchHandler(registry: registry, metrics: requests),
       logs: PodLogHandler(registry: registry, kubelets: kubelets),
       connections: ConnectHandler(
-        registry: registry, authorizer: authorizer, kubelets: kubelets, tlsContexts: tlsContexts))
+        registry: registry, authorizer: authorizer, kubelets: kubelets, tlsContexts: tlsContexts,
+        tunnels: tunnels))
     resourceMetrics = ResourceMetricsHandler(registry: registry, kubelets: kubelets)
     self.history = history.map {
       HistoryHandler(store: $0, registry: registry, authorizer: authorizer, logger: logger)
@@ -55,7 +56,7 @@ final class Handlers: Sendable {
       client: AggregationClient(
         registry: registry, contexts: tlsContexts,
         certificatePath: configuration.frontProxyCertificatePath,
-        keyPath: configuration.frontProxyKeyPath))
+        keyPath: configuration.frontProxyKeyPath, tunnels: tunnels))
     discovery = DiscoveryHandler(
       registry: registry, aggregatedAPIs: aggregatedAPIs, servesHistory: history != nil)
     openAPI = OpenAPIHandler(

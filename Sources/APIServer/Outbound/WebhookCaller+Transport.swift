@@ -8,7 +8,7 @@ extension WebhookCaller: WebhookTransport {
     _ review: JSONValue, to client: AdmissionWebhook.Client, trusting authorities: [UInt8],
     timeoutSeconds: Int, _ state: any KeyspaceReader
   ) async throws(WebhookError) -> [UInt8] {
-    let address: WebhookAddress
+    var address: WebhookAddress
     do throws(WebhookAddress.Problem) {
       address = try WebhookAddress(client, timeoutSeconds: timeoutSeconds) {
         Self.service($1, namespace: $0, state)
@@ -16,6 +16,15 @@ extension WebhookCaller: WebhookTransport {
     } catch {
       throw WebhookError(
         message: "failed to call webhook: Post \(GoFormat.quoted(error.url)): \(error.message)")
+    }
+    // A host without a node has no rules for cluster IPs.
+    if tunnels != nil, case .service(_, let name, _, _) = client, IPAddress(address.host) != nil {
+      guard let endpoint = Self.readyEndpoint(of: client, state) else {
+        throw WebhookError(
+          message: "failed to call webhook: no endpoints available for service "
+            + GoFormat.quoted(name))
+      }
+      (address.host, address.port) = (endpoint.address, endpoint.port)
     }
     do throws(Failure) {
       return try await post(

@@ -17,6 +17,7 @@ struct WebhookCaller: Sendable {
   static let maximumAnswerBytes = 8 * 1024 * 1024
 
   let group: any EventLoopGroup
+  var tunnels: PodTunnels?
   let contexts = TLSContexts()
 
   /// Sends `body` and returns what comes back if the call succeeds.
@@ -43,6 +44,11 @@ struct WebhookCaller: Sendable {
     _ body: [UInt8], to address: WebhookAddress, trusting authorities: [UInt8], timeoutSeconds: Int
   ) async throws(Failure) -> [UInt8] {
     var backend = Backend(host: address.host, port: address.port)
+    do throws(APIStatus) {
+      backend.tunnel = try tunnels?.tunnel(to: address.host)
+    } catch {
+      throw Failure(message: error.message)
+    }
     do {
       let isAddress = IPAddress(address.serverName) != nil
       backend.tls = Backend.TLS(
