@@ -16,7 +16,8 @@ public struct JSONLogHandler: LogHandler {
     component: String,
     write: @escaping @Sendable (String) -> Void = {
       // One call a line, so that lines of several threads don't mix.
-      FileHandle.standardError.write(Data($0.utf8))
+      // A log on a full disk must not end the process.
+      try? FileHandle.standardError.write(contentsOf: Data($0.utf8))
     }
   ) {
     self.component = component

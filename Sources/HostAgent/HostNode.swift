@@ -12,27 +12,32 @@ struct HostNode: Sendable {
 
   private var runtime: NodeRuntime { NodeRuntime.host(node: host.name, home: home.path) }
 
-  /// Starts containerd, imports the images and starts the kubelet. Retries until cancelled.
+  /// Starts containerd and the kubelet, and imports the images. Retries until cancelled.
+  ///
+  /// A host without a node starts nothing: its server reaches pods through their kubelets.
   func start(configuration: ClusterConfiguration, executable: String, supervisor: Supervisor) async
   {
+    guard host.runsNode else { return }
     let runtime = runtime
-    await retrying("node directory setup", supervisor) { try runtime.prepare() }
+    await retrying("node directory setup", supervisor) {
+      DiskReserve(kubeletDirectory: runtime.kubeletDirectory).releaseStep()
+      if let message = try await runtime.repairState() { supervisor.log(message) }
+      try runtime.prepare()
+    }
     guard !Task.isCancelled else { return }
     supervisor.add(
       ProcessSpecification(
         name: "containerd-\(host.name)", stage: .containerRuntime,
         command: runtime.containerdCommand))
-    await retrying("image import", supervisor) {
-      try await runtime.waitUntilServing()
-      let builtIn = "\(home.runFolder)/images"
-      for warning in try await BuiltInImages.write(to: builtIn) { supervisor.log(warning) }
-      try await runtime.importImages([builtIn, home.imagesFolder].flatMap(Self.archives))
+    let images = ImageImport(
+      runtime: runtime, directory: home.imagesFolder, includesBuiltIn: true,
+      log: { supervisor.log($0) })
+    await images.run {
+      supervisor.add(
+        ProcessSpecification(
+          name: "kubelet-\(host.name)", stage: .nodeAgent,
+          command: [executable, "kubelet"] + kubeletArguments(configuration)))
     }
-    guard !Task.isCancelled else { return }
-    supervisor.add(
-      ProcessSpecification(
-        name: "kubelet-\(host.name)", stage: .nodeAgent,
-        command: [executable, "kubelet"] + kubeletArguments(configuration)))
   }
 
   /// Ends the node's containers and removes its mounts, cgroups and network configuration.
@@ -68,11 +73,6 @@ struct HostNode: Sendable {
     ]
     return runtime.kubeletArguments + ["--serve-dns"]
       + flags.flatMap { flag in flag.value.map { [flag.name, $0] } ?? [] }
-  }
-
-  private static func archives(in directory: String) -> [String] {
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    return names.filter { $0.hasSuffix(".tar") }.sorted().map { "\(directory)/\($0)" }
   }
 
   private func retrying(_ step: String, _ supervisor: Supervisor, _ body: () async throws -> Void)

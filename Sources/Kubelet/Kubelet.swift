@@ -3,6 +3,7 @@ import ContainerRuntime
 import Foundation
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 import Logging
 import PodNetwork
 import ServiceProxy
@@ -77,7 +78,9 @@ public final class Kubelet: Sendable {
     reported.servesDNS = dns != nil
     let reporter = NodeReporter(
       configuration: reported, client: heartbeatClient, runtime: runtime, facts: facts,
-      sandboxCheck: SandboxCheck(runtime: runtime, cgroups: cgroups), pressure: pressure,
+      sandboxCheck: SandboxCheck(
+        runtime: runtime, cgroups: cgroups, remedy: configuration.runtimeRemedy),
+      pressure: pressure,
       knownNode: { [configuration] in node.get(name: configuration.nodeName) }, logger: logger)
     await withTaskGroup(of: Void.self) { group in
       group.addTask { [runtime] in try? await runtime.run() }
@@ -138,7 +141,8 @@ public final class Kubelet: Sendable {
       allocatable: allocatable, cgroups: cgroups, allocations: allocations, hostPorts: hostPorts,
       policies: policies, logger: logger,
       volumes: PodVolumes(
-        client: client, configuration: configuration, allocatable: allocatable.resources))
+        client: client, configuration: configuration, allocatable: allocatable.resources),
+      addressRecords: configuration.network.map { AddressRecordRepair($0, runtime: runtime) })
   }
 
   /// Answers at the agent's port.
@@ -162,7 +166,7 @@ public final class Kubelet: Sendable {
       sources: KubeletServer.Sources(
         log: { await manager.log(namespace: $0, pod: $1, container: $2, previous: $3) },
         stream: { stream throws(PodStream.Failure) in try await manager.open(stream) },
-        page: { try await pages.text($0) }))
+        page: { try await pages.text($0) }, podRange: IPRange(ipv4: configuration.podRange)))
   }
 
   /// Nil where this node is not to serve DNS, or can't: then other nodes serve its pods.

@@ -1,5 +1,6 @@
 import ClusterDNS
 import JSONDocument
+import KubernetesCore
 import PodNetwork
 
 /// What a node agent is told at its start.
@@ -72,6 +73,18 @@ public struct KubeletConfiguration: Sendable {
   /// Holds the folders that are persistent volumes.
   var volumesDirectory: String { "\(rootDirectory)/volumes" }
 
+  /// Nil unless the node is a real host; elsewhere the kubelet does not control pod addresses.
+  var sandboxAddresses: SandboxAddresses? {
+    guard network != nil, let range = IPRange(ipv4: podRange) else { return nil }
+    return SandboxAddresses(nodeAddress: address, podRange: range)
+  }
+
+  /// The end of a message about a runtime error that corrupt files may cause; empty unless the node
+  /// is a real host.
+  var runtimeRemedy: String {
+    network == nil ? "" : "; " + NodeRuntime.stateRemedy(kubeletDirectory: rootDirectory)
+  }
+
   func podDirectory(_ uid: String) -> String { "\(rootDirectory)/pods/\(uid)" }
 
   /// Of a volume that goes with its pod.
@@ -88,6 +101,9 @@ public struct KubeletConfiguration: Sendable {
 struct PodError: Error, Sendable, CustomStringConvertible {
   var reason: String
   var message: String
+  /// Whether a volume's directory is gone. Unlike other mount errors, this is also the containers'
+  /// waiting reason, and is reported while they run.
+  var isVolumeMissing: Bool = false
 
   init(_ reason: String, _ message: String) {
     self.reason = reason

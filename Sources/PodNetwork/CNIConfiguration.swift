@@ -50,7 +50,14 @@ public struct CNIConfiguration: Sendable, Hashable {
   /// Replaces the conflist file in `directory` atomically. containerd watches the directory, and
   /// reports the network as not ready while it holds no such file.
   public func write(to directory: String) throws {
-    try Data(text.utf8).write(
-      to: URL(fileURLWithPath: "\(directory)/10-taffrail.conflist"), options: .atomic)
+    try NodeRuntime.write(text, to: Self.path(in: directory))
   }
+
+  /// Removes a conflist file for another pod range, so that no new pod gets an address from it.
+  public static func remove(from directory: String, unlessFor podRange: IPRange) {
+    let text = try? String(contentsOfFile: path(in: directory), encoding: .utf8)
+    if text?.contains("\"\(podRange)\"") != true { unlink(path(in: directory)) }
+  }
+
+  private static func path(in directory: String) -> String { "\(directory)/10-taffrail.conflist" }
 }

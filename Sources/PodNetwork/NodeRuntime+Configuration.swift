@@ -34,7 +34,7 @@ extension NodeRuntime {
       version = 2
       imports = []
       oom_score = \(canLowerOOMScores ? OOMProtection.scoreAdjustment : 0)
-      root = \(Self.quoted("\(directory)/containerd"))
+      root = \(Self.quoted(containerdRoot))
       state = \(Self.quoted("\(runDirectory)/containerd"))
       disabled_plugins = [
         "io.containerd.snapshotter.v1.aufs",

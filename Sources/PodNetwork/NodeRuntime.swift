@@ -121,11 +121,15 @@ public struct NodeRuntime: Sendable, Hashable {
     for folder in [directory, runDirectory, cniDirectory, kubeletDirectory] {
       try files.createDirectory(atPath: folder, withIntermediateDirectories: true)
     }
-    try write(containerdConfiguration, to: configurationPath)
+    try Self.write(containerdConfiguration, to: configurationPath)
     try networkConfiguration?.write(to: cniDirectory)
   }
 
-  private func write(_ text: String, to path: String) throws {
+  /// Replaces a file atomically. An up-to-date file is left alone, which also works on a full disk.
+  static func write(_ text: String, to path: String) throws {
+    guard FileManager.default.contents(atPath: path) != Data(text.utf8) else { return }
+    try FileManager.default.createDirectory(
+      atPath: (path as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
     try Data(text.utf8).write(to: URL(fileURLWithPath: path), options: .atomic)
   }
 

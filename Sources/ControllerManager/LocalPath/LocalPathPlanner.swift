@@ -69,7 +69,10 @@ enum LocalPathPlanner {
       "apiVersion": "v1", "kind": "PersistentVolume",
       "metadata": [
         "name": .string(name), "finalizers": [.string(LocalPath.finalizer)],
-        "annotations": [VolumeAnnotation.provisionedBy: .string(LocalPath.provisioner)],
+        "annotations": [
+          VolumeAnnotation.provisionedBy: .string(LocalPath.provisioner),
+          LocalPath.tracksCreationAnnotation: "true",
+        ],
       ],
       "spec": [
         "capacity": ["storage": claim.at("spec", "resources", "requests", "storage") ?? "0"],

@@ -8,6 +8,8 @@ struct ObservedPod: Sendable, Hashable {
     var attempt: Int
     var createdAt: Timestamp
     var address: String = ""
+    /// Why the sandbox must be recreated; see `SandboxAddresses`.
+    var mismatch: String?
   }
 
   struct Container: Sendable, Hashable {

@@ -133,7 +133,7 @@ struct PodStatusBuilder: Sendable {
       phase.isFinal || container.role == .ephemeral
     {
       return old
-    } else if isUnaccounted {
+    } else if isUnaccounted || (phase.isFinal && old?.at("state", "running") != nil) {
       status["state"] = [
         "terminated": [
           "exitCode": 137, "reason": "ContainerStatusUnknown",
@@ -142,6 +142,8 @@ struct PodStatusBuilder: Sendable {
       ]
     } else {
       restarts = Int(clamping: old?["restartCount"]?.intValue ?? 0)
+      // The only evidence that it has run, if the runtime has lost its state.
+      status["containerID"] = old?["containerID"]
       let fallback = PodWorker.Waiting(
         reason: pod.initContainers.isEmpty ? "ContainerCreating" : "PodInitializing")
       status["state"] = state(waiting ?? fallback)

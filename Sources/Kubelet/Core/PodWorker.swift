@@ -97,6 +97,19 @@ struct PodWorker: Sendable {
       }
       return plan
     }
+    if let mismatch = sandbox.mismatch {
+      plan.steps = observed.runningContainers.map { instance in
+        let restarts = pod.container(named: instance.name).map {
+          pod.consequence(of: 137, in: $0) != .none
+        }
+        return .kill(
+          id: instance.id, container: instance.name,
+          graceSeconds: pod.view.terminationGracePeriodSeconds,
+          message: "Pod sandbox changed: \(mismatch)", isReplaced: restarts ?? false)
+      }
+      if plan.steps.isEmpty { plan.steps = [.stopSandbox(id: sandbox.id)] }
+      return plan
+    }
     let current = PodInstances(pod: pod, observed: observed, sandbox: sandbox.id)
     plan.steps += obsolete(pod, current)
     if plan.steps.contains(where: \.isKill) { return plan }
@@ -235,7 +248,8 @@ struct PodWorker: Sendable {
     let name = container.name
     let notBefore = backoff.notBefore(
       container, after: last, current.observed.predecessor(of: last))
-    if now >= notBefore {
+    // An end in the future is from before the clock was set back.
+    if now >= notBefore || last.endedAt > now.adding(seconds: RestartBackoff.maximumSeconds) {
       plan.steps.append(.start(container: name, attempt: current.nextAttempt(name)))
       return
     }

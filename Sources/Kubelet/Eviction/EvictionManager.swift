@@ -1,7 +1,9 @@
+import ChildProcesses
 import ContainerRuntime
 import KubernetesClient
 import KubernetesCore
 import Logging
+import PodNetwork
 
 /// Frees memory and disk space while an eviction threshold is crossed: first by removing unused
 /// images, then by evicting one pod at a time.
@@ -17,36 +19,71 @@ struct EvictionManager: Sendable {
   private static let cleanupTimeout: Duration = .seconds(30)
   /// The longest wait for the runtime to measure writable layers.
   private static let measurementTimeout: Duration = .seconds(15)
+  /// The longest wait for the node's pods to be known before the disk reserve may be released.
+  private static let startupTimeout: Duration = .seconds(30)
+
+  /// Nil unless the node is a real host.
+  private var reserve: DiskReserve? {
+    node.configuration.network.map { _ in
+      DiskReserve(kubeletDirectory: node.configuration.rootDirectory)
+    }
+  }
 
   /// Runs until cancelled.
   func run() async {
+    let startupDeadline = ContinuousClock.now + Self.startupTimeout
     while !Task.isCancelled {
       if monitor.imageDirectory.withLock({ $0 == nil }) {
         let directory = try? await node.runtime.imageFolder()
         monitor.imageDirectory.withLock { $0 = directory }
       }
-      if let shortage = monitor.observe().shortages.first { await relieve(shortage) }
+      let arePodsKnown = await pods.hasStarted || ContinuousClock.now > startupDeadline
+      var isRelieving = false
+      if let shortage = monitor.observe().shortages.first { isRelieving = await relieve(shortage) }
+      if arePodsKnown, !isRelieving { await updateReserve() }
       try? await Task.sleep(for: Self.interval)
     }
   }
 
-  private func relieve(_ shortage: EvictionThresholds.Shortage) async {
+  /// Called when eviction has nothing left to do. Any earlier, a pod could fill the released space.
+  private func updateReserve() async {
+    guard let reserve else { return }
+    if reserve.releaseIfFull() {
+      node.logger.warning(
+        "the disk is full; released the kubelet's reserve. Delete claims or files to free space")
+    }
+    let thresholds = node.configuration.evictionThresholds
+    await OwnThread.value {
+      reserve.allocate {
+        max(thresholds.amount(.nodeFS, capacity: $0), thresholds.amount(.imageFS, capacity: $0))
+      }
+    }
+  }
+
+  /// Returns false if there is no image to remove and no pod to evict.
+  private func relieve(_ shortage: EvictionThresholds.Shortage) async -> Bool {
     let resource = shortage.signal.resource
-    if resource != .memory, await images.removeUnused() > 0 { return }
+    if resource != .memory, await images.removeUnused() > 0 { return true }
     let candidates = await candidates(for: resource)
     // Measuring directories can take long enough for the shortage to end.
     guard let victim = EvictionCandidate.first(of: candidates.map(\.usage), for: resource),
       let runner = candidates.first(where: { $0.usage == victim })?.runner,
       let shortage = monitor.observe().shortages.first, shortage.signal.resource == resource
-    else { return }
+    else { return !candidates.isEmpty }
     node.logger.warning(
       "\(shortage.signal.rawValue) is \(shortage.available), below \(shortage.threshold); evicting pod \(victim.uid)"
     )
     await runner.evict(victim.failure(for: shortage))
     let deadline = ContinuousClock.now + Self.cleanupTimeout
+    var stepAt: ContinuousClock.Instant? = .now + .seconds(3)
     while await runner.holdsResources, ContinuousClock.now < deadline, !Task.isCancelled {
       try? await Task.sleep(for: .milliseconds(200))
+      // The pod is dead by now, but containerd needs free space to record that.
+      guard let due = stepAt, ContinuousClock.now > due else { continue }
+      reserve?.releaseStep()
+      stepAt = nil
     }
+    return true
   }
 
   private func candidates(for resource: EvictionSignal.Resource) async

@@ -42,9 +42,11 @@ extension PodRunner {
   }
 
   /// Deletes the containers and logs of an evicted pod, once the API has its final status. Other
-  /// finished pods keep both until they are deleted.
+  /// finished pods keep both until they are deleted. A full store cannot take the status, and may be
+  /// waiting for this space.
   func removeEvictedContainers() async {
-    guard pod.view.isTerminal, pod.view.status.reason == "Evicted",
+    let isReported = pod.view.isTerminal && pod.view.status.reason == "Evicted"
+    guard isReported || (isStoreFull && failure?.reason == "Evicted"),
       observed.runningContainers.isEmpty, !observed.sandboxes.isEmpty
     else { return }
     for sandbox in observed.sandboxes {

@@ -58,7 +58,6 @@ struct NodeNetworkAgent: Sendable {
       guard (try? await nodes.waitForSync()) != nil, (try? await slices.waitForSync()) != nil
       else { return }
       var reported: [String] = []
-      var written: CNIConfiguration?
       for await _ in changes {
         let allocated = nodes.get(name: nodeName).map { CoreV1.Node($0).spec.podCIDR } ?? ""
         guard allocated.isEmpty || allocated == podRange.description else {
@@ -66,7 +65,7 @@ struct NodeNetworkAgent: Sendable {
         }
         var warnings: [String]
         do {
-          warnings = try await reconcile(nodes.list(), written: &written)
+          warnings = try await reconcile(nodes.list())
           flushes.expectRules(true)
         } catch {
           warnings = ["cannot set up the pod network: \(error)"]
@@ -79,15 +78,13 @@ struct NodeNetworkAgent: Sendable {
     }
   }
 
-  private func reconcile(_ nodes: [JSONValue], written: inout CNIConfiguration?) async throws
-    -> [String]
-  {
+  private func reconcile(_ nodes: [JSONValue]) async throws -> [String] {
     let uplink = try await host.uplink(address: settings.address)
     let own = nodes.first { $0.meta.name == nodeName }
     var plan = OverlayPlan(
       node: .init(
         network: uplink.network, podRange: podRange,
-        requiresTunnel: own.map(Self.requiresTunnel) ?? false),
+        requiresTunnel: own.map(Self.requiresTunnel) ?? true),
       peers: nodes.filter { $0.meta.name != nodeName }
         .sorted { ($0.meta.creationText, $0.meta.name) < ($1.meta.creationText, $1.meta.name) }
         .compactMap(Self.overlayNode),
@@ -100,24 +97,29 @@ struct NodeNetworkAgent: Sendable {
         IPAddress.init(ipv4:))
       plan.serverPorts = servers.ports.compactMap { $0.port.map { Int($0) } }
     }
-    let warnings = try await host.apply(plan)
-    if let own { try await annotate(own, uplink: uplink) }
+    var warnings = try await host.apply(plan)
+    // The store may reject writes. That holds back only a node that its peers cannot know yet.
+    do {
+      if let own { try await annotate(own, uplink: uplink) }
+    } catch  where own.map(Self.isNew) == false {
+      warnings.append("cannot update the node's network annotations: \(error)")
+    }
     // Last, because the node becomes ready once the runtime finds this file.
     let cni = CNIConfiguration(
       name: settings.cniNetwork, ipamDirectory: settings.ipamDirectory, podRange: podRange,
       mtu: plan.mtu)
-    if cni != written { try cni.write(to: settings.cniDirectory) }
-    written = cni
+    try cni.write(to: settings.cniDirectory)
     return warnings
   }
 
   /// Publishes the node's subnet for its peers, and its ports for the `loadbalancer` controller.
   private func annotate(_ node: JSONValue, uplink: OverlayHost.Uplink) async throws {
     let ports = try await host.listeningPorts(address: settings.address)
-    let annotations = [
+    var annotations = [
       NodeAnnotation.hostNetwork: uplink.network.description,
       NodeAnnotation.listeningPorts: ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
     ]
+    if Self.requiresTunnel(node) { annotations[NodeAnnotation.forcesVXLAN] = "true" }
     guard annotations.contains(where: { node.meta.annotation($0.key) != $0.value }) else { return }
     _ = try await client.patch(
       .nodes, namespace: nil, name: nodeName,
@@ -133,8 +135,15 @@ struct NodeNetworkAgent: Sendable {
     return .init(network: network, podRange: podRange, requiresTunnel: requiresTunnel(node))
   }
 
-  private static func requiresTunnel(_ node: JSONValue) -> Bool {
-    node.meta.annotation(NodeAnnotation.forcesVXLAN) == "true"
+  /// Whether the node has not announced itself to its peers yet.
+  private static func isNew(_ node: JSONValue) -> Bool {
+    node.meta.annotation(NodeAnnotation.hostNetwork) == nil
+  }
+
+  /// New nodes default to VXLAN, and say so with the annotation that kubelets of earlier builds
+  /// also follow. Nodes that those set up keep their plain routes, so an upgrade moves no traffic.
+  static func requiresTunnel(_ node: JSONValue) -> Bool {
+    node.meta.annotation(NodeAnnotation.forcesVXLAN).map { $0 == "true" } ?? isNew(node)
   }
 
   /// Drops the status, which is most of a Node and is cached by every host.

@@ -26,6 +26,7 @@ extension KubeletConfiguration {
       do {
         if let range = IPRange(ipv4: try await result.registeredNode(client).spec.podCIDR) {
           result.podRange = range.description
+          CNIConfiguration.remove(from: settings.cniDirectory, unlessFor: range)
           return result
         }
       } catch {

@@ -27,11 +27,13 @@ struct NodeReporter: Sendable {
     do {
       let version = try await runtime.version()
       node.runtimeVersion = "\(version.name)://\(version.version)"
-      node.problem = try await runtime.readiness()
+      // containerd stops watching a CNI directory that was deleted.
+      let remedy = configuration.network == nil ? "" : "; if this persists, restart the service"
+      node.problem = try await runtime.readiness().map { $0 + remedy }
       if node.problem == nil { node.problem = await sandboxCheck.failure() }
       node.images = NodeImages.status(try await runtime.listImages())
     } catch {
-      node.problem = "the container runtime is not responding: \(error)"
+      node.problem = "the container runtime is not responding: \(error)" + configuration.runtimeRemedy
     }
     node.pressure = pressure.observe().conditions
     // The calls above can take seconds.

@@ -12,11 +12,14 @@ actor SandboxCheck {
 
   private let runtime: any RuntimeService
   private let cgroups: NodeCgroups
+  /// Appended to the error message.
+  private let remedy: String
   private var attempt: Task<Void, Never>?
   private var retryAt: ContinuousClock.Instant = .now
   private var error: String? = "waiting for the test sandbox to start"
 
-  init(runtime: any RuntimeService, cgroups: NodeCgroups) {
+  init(runtime: any RuntimeService, cgroups: NodeCgroups, remedy: String = "") {
+    self.remedy = remedy
     self.runtime = runtime
     self.cgroups = cgroups
   }
@@ -31,7 +34,7 @@ actor SandboxCheck {
           try await check()
           error = nil
         } catch {
-          self.error = "cannot start a pod sandbox: \(error)"
+          self.error = "cannot start a pod sandbox: \(error)\(remedy)"
         }
         retryAt = .now + Self.retryInterval
         attempt = nil

@@ -30,6 +30,7 @@ struct KubeletRoutes: Sendable {
       await answerLog(
         namespace: path[1], pod: path[2], container: path[3], parameters: request.parameters)
     case "exec", "attach", "portForward": await answerStream(request)
+    case Tunnel.pathPrefix: await answerTunnel(request)
     default: await responder.answer(.notFound, "404 page not found\n")
     }
   }

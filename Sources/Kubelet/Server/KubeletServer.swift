@@ -1,5 +1,6 @@
 import ConnectionLimits
 import HTTPRelay
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -40,6 +41,8 @@ public final class KubeletServer: Sendable {
     /// The URL where the container runtime serves a stream.
     public var stream: @Sendable (PodStream) async throws(PodStream.Failure) -> String
     var page: @Sendable (NodePage) async throws -> String
+    /// The addresses that tunnels may lead to; nil for none.
+    var podRange: IPRange?
   }
 
   private let channel: any Channel

@@ -41,10 +41,36 @@ struct ClaimedVolumes: Sendable {
 
   /// The place of a pod's volume that is a claim.
   func place(of volume: JSONValue, pod: CoreV1.Pod) async throws -> Place {
+    try place(of: volume, boundTo: try await binding(of: volume, pod: pod).volume)
+  }
+
+  /// Like `place(of:pod:)`, but first creates the directory of a `local-path` volume that was never
+  /// used, and records an existing one on its claim.
+  func prepare(_ volume: JSONValue, pod: PodSpecification) async throws -> Place {
+    let (claim, bound) = try await binding(of: volume, pod: pod.view)
+    let local = LocalVolume(
+      volume: bound, claim: claim, volumesDirectory: configuration.volumesDirectory)
+    let name = CoreV1.Volume(volume).name
+    if let local, local.isUnused(before: pod, as: name) { try LocalFolders.make(local.path) }
+    let place = try place(of: volume, boundTo: bound)
+    guard let local, !local.isRecorded else { return place }
+    do {
+      _ = try await client.patch(
+        .persistentVolumeClaims, namespace: claim.meta.namespace, name: claim.meta.name,
+        patch: local.record(node: configuration.nodeName, now: .now), type: .strategicMerge,
+        subresource: "status")
+    } catch  where pod.hasMounted(name) {
+      // A store that rejects writes must not keep a pod from its data. The next refresh retries.
+    }
+    return place
+  }
+
+  private func binding(of volume: JSONValue, pod: CoreV1.Pod) async throws
+    -> (claim: JSONValue, volume: JSONValue)
+  {
     let source = volume["persistentVolumeClaim"]
     let claimName =
       source?["claimName"]?.stringValue ?? "\(pod.metadata.name)-\(volume["name"]?.stringValue ?? "")"
-    let isReadOnly = source?["readOnly"]?.boolValue ?? false
     let claim = try await get(.persistentVolumeClaims, claimName, namespace: pod.metadata.namespace)
     let facts = ClaimFacts(claim)
     if volume["ephemeral"] != nil, !facts.isOwned(by: pod.json) {
@@ -62,6 +88,11 @@ struct ClaimedVolumes: Sendable {
         "persistentvolume \"\(facts.volumeName)\" is not bound to persistentvolumeclaim "
           + "\"\(claimName)\"")
     }
+    return (claim, bound)
+  }
+
+  private func place(of volume: JSONValue, boundTo bound: JSONValue) throws(PodError) -> Place {
+    let isReadOnly = volume.at("persistentVolumeClaim", "readOnly")?.boolValue ?? false
     var place = try place(of: bound)
     place.isReadOnly = place.isReadOnly || isReadOnly
     place.group = bound.meta.annotation(Self.groupAnnotation).flatMap { Int64($0) }
@@ -138,15 +169,16 @@ struct ClaimedVolumes: Sendable {
       }
       return Place(path: path, isReadOnly: false, takesGroup: false, isDevice: true)
     }
-    if path == "\(configuration.volumesDirectory)/\(name)", LocalPath.isVolumeName(name) {
-      try LocalFolders.make(path)
-    }
     var isDirectory: ObjCBool = false
     guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory),
       isDirectory.boolValue
     else {
-      throw PodError(
-        "FailedMount", "persistentvolume \"\(name)\": directory \(path) does not exist on this node")
+      var error = PodError(
+        "FailedMount",
+        "persistentvolume \"\(name)\": directory \(path) does not exist on this node; mount or "
+          + "restore it, or start with an empty volume by running: mkdir -p -m 777 \(path)")
+      error.isVolumeMissing = true
+      throw error
     }
     return Place(path: path, isReadOnly: false, takesGroup: true)
   }

@@ -39,6 +39,12 @@ struct LocalFolders: Sendable {
     }
     // Whoever the pod runs as writes to it.
     chmod(path, 0o777)
+    // The claim is about to record the directory, which must then survive a power cut.
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+    defer { close(descriptor) }
+    guard descriptor >= 0, fsync(descriptor) == 0 else {
+      throw PodError("FailedMount", "cannot sync \(path): \(String(cString: strerror(errno)))")
+    }
   }
 
   /// Removes folders until cancelled.

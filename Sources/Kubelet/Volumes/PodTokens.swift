@@ -15,6 +15,7 @@ actor PodTokens {
 
   private struct Token {
     var text: String
+    var issued: Timestamp
     var renewal: Timestamp
     var expiry: Timestamp
   }
@@ -30,9 +31,15 @@ actor PodTokens {
     return issued.adding(seconds: min(seconds * 4 / 5, 24 * 3600))
   }
 
+  /// Whether the issuer's clock agreed with the node's, to judge by the token's expiry. Otherwise the
+  /// token may be invalid once both clocks are right.
+  static func isPlausible(issued: Timestamp, expiry: Timestamp, requestedSeconds: Int64) -> Bool {
+    expiry > issued && expiry.milliseconds(since: issued) / 1000 - 300 <= requestedSeconds
+  }
+
   func token(_ request: Request) async throws -> String {
     let known = tokens[request]
-    if let known, Timestamp.now < known.renewal { return known.text }
+    if let known, known.issued <= .now, Timestamp.now < known.renewal { return known.text }
     do {
       let issued = Timestamp.now
       let answer = try await client.create(
@@ -45,8 +52,13 @@ actor PodTokens {
       let expiry =
         answer.at("status", "expirationTimestamp")?.stringValue.flatMap { Timestamp(parsing: $0) }
         ?? issued.adding(seconds: request.expirationSeconds)
+      let isPlausible = Self.isPlausible(
+        issued: issued, expiry: expiry, requestedSeconds: request.expirationSeconds)
       tokens[request] = Token(
-        text: text, renewal: Self.renewal(issued: issued, expiry: expiry), expiry: expiry)
+        text: text, issued: issued,
+        renewal: isPlausible
+          ? Self.renewal(issued: issued, expiry: expiry) : issued.adding(seconds: 30),
+        expiry: expiry)
       return text
     } catch {
       // The old one does until it expires.

@@ -56,7 +56,9 @@ struct PodVolumes: Sendable {
           ? "Unable to attach or mount volumes: unmounted volumes=[\(name)], unattached volumes=[], "
             + "failed to process volumes=[\(name)]: "
           : "MountVolume.SetUp failed for volume \"\(name)\" : "
-        failure = failure ?? PodError("FailedMount", beginning + text)
+        var next = PodError("FailedMount", beginning + text)
+        next.isVolumeMissing = (error as? PodError)?.isVolumeMissing ?? false
+        if failure == nil || next.isVolumeMissing { failure = next }
       }
     }
     if let failure { throw failure }
@@ -84,9 +86,9 @@ struct PodVolumes: Sendable {
     } else if let source = volume["hostPath"] {
       try HostPath.check(source)
     } else if ClaimedVolumes.isClaim(volume) {
+      let place = try await claims.prepare(volume, pod: pod)
       // The folder of the volume's name stands for "its files have their group".
       guard !FileManager.default.fileExists(atPath: path) else { return }
-      let place = try await claims.place(of: volume, pod: pod.view)
       try ClaimedVolumes.checkUse(of: volume, isDevice: place.isDevice, by: pod)
       if let ownership, place.takesGroup { try await Self.give(place, to: ownership) }
       try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)

@@ -1,5 +1,6 @@
 import ChildProcesses
 import ClusterConfiguration
+import Glibc
 
 /// A process that may outlive this one and its terminal: started here, or found running.
 struct SupervisedProcess: Sendable {
@@ -15,13 +16,18 @@ struct SupervisedProcess: Sendable {
   }
 
   /// Starts `command` in a session of its own, with standard output and error appended to
-  /// `logFile` and no input.
+  /// `logFile` and no input. If that file cannot be opened, as on a full disk, the process shares
+  /// this one's output.
   ///
   /// - Throws: an error with the system's reason.
   init(_ command: [String], logFile: String, environment: [String: String] = [:]) throws {
+    let log = open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+    defer { if log >= 0 { close(log) } }
     let child = try ChildProcess.start(
       command,
-      .init(output: .appended(toFile: logFile), environment: environment, hasOwnSession: true))
+      .init(
+        output: log >= 0 ? .descriptor(log) : .inherited, environment: environment,
+        hasOwnSession: true))
     // Not reaped yet, so its entry in /proc is there even if it has ended.
     guard let identity = ProcessIdentity.existing(pid: child.pid) else {
       throw StartError(description: "\(command[0]): process \(child.pid) is not in /proc")

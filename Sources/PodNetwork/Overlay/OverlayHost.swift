@@ -19,8 +19,8 @@ public struct OverlayHost: Sendable {
 
     /// The cause and the next step.
     public var description: String {
-      "no interface of this host has the node address \(address); restore the address, or run "
-        + "`taffrail reset` and join with another --address"
+      "no interface of this host has the node address \(address); restore the address, or "
+        + "repeat `taffrail join` (on the only server: `taffrail init`) with the new --address"
     }
   }
 

@@ -3,7 +3,8 @@ import KubernetesCore
 
 /// The routes that connect the pods of a real host to those of the other hosts.
 ///
-/// A peer on the host's subnet gets a plain route; any other is reached through one VXLAN device.
+/// Peers are reached through one VXLAN device, or by a plain route if they share the host's subnet
+/// and neither side requires the tunnel.
 /// Each end of a tunnel has the first address of its node's pod range and an Ethernet address
 /// derived from it, so nodes exchange nothing but their addresses and pod ranges.
 public struct OverlayPlan: Sendable, Hashable {
