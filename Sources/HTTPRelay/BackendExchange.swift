@@ -88,7 +88,10 @@ public final class BackendExchange: Sendable {
               connection.channel = channel
               return connection.isCancelled
             }
-            if isCancelled { channel.close(promise: nil) }
+            guard isCancelled else { return }
+            // The handlers of a channel that closes this early see no event.
+            answer.fail(CancellationError())
+            channel.close(promise: nil)
           }
         }
       return try await answer.futureResult.get()
