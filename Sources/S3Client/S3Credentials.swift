@@ -37,7 +37,9 @@ public struct S3Credentials: Sendable, Hashable, CustomStringConvertible {
       } else if let equals = line.firstIndex(of: "="), !line.hasPrefix("#"), !line.hasPrefix(";") {
         // The last word skips a shell's `export`.
         let name = line[..<equals].split(whereSeparator: \.isWhitespace).last ?? ""
-        var value = Self.trimmed(line[equals...].dropFirst())
+        let rest = line[equals...].dropFirst()
+        let comment = rest.range(of: "[ \t][#;]", options: .regularExpression)
+        var value = Self.trimmed(rest[..<(comment?.lowerBound ?? rest.endIndex)])
         if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'" {
           value = String(value.dropFirst().dropLast())
         }

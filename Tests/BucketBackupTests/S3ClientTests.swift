@@ -28,7 +28,7 @@ struct S3ClientTests {
     let texts = [
       Self.lines, "\u{FEFF}" + crlf + "\r\n",
       "# keys\nexport AWS_ACCESS_KEY_ID='\(Self.id)'\nAWS_SECRET_ACCESS_KEY=\"\(Self.secret)\" ",
-      "[other]\naws_access_key_id = x\n[default]\naws_access_key_id = \(Self.id)\n"
+      "[other]\naws_access_key_id = x\n[default]\naws_access_key_id = \(Self.id) # a\n"
         + "aws_secret_access_key = \(Self.secret)",
       "[only]\n" + Self.lines,
     ]

@@ -1,11 +1,11 @@
 import ClusterConfiguration
-import EventStore
 import Foundation
 import Keyspace
 import SeededRuns
 import Testing
 
 @testable import BucketBackup
+@testable import EventStore
 @testable import S3Client
 
 /// One S3 server for a suite, with an additional HTTPS port.
@@ -82,6 +82,13 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
     try await cluster.expectRestore(.time(cluster.epoch + 45), gives: 45)
     await expectError("ends at revision 76") { try await cluster.restore(.revision(77)) }
 
+    var paged: [String] = []
+    try await cluster.bucket.forEachPage(stream.key("events/"), limit: 2) { page in
+      paged += page.objects.map(\.key)
+      return true
+    }
+    #expect(try await stream.batches(after: 0).map { stream.key($0.name) } == paged)
+
     // A missing batch is an error that names the last revision before it.
     let lost = try await stream.batches(after: 0)[2]
     try await cluster.bucket.delete(stream.key(lost.name))
@@ -92,13 +99,10 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
   }
 
   @Test func aFullBackupBridgesCompactedEvents() async throws {
-    let cluster = try await ShippedReplica(settings(), retainsHistory: false)
+    let cluster = try await ShippedReplica(settings())
     let stream = try await cluster.lead()
-    let shipped = cluster.revision
-    try await eventually("history is compacted") {
-      try await cluster.put("k", Array(repeating: 1, count: 10_000))
-      return cluster.replica.oldestWatchRevision > shipped
-    }
+    for key in ["a", "b"] { try await cluster.put(key) }
+    cluster.replica.hub.forget(before: cluster.revision)
     try await cluster.lead { shipper in
       try await cluster.catchUp(shipper)
       try await cluster.put("later")
@@ -201,6 +205,19 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
     #expect(try restored.entries(prefix: Key("")) == original.states[3])
     await original.replica.shutdown()
     await copy.replica.shutdown()
+  }
+
+  /// A deposed leader cancels its requests, and must be able to lead again.
+  @Test func aRequestEndsWhereverItIsCancelled() async throws {
+    let bucket = try S3Bucket(settings())
+    for delay in 0..<40 {
+      let request = Task { try await bucket.list("") }
+      try await Task.sleep(for: .microseconds(delay * 50))
+      request.cancel()
+      do { #expect(try await request.value.objects.isEmpty) } catch {
+        #expect(error is CancellationError)
+      }
+    }
   }
 
   @Test func errorsNameTheirCause() async throws {

@@ -26,12 +26,12 @@ final class ShippedReplica {
 
   var revision: Revision { replica.current().revision }
 
-  init(_ s3: S3Settings, retainsHistory: Bool = true) async throws {
+  init(_ s3: S3Settings) async throws {
     folder = try TestFolder()
     replica = try await Replica.start(
       configuration: ReplicaConfiguration(
         clusterID: 7, id: 1, dataDirectory: folder.path + "/store",
-        retention: .init(milliseconds: 0, bytes: retainsHistory ? 0 : 1), windowEvents: 8),
+        retention: .init(milliseconds: 0, bytes: 0), windowEvents: 8),
       logger: Self.logger)
     var settings = ServerSettings().backups
     settings.s3 = s3
