@@ -1,11 +1,13 @@
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
+import KubernetesClient
 import LocalCluster
 
 /// Supervises a host's processes and serves its local API proxy, for one configuration.
 struct HostSession: Sendable {
   private static let rotationSeconds: Int = 5
+  private static let importWaitMilliseconds: Int = 5_000
   private static let pausePollMilliseconds: Int = 250
 
   let configured: ConfiguredHost
@@ -73,9 +75,10 @@ struct HostSession: Sendable {
     ]
 
     let response = await ends.first { _ in true } ?? nil
-    supervisor.stop()
     for task in tasks { task.cancel() }
-    await node.value
+    // An image import hangs if containerd stops under it, so it gets time to finish first.
+    await node.ended(withinMilliseconds: Self.importWaitMilliseconds)
+    supervisor.stop()
     await supervisor.waitUntilFinished()
     await closeListener()
     proxy.closeConnections()

@@ -36,7 +36,12 @@ struct HostRecoveryTests {
       try await worker.taffrail(["cluster", "recover", "--yes"]).expect("is a worker")
 
       for index in [0, 2] { try await running[index].stop() }
-      try await two.taffrail(["cluster", "status"]).expect("taffrail cluster recover")
+      // A leader steps down after an election timeout without a quorum.
+      var status = try await two.taffrail(["cluster", "status"])
+      for _ in 0..<1_000 where status.status == 0 {
+        status = try await two.taffrail(["cluster", "status"])
+      }
+      status.expect("taffrail cluster recover")
       try await two.taffrail(["cluster", "recover"])
         .expect("newest revision is", "server 1 at", "--yes", "Nothing was changed")
       try await two.taffrail(["cluster", "recover", "--yes"])
