@@ -9,7 +9,7 @@ public struct RevertReader: Sendable {
   /// Bounds the search for the start of a deletion.
   private static let maximumTerminatingVersions: Int = 10_000
 
-  private let source: any LogSource
+  let source: any LogSource
   private let client: any KubernetesClient
   private let overwrites: Bool
 
@@ -27,9 +27,11 @@ public struct RevertReader: Sendable {
   public func plan(undoing changes: [Change]) async throws -> RevertPlan {
     var input = RevertInput()
     var withheld: [String] = []
+    var target = changes.first?.event.revision ?? .max
     for change in changes where !change.event.isInternal {
       guard let reference = ObjectReference(key: change.event.key) else { continue }
       let write = try await originalWrite(of: change)
+      target = min(target, write.event.revision)
       let current = try await source.lastChange(of: write.event.key, notAfter: .max)?.event
       let written = write.event.object.flatMap { $0.meta.isBeingDeleted ? nil : $0 }
       // A write to an object that was already terminating has no effect left to undo.
@@ -56,7 +58,9 @@ public struct RevertReader: Sendable {
           .filter { $0.target != nil && $0.reference != reference }
       }
     }
-    return try await plan(input, withheldResources: withheld)
+    // The state after the write stands in for the one before it, which may be compacted. They
+    // differ only in the subjects.
+    return try await plan(input, target: target, withheldResources: withheld)
   }
 
   /// Plans to give a namespace the objects that it had at `revision`.
@@ -76,7 +80,7 @@ public struct RevertReader: Sendable {
           + "before its deletion, which `taffrail log why namespaces/\(namespace)` shows")
     }
     return try await plan(
-      RevertInput(subjects: subjects), withheldResources: past.withheldResources)
+      RevertInput(subjects: subjects), target: revision, withheldResources: past.withheldResources)
   }
 
   /// Returns `change`, or, if it removed a terminating object, the write that began the deletion.
@@ -99,7 +103,9 @@ public struct RevertReader: Sendable {
   }
 
   /// Adds the facts from the live cluster, and plans.
-  private func plan(_ input: RevertInput, withheldResources: [String]) async throws -> RevertPlan {
+  private func plan(_ input: RevertInput, target: Revision, withheldResources: [String])
+    async throws -> RevertPlan
+  {
     var input = input
     input.overwrites = overwrites
     var custom: Set<GroupVersionResource> = []
@@ -129,10 +135,16 @@ public struct RevertReader: Sendable {
     }
     var plan = RevertPlanner.plan(input)
     plan.withheldResources = withheldResources
+    let cluster = try await objects(affectedBy: plan.steps, target: target)
+    plan.addCascade(in: cluster)
+    if plan.steps.contains(where: { $0.verb == "delete" }) {
+      plan.withheldResources = cluster.withheldResources.union(withheldResources).sorted()
+    }
     return plan
   }
 
-  private func volume(_ name: String) async throws -> JSONValue? {
+  /// Returns nil for an absent volume, and `.null` if the caller may not get it.
+  func volume(_ name: String) async throws -> JSONValue? {
     do {
       return try await client.get(.persistentVolumes, namespace: nil, name: name)
     } catch let error as APIStatus where error.code == 403 || error.code == 404 {

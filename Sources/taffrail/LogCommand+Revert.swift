@@ -15,7 +15,8 @@ extension LogCommand {
         """,
       discussion: """
         Shows a plan and asks before it writes through the API with your permissions. Objects that \
-        a controller owns are left to it. Volume data is not in the log and does not come back. \
+        a controller owns are left to it. The plan lists the objects that controllers delete as a \
+        result. Volume data is not in the log and does not come back. \
         Exits with 1 on a conflict with a later change, or if an object was not restored; running \
         it again plans only what is left.
         """)
@@ -32,6 +33,8 @@ extension LogCommand {
     var yes: Bool = false
     @Flag(help: "Show the plan and write nothing.")
     var dryRun: Bool = false
+    @Flag(help: "Apply a plan that destroys volume data. --yes does not imply this.")
+    var allowDataLoss: Bool = false
     @Flag(help: "Overwrite conflicting later changes.")
     var overwrite: Bool = false
     @Option(
@@ -64,7 +67,7 @@ extension LogCommand {
         configuration: kubeconfig, options: .init(userAgent: RevertExecutor.userAgent))
       defer { client.shutDown() }
       do {
-        let (plan, reason) = try await plan(opened.source, client)
+        let (plan, reason, replan) = try await plan(opened.source, client)
         for line in plan.lines { Self.say(line) }
         Self.say("")
         guard plan.conflicts.isEmpty else {
@@ -75,9 +78,21 @@ extension LogCommand {
         if plan.steps.isEmpty {
           Self.say("Nothing to write.")
         } else if dryRun {
+          if !plan.dataLoss.isEmpty { Self.say("This plan needs --allow-data-loss.") }
           Self.say("Dry run: nothing was written.")
         } else {
+          guard plan.dataLoss.isEmpty || allowDataLoss else {
+            throw LogToolError(
+              "the plan destroys volume data, so nothing was written; to keep the data, set its "
+                + "PersistentVolume's reclaim policy to Retain, or else pass --allow-data-loss")
+          }
           try confirm(plan, server: kubeconfig.server)
+          // The prompt may have been open for long.
+          if !yes, try await !plan.covers(lossesOf: replan()) {
+            throw LogToolError(
+              "the cluster changed, and the plan would now destroy more than it showed, so nothing "
+                + "was written; run this command again")
+          }
           try await apply(plan, client, reason: reason)
         }
         guard dryRun || plan.skipped.isEmpty else {
@@ -89,16 +104,18 @@ extension LogCommand {
       }
     }
 
-    /// Prints the heading. Returns the plan, and the reason that the log records with its writes.
+    /// Prints the heading. Returns the plan, the reason that the log records with its writes, and a
+    /// function that plans again for the same target.
     private func plan(_ source: any LogSource, _ client: HTTPSClient) async throws
-      -> (plan: RevertPlan, reason: String)
+      -> (plan: RevertPlan, reason: String, replan: () async throws -> RevertPlan)
     {
       let reader = RevertReader(source: source, client: client, overwrites: overwrite)
       if let to, let namespace {
         let target = try await Position.resolve(to, in: source).revision
-        let plan = try await reader.plan(restoring: namespace, to: target)
+        let replan = { try await reader.plan(restoring: namespace, to: target) }
+        let plan = try await replan()
         Self.say("Restore namespace \(namespace) to revision \(target).")
-        return (plan, "revert to revision \(target)")
+        return (plan, "revert to revision \(target)", replan)
       }
       let changes = try await source.changes(at: revision ?? 0).filter { !$0.event.isInternal }
       guard let event = changes.first?.event else {
@@ -119,7 +136,8 @@ extension LogCommand {
       Self.say(
         "Undo revision \(event.revision): \(event.verb) \(event.objectName) by \(event.who) at "
           + "\(TimeExpression.text(event.timeMilliseconds)).")
-      return (try await reader.plan(undoing: changes), "revert of revision \(event.revision)")
+      let replan = { try await reader.plan(undoing: changes) }
+      return (try await replan(), "revert of revision \(event.revision)", replan)
     }
 
     private func confirm(_ plan: RevertPlan, server: String) throws {

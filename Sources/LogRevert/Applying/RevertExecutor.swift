@@ -35,7 +35,7 @@ public struct RevertExecutor: Sendable {
   private let report: @Sendable (String) -> Void
 
   /// - Parameters:
-  ///   - deletionTimeout: The longest wait for a terminating object whose name a create needs.
+  ///   - deletionTimeout: The longest wait for a terminating object that a later step depends on.
   ///   - report: Receives one line per step and per deviation from the plan.
   public init(
     client: any KubernetesClient, deletionTimeout: Duration,
@@ -47,7 +47,7 @@ public struct RevertExecutor: Sendable {
   }
 
   /// Applies the steps in order. A rejected step does not stop the others. A conflict does, and so
-  /// does an unavailable server or a failure to restore a namespace or CRD.
+  /// does an unavailable server or a failure to restore a namespace or CRD, or to protect an object.
   public func apply(_ plan: RevertPlan) async throws -> Outcome {
     precondition(plan.conflicts.isEmpty, "a plan with conflicts must not be applied")
     var outcome = Outcome()
@@ -61,6 +61,7 @@ public struct RevertExecutor: Sendable {
         break
       } catch let error as APIStatus {
         outcome.failures.append(RevertPlan.Remark(reference: step.reference, text: error.message))
+        if step.isSafeguard { break }
         if error.code == 503 || step.reference.isContainer && step.verb == "create" { break }
       }
     }
@@ -68,6 +69,7 @@ public struct RevertExecutor: Sendable {
   }
 
   private func apply(_ step: RevertPlan.Step) async throws {
+    for (reference, object) in step.awaited { try await awaitDeletion(of: object, reference) }
     switch step.action {
     case .create(let object):
       try await create(step.reference, object)
@@ -75,7 +77,9 @@ public struct RevertExecutor: Sendable {
     case .update(let uid, let old, let new):
       try await update(step.reference, uid: uid, from: old, to: new)
       try await restoreManagers(step, step.reference.apiResource(for: new))
-    case .delete(let planned): try await delete(step.reference, planned)
+    case .delete(let planned):
+      try await delete(step, planned)
+      if step.orphansDependents { try await awaitDeletion(of: planned, step.reference) }
     }
   }
 
@@ -154,7 +158,7 @@ public struct RevertExecutor: Sendable {
       guard ContinuousClock.now < deadline else {
         throw APIStatus(
           code: 504, reason: "Timeout",
-          message: "it is still terminating; `kubectl describe` shows its finalizers and "
+          message: "\(reference) is still terminating; `kubectl describe` shows its finalizers and "
             + "conditions, and --timeout waits longer")
       }
       try await Task.sleep(for: Self.pollInterval)
@@ -162,13 +166,15 @@ public struct RevertExecutor: Sendable {
   }
 
   private func update(
-    _ reference: ObjectReference, uid: String, from old: JSONValue, to new: JSONValue
+    _ reference: ObjectReference, uid: String?, from old: JSONValue, to new: JSONValue
   ) async throws {
     let resource = reference.apiResource(for: new)
     let changesOwners = old.meta.ownerReferences != new.meta.ownerReferences
     let new = changesOwners ? try await withPresentOwners(new, reference) : new
     try await retryingStaleVersions {
-      guard let present = try await get(reference, resource), present.meta.uid == uid else {
+      guard let present = try await get(reference, resource),
+        uid == nil || present.meta.uid == uid
+      else {
         throw Conflict(text: "it was deleted after the plan was made")
       }
       let merge = ThreeWayMerge(base: old, target: new, current: present)
@@ -183,20 +189,22 @@ public struct RevertExecutor: Sendable {
     }
   }
 
-  private func delete(_ reference: ObjectReference, _ planned: JSONValue) async throws {
+  private func delete(_ step: RevertPlan.Step, _ planned: JSONValue) async throws {
+    let reference = step.reference
     let resource = reference.apiResource(for: planned)
     let content = { Manifest.content(of: $0, resource: reference.resource) }
     try await retryingStaleVersions {
       guard let present = try await get(reference, resource) else { return }
       let version = present.meta.resourceVersion
       guard present.meta.uid == planned.meta.uid,
-        version == planned.meta.resourceVersion || content(present) == content(planned)
+        step.isOrphan || version == planned.meta.resourceVersion
+          || content(present) == content(planned)
       else { throw Conflict(text: "it changed after the plan was made") }
       try await client.delete(
         resource, namespace: reference.namespace, name: present.meta.name,
         options: DeleteOptions(
-          propagationPolicy: "Background", preconditionUID: present.meta.uid,
-          preconditionResourceVersion: version))
+          propagationPolicy: step.orphansDependents ? "Orphan" : "Background",
+          preconditionUID: present.meta.uid, preconditionResourceVersion: version))
     }
   }
 

@@ -10,7 +10,9 @@ extension RevertPlan {
     func section(_ heading: String, _ items: [String]) {
       if !items.isEmpty { lines += ["", heading] + items.map { "  " + $0 } }
     }
-    section("Writes:", steps.flatMap { ["\($0.verb) \($0.reference)"] + Self.changes(of: $0) })
+    section("Volume data that will be lost:", dataLoss.map(\.description))
+    section("Writes:", steps.flatMap { [Self.heading(of: $0)] + Self.changes(of: $0) })
+    section("Deleted by controllers as a result:", cascaded.map(\.description))
     let counts = Dictionary(grouping: controlled, by: \.shortResource).sorted { $0.key < $1.key }
     section(
       "Left to their controllers:",
@@ -27,6 +29,13 @@ extension RevertPlan {
     section("Cannot be restored:", skipped.map(\.description))
     section("Conflicts:", conflicts.map(\.description))
     return lines
+  }
+
+  private static func heading(of step: Step) -> String {
+    let awaited = RevertPlanner.list(step.awaited.map(\.reference.description))
+    return "\(step.verb) \(step.reference)"
+      + (step.orphansDependents ? ", orphaning its dependents" : "")
+      + (awaited.isEmpty ? "" : ", after the deletion of \(awaited)")
   }
 
   /// The fields that an update changes. The values of a Secret are left out.

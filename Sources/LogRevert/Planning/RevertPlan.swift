@@ -6,16 +6,25 @@ public struct RevertPlan: Sendable {
   public struct Step: Sendable {
     enum Action: Sendable {
       case create(JSONValue)
-      /// Makes the change from one manifest to the other, if the object still has this UID.
-      case update(uid: String, from: JSONValue, to: JSONValue)
+      /// Makes the change from one manifest to the other, if the object still has this UID. The UID
+      /// is nil for an object that an earlier step creates.
+      case update(uid: String?, from: JSONValue, to: JSONValue)
       /// Deletes the object if it still has the UID and content of this version.
       case delete(JSONValue)
     }
 
     public let reference: ObjectReference
-    let action: Action
+    var action: Action
     /// The `managedFields` entries that get the written fields back.
     var managers: [JSONValue] = []
+    /// Whether the deletion leaves the object's dependents, and waits until it has completed.
+    var orphansDependents: Bool = false
+    /// Whether the step deletes a dependent in place of the garbage collector, whatever its content.
+    var isOrphan: Bool = false
+    /// Whether later steps would destroy data if this one failed.
+    var isSafeguard: Bool = false
+    /// The objects that must be gone before the step.
+    var awaited: [(reference: ObjectReference, object: JSONValue)] = []
 
     /// `create`, `update` or `delete`.
     public var verb: String {
@@ -31,11 +40,17 @@ public struct RevertPlan: Sendable {
   public struct Remark: Sendable, Equatable, CustomStringConvertible {
     public let reference: ObjectReference
     public let text: String
+    /// Whether the text says that the object stays, which its owner's deletion can refute.
+    var isPromiseToKeep: Bool = false
 
     public var description: String { "\(reference): \(text)" }
   }
 
   public internal(set) var steps: [Step] = []
+  /// The objects that controllers delete as a result of the steps.
+  public internal(set) var cascaded: [Remark] = []
+  /// The claims and volumes whose data the steps destroy. The user must agree to each.
+  public internal(set) var dataLoss: [Remark] = []
   /// Later changes that the revert would overwrite. A plan with conflicts must not be applied.
   public internal(set) var conflicts: [Remark] = []
   /// Objects that differ from the target and cannot be restored.

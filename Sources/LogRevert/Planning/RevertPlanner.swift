@@ -227,18 +227,9 @@ struct RevertPlanner {
         return conflict(subject, change)
       }
     } else if isClaim {
-      return note(subject, "was created later and is kept, because its data is not in the log")
+      return keep(subject, "was created later and is kept, because its data is not in the log")
     } else if isNamespaceReplaced {
-      return note(subject, "is kept, because it was created in a new namespace of the same name")
-    }
-    let ownsClaim = { (other: RevertSubject) in
-      other.reference.resource == "persistentvolumeclaims"
-        && other.current?.meta.ownerReferences.contains { $0.uid == current.meta.uid } == true
-    }
-    if subject.reference.isContainer {
-      note(subject, "deleting it also deletes the objects in it, and their volume data")
-    } else if isClaim || input.subjects.contains(where: ownsClaim) {
-      note(subject, "deleting it can delete volume data, which no revert brings back")
+      return keep(subject, "is kept, because it was created in a new namespace of the same name")
     }
     append(subject, .delete(current))
   }
@@ -320,6 +311,11 @@ struct RevertPlanner {
 
   mutating func note(_ subject: RevertSubject, _ text: String) {
     plan.notes.append(RevertPlan.Remark(reference: subject.reference, text: text))
+  }
+
+  private mutating func keep(_ subject: RevertSubject, _ text: String) {
+    plan.notes.append(
+      RevertPlan.Remark(reference: subject.reference, text: text, isPromiseToKeep: true))
   }
 
   private mutating func skip(_ subject: RevertSubject, _ text: String) {
