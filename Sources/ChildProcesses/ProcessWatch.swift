@@ -10,7 +10,7 @@ public enum ProcessWatch {
   /// - Returns: whether it has ended.
   @discardableResult
   public static func waitForEnd(pid: pid_t, timeoutMilliseconds: Int32 = -1) -> Bool {
-    let descriptor = pidfd_open(pid, 0)
+    let descriptor = taffrail_pidfd_open(pid)
     guard descriptor >= 0 else { return errno == ESRCH }
     defer { close(descriptor) }
     var poll = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)

@@ -24,6 +24,8 @@ struct ServingTLS: Sendable {
       tls.minimumTLSVersion = .tlsv12
       tls.applicationProtocols = ["h2", "http/1.1"]
       tls.certificateVerification = .optionalVerification
+      // `verifier` checks client certificates. The default would load the system's CAs.
+      tls.trustRoots = .certificates([])
       context = try NIOSSLContext(configuration: tls)
       validity = CertificateValidity(chain: chain)
     } catch {

@@ -56,6 +56,7 @@ final class TLSContexts: Sendable {
       configuration.privateKey = .privateKey(
         try NIOSSLPrivateKey(file: peer.keyPath, format: .pem))
     }
+    try SystemTrust.check(configuration)
     return try NIOSSLContext(configuration: configuration)
   }
 }

@@ -39,6 +39,13 @@ final class EtcdChannel: Sendable {
         target: Self.target(endpoint), transportSecurity: Self.security(endpoint, configuration),
         config: Self.transportConfiguration, eventLoopGroup: EtcdLoop.shared.loop)
     } catch {
+      if configuration.caFile == nil,
+        (try? NIOSSLContext(configuration: .makeClientConfiguration())) == nil
+      {
+        throw .unusable(
+          "this machine has no usable system CA certificates to verify etcd with; pass "
+            + "--etcd-cafile, or install the ca-certificates package")
+      }
       throw .unusable(
         "cannot load the etcd CA, certificate and key; they must be PEM files (\(error))")
     }

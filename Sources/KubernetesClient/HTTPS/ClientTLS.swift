@@ -49,6 +49,7 @@ final class ClientTLS: Sendable {
         settings.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: key, format: .pem))
       }
       if configuration.skipsVerification { settings.certificateVerification = .none }
+      try SystemTrust.check(settings)
       context = try NIOSSLContext(configuration: settings)
     } catch {
       throw KubeConfigurationError(

@@ -1,0 +1,56 @@
+import Foundation
+import Testing
+
+/// The executable on an older or minimal installation.
+struct MinimalSystemTests {
+  /// The newest symbol versions of Ubuntu 22.04.
+  @Test(
+    .enabled(if: Command.exists("readelf"), "needs binutils"),
+    arguments: [("GLIBC", [2, 35]), ("GLIBCXX", [3, 4, 30]), ("CXXABI", [1, 3, 13])])
+  func needsNoNewerLibraryThanUbuntu2204(library: String, newest: [Int]) async throws {
+    let script = #"readelf --dyn-syms -W "$0" | grep -o " UND [^ ]*@$1_[0-9.]*" || true"#
+    let end = try await ServerProcess(
+      command: ["bash", "-c", script, try TaffrailBinary.path(), library],
+      environment: ["PATH": ProcessInfo.processInfo.environment["PATH"] ?? ""]
+    ).ended()
+    let symbols = end.output.split(separator: "\n")
+    let tooNew = symbols.filter { symbol in
+      let version = symbol.split(separator: "_").last ?? ""
+      return newest.lexicographicallyPrecedes(version.split(separator: ".").compactMap { Int($0) })
+    }
+    #expect(tooNew.isEmpty)
+    #expect(library != "GLIBC" || !symbols.isEmpty, "\(end)")
+  }
+
+  @Test(.enabled(if: FullDiskTests.canMount, "hiding /etc/ssl needs root: run the tests as root"))
+  func runsWithoutSystemCAs() async throws {
+    let folder = try TestFolder()
+    let data = folder.path + "/data"
+    let script = """
+      for path in /etc/ssl /etc/pki; do [ ! -d $path ] || mount -t tmpfs none $path; done
+      exec "$@"
+      """
+    let launcher = ["unshare", "--mount", "sh", "-ec", script, "sh"]
+    let server = try await Standalone.ready(
+      ServerProcess(Standalone.arguments(data), launcher: launcher), data: data)
+    let kubeconfig = data + "/kubeconfig"
+    let node = try ServerProcess(
+      ["kubelet", "--hollow", "1", "--kubeconfig", kubeconfig], launcher: launcher)
+    try await node.printed("registered 1 hollow node")
+    try await node.stop().expect(status: 0)
+
+    // A client that does need the system's CAs names them.
+    let lines = try String(contentsOfFile: kubeconfig, encoding: .utf8).split(separator: "\n")
+    try lines.filter { !$0.contains("certificate-authority") }.joined(separator: "\n")
+      .write(toFile: folder.path + "/public", atomically: true, encoding: .utf8)
+    let etcd = ["--etcd-servers", "https://127.0.0.1:\(server.client.port)"]
+    for arguments in [
+      ["log", "list", "--kubeconfig", folder.path + "/public"],
+      Standalone.arguments(folder.path + "/etcd", etcd),
+    ] {
+      try await ServerProcess(arguments, launcher: launcher).ended().expect(
+        "install the ca-certificates package")
+    }
+    try await server.process.stop().expect(status: 0)
+  }
+}
