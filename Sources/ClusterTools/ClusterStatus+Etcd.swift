@@ -12,14 +12,20 @@ extension ClusterStatus {
     guard let etcd = leader?.answer?["etcd"] ?? etcd.first else { return nil }
     func text(_ key: String) -> String { etcd[key]?.stringValue ?? "-" }
     func size(_ key: String) -> String { Self.size(etcd[key]?.intValue ?? 0) }
+    guard !text("version").isEmpty else {
+      return "etcd at \(text("endpoint")), prefix \(text("prefix")): version and size unknown"
+    }
     return "etcd \(text("version")) at \(text("endpoint")), prefix \(text("prefix")): "
       + "\(size("usedBytes")) in use of \(size("databaseBytes")); `etcdctl endpoint status "
       + "--cluster` shows its members"
   }
 
   var etcdNotes: [String] {
-    let errors = Set(etcd.flatMap { $0["errors"]?.arrayValue ?? [] }.compactMap(\.stringValue))
-    return errors.sorted().map { "etcd reports: \($0); see `etcdctl alarm list`" }
+    func distinct(_ key: String) -> [String] {
+      Set(etcd.flatMap { $0[key]?.arrayValue ?? [] }.compactMap(\.stringValue)).sorted()
+    }
+    let errors = distinct("errors").map { "etcd reports: \($0); see `etcdctl alarm list`" }
+    return errors + distinct("warnings")
       + replicas.filter { $0.role == "disconnected" }.map {
         "server \($0.id) cannot read from etcd; check `etcdctl endpoint health --cluster`"
       }

@@ -38,6 +38,7 @@ enum ServerStore: Sendable {
       logger.warning("quota and leaseReads have no effect on etcd; see its --quota-backend-bytes")
     }
     var options = EtcdStore.Options(memberID: memberID, retention: settings.etcdRetention)
+    options.directory = directory.path
     options.onFatal = { reason in
       logger.critical("stopping: \(reason)")
       exit(2)

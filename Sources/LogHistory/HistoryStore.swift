@@ -5,6 +5,13 @@ import Keyspace
 public protocol HistoryStore: Sendable {
   /// Opens a view that includes every write committed before the call.
   func openHistory() async throws -> any HistorySession
+  /// Faults of the history's maintenance that leave the server able to serve. Anonymous clients may
+  /// read them.
+  var warnings: [String] { get }
+}
+
+extension HistoryStore {
+  public var warnings: [String] { [] }
 }
 
 /// A view of the retained history, used by one task at a time.

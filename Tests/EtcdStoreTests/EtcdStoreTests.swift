@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import EventStore
 import Foundation
 import Keyspace
 import LocalEtcd
@@ -133,15 +134,27 @@ struct EtcdStoreTests {
     try await EtcdCluster.with(members: 1) { etcd in
       let writer = try await etcd.store()
       let now = UInt64(Date().timeIntervalSince1970 * 1_000)
+      // The timestamps are from wrong clocks. An earlier run has measured the ages.
+      var age = HistoryAge(clusterID: writer.clusterID)
       var revisions: [Revision] = []
-      for minutes: UInt64 in [90, 80, 70, 50, 40, 0, 0] {
-        revisions.append(try await writer.write(.init(["a": "$"], time: now - minutes * 60_000)))
+      for (index, minutes) in ([10, 10, 20, 10, 40, 0, 0] as [UInt64]).enumerated() {
+        let time = index % 2 == 0 ? 2 * now : now / 2
+        revisions.append(try await writer.write(.init(["a": "$"], time: time)))
+        age.advance(by: 0, to: revisions[index], retention: 3_600_000)
+        age.advance(by: minutes * 60_000, to: revisions[index], retention: 3_600_000)
       }
       await writer.shutdown()
+      let directory = temporaryPath()
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+      defer { try? FileManager.default.removeItem(atPath: directory) }
+      try age.text.write(toFile: directory + "/history-age", atomically: true, encoding: .utf8)
       var retention = EtcdRetention(milliseconds: 3_600_000, bytes: bySize ? 1 : .max)
       retention.interval = .milliseconds(20)
-      let store = try await etcd.store("/test", .init(memberID: 1, retention: retention))
-      // The size limit spares the last minute.
+      retention.minimumMilliseconds = 30 * 60_000
+      var options = EtcdStore.Options(memberID: 1, retention: retention)
+      options.directory = directory
+      let store = try await etcd.store("/test", options)
+      // The size limit spares recent history.
       let oldest = revisions[bySize ? 4 : 2]
       try await eventually { store.oldestWatchRevision == oldest }
       #expect(try await store.history(at: oldest)["a"] == "\(oldest)")

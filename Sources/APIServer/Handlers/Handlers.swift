@@ -61,7 +61,9 @@ final class Handlers: Sendable {
       registry: registry, aggregatedAPIs: aggregatedAPIs, servesHistory: history != nil)
     openAPI = OpenAPIHandler(
       registry: registry, aggregatedAPIs: aggregatedAPIs, aggregation: aggregation)
-    health = HealthHandler(store: registry.store, servingTLS: servingTLS)
+    health = HealthHandler(store: registry.store, servingTLS: servingTLS) {
+      history?.warnings ?? []
+    }
     metrics = MetricsHandler(
       registry: registry, requests: requests, health: health.results, limiter: limiter,
       flowControl: flowControl, serverMetrics: serverMetrics)

@@ -9,9 +9,15 @@ final class HealthHandler: Sendable {
   let results: HealthFigures = HealthFigures()
   private let store: any EventStore
   private let servingTLS: Reloading<ServingTLS>
+  private let warnings: @Sendable () -> [String]
   private let bootstrapped: Atomic<Bool> = Atomic(false)
 
-  init(store: any EventStore, servingTLS: Reloading<ServingTLS>) {
+  /// - Parameter warnings: Faults that fail no check; verbose responses list them.
+  init(
+    store: any EventStore, servingTLS: Reloading<ServingTLS>,
+    warnings: @escaping @Sendable () -> [String]
+  ) {
+    self.warnings = warnings
     self.store = store
     self.servingTLS = servingTLS
   }
@@ -64,6 +70,7 @@ final class HealthHandler: Sendable {
         text += "[+]\(check.name) ok\n"
       }
     }
+    for warning in warnings() { text += "warn: \(warning)\n" }
     let unknown = Set(excluded).subtracting(checks.map(\.name)).sorted()
     if !unknown.isEmpty {
       text +=

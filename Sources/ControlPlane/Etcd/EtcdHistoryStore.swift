@@ -15,6 +15,8 @@ struct EtcdHistoryStore: HistoryStore {
     indexer = HistoryIndexer(store: store)
   }
 
+  var warnings: [String] { store.missingPrivileges.map(\.warning) }
+
   func openHistory() async throws -> any HistorySession {
     let revisions = try await Self.converting { try await indexer.update() }
     return Session(
@@ -110,10 +112,10 @@ struct EtcdHistoryStore: HistoryStore {
     }
 
     func revision(atMilliseconds time: UInt64) async throws -> Revision? {
-      let found = try await converting {
-        try await source.store.history.revision(atMilliseconds: time, notAfter: newestRevision)
+      try await converting {
+        try await source.indexer.revision(
+          atMilliseconds: time, in: compactedRevision...newestRevision)
       }
-      return found.flatMap { $0 >= compactedRevision ? $0 : nil }
     }
 
     /// Returns `nil` for a change that is compacted.

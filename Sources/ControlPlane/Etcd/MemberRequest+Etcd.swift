@@ -26,6 +26,12 @@ extension MemberRequest {
       do throws(StoreError) {
         let oldest = try await store.compact(
           to: revision, timeMilliseconds: UInt64(Date().timeIntervalSince1970 * 1_000))
+        if store.missingPrivileges.contains(.compact) {
+          return failure(
+            422,
+            "the history before revision \(oldest) is no longer served, but stays in etcd, because "
+              + EtcdPrivilege.compact.warning)
+        }
         return (
           200, ["oldestRevision": .int(Int64(clamping: max(oldest, store.status.oldestRevision)))]
         )

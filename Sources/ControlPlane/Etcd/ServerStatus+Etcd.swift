@@ -21,6 +21,7 @@ extension ServerStatus {
       "version": .string(status.version), "databaseBytes": number(status.databaseBytes),
       "usedBytes": number(status.usedBytes), "oldestRevision": number(status.oldestRevision),
       "errors": .array(status.errors.map { .string($0) }),
+      "warnings": .array(store.missingPrivileges.map { .string($0.warning) }),
     ]
     return [
       "id": number(store.options.memberID), "pid": number(getpid()), "process": .string(process),

@@ -39,14 +39,33 @@ extension EtcdClient {
     var request = Etcdserverpb_CompactionRequest()
     request.revision = Int64(clamping: revision)
     do {
-      _ = try await retrying(timeout: Self.bulkTimeout) {
+      _ = try await retrying(needing: .compact, timeout: Self.bulkTimeout) {
         try await $0.kv.compact(request, metadata: EtcdChannel.metadata, options: $1)
       }
-    } catch EtcdError.compacted {}
+    } catch EtcdError.compacted {
+      denied.withLock { _ = $0.remove(.compact) }
+    }
   }
 
   func status() async throws -> Etcdserverpb_StatusResponse {
-    try await retrying { try await $0.maintenance.status(.init(), options: $1) }
+    try await retrying(needing: .status) { try await $0.maintenance.status(.init(), options: $1) }
+  }
+
+  /// - Throws: `needsRootRole` if etcd knows the user and denies the call.
+  private func retrying<Response: EtcdResponse>(
+    needing privilege: EtcdPrivilege, timeout: Duration = attemptTimeout,
+    _ body: (EtcdChannel, CallOptions) async throws -> Response
+  ) async throws -> Response {
+    try await retrying(timeout: timeout) { channel, options in
+      do {
+        let response = try await body(channel, options)
+        denied.withLock { _ = $0.remove(privilege) }
+        return response
+      } catch let error as RPCError where error.message.hasSuffix("permission denied") {
+        denied.withLock { _ = $0.insert(privilege) }
+        throw EtcdError.needsRootRole(privilege)
+      }
+    }
   }
 
   /// Visits the keys under `prefix` at `revision`, a page at a time.
@@ -101,7 +120,9 @@ extension EtcdClient {
   private func supportsReadTransactions() async throws -> Bool {
     var text = version.withLock { $0 }
     if text == nil {
-      text = try await status().version
+      // Only versions long after that fix restrict Status.
+      if denied.withLock({ $0.contains(.status) }) { return true }
+      do { text = try await status().version } catch EtcdError.needsRootRole { return true }
       version.withLock { $0 = text }
     }
     let numbers = (text ?? "").split { !$0.isNumber }.prefix(3).compactMap { Int($0) }

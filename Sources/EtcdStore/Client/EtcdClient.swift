@@ -20,6 +20,8 @@ final class EtcdClient: Sendable {
   let failovers: Atomic<Int> = Atomic(0)
   /// The version of the first member that was asked for it.
   let version: Mutex<String?> = Mutex(nil)
+  /// The privileged calls whose latest attempt etcd denied.
+  let denied: Mutex<Set<EtcdPrivilege>> = Mutex([])
   private let clusterID: Atomic<UInt64> = Atomic(0)
   private let state: Mutex<State> = Mutex(State())
 

@@ -14,10 +14,12 @@ public enum EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
   case responseTooLarge
   /// The configuration, the permissions or the prefix's content need an operator.
   case unusable(String)
+  case needsRootRole(EtcdPrivilege)
 
   public var description: String {
     switch self {
     case .unavailable(let text), .limitExceeded(let text), .unusable(let text): text
+    case .needsRootRole(let privilege): privilege.warning
     case .compacted: "etcd has compacted the requested revision"
     case .responseTooLarge: "a response from etcd is too large"
     case .noSpace:

@@ -109,28 +109,6 @@ public final class EtcdHistory: Sendable {
     }
   }
 
-  /// Returns the last revision up to `end` whose state existed at `time`; `nil` if the retained
-  /// history begins later. Assumes that the servers' clocks agree.
-  public func revision(atMilliseconds time: UInt64, notAfter end: Revision) async throws
-    -> Revision?
-  {
-    let oldest = try await oldestRevision()
-    // Other programs' compaction can pass the latest commit, whose state then stays readable.
-    var (low, high) = (max(oldest, format.revision), max(oldest, end))
-    var found: Revision?
-    while low <= high {
-      let middle = low + (high - low) / 2
-      let commit = try await commit(notAfter: middle)
-      if let commit, commit.transaction.timeMilliseconds > time {
-        high = commit.revision - 1
-      } else {
-        found = commit.map { min(max($0.revision, oldest), end) }
-        low = middle + 1
-      }
-    }
-    return found
-  }
-
   /// Returns the distinct commits that were the latest at `revisions`, which ascend.
   private func commits(at revisions: [Revision]) async throws -> [Commit] {
     var commits: [Commit] = []

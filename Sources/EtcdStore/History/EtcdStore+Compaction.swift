@@ -1,4 +1,4 @@
-import Foundation
+import EventStore
 import Keyspace
 import Logging
 import Synchronization
@@ -6,7 +6,7 @@ import Synchronization
 /// The amount of history to keep in etcd. Compaction applies to all of etcd, not to one prefix.
 public struct EtcdRetention: Sendable, Hashable {
   /// History that the size limit never discards, because clients may be paging through it.
-  static let minimumMilliseconds: UInt64 = 60_000
+  var minimumMilliseconds: UInt64 = 60_000
 
   public var milliseconds: UInt64
   /// The size of etcd's database above which the older half of the history is compacted.
@@ -23,15 +23,17 @@ public struct EtcdRetention: Sendable, Hashable {
 extension EtcdStore {
   /// Tracks etcd's status and oldest revision, and compacts if this server is the coordinator.
   func maintainHistory() async {
+    var clock = RetentionClock(
+      directory: options.directory, clusterID: clusterID,
+      retention: options.retention?.milliseconds ?? 0)
     var loggedError: String?
+    var loggedPrivileges: [EtcdPrivilege] = []
     repeat {
+      if options.retention != nil { clock.advance(to: hub.publishedRevision) }
       do {
-        let status = try await prefix.client.status()
-        etcdStatus.withLock { $0 = status }
-        try await history.oldestRevision()
-        if let retention = options.retention, isCoordinator {
-          try await compact(by: retention, usedBytes: status.dbSizeInUse)
-        }
+        try await maintainHistory(age: clock.age)
+        loggedError = nil
+      } catch EtcdError.needsRootRole {
         loggedError = nil
       } catch {
         if "\(error)" != loggedError, !Task.isCancelled {
@@ -39,21 +41,29 @@ extension EtcdStore {
         }
         loggedError = "\(error)"
       }
+      let missing = missingPrivileges
+      for privilege in missing where !loggedPrivileges.contains(privilege) {
+        logger.warning("\(privilege.warning)")
+      }
+      loggedPrivileges = missing
     } while (try? await Task.sleep(for: options.retention?.interval ?? .seconds(10))) != nil
   }
 
-  private func compact(by retention: EtcdRetention, usedBytes: Int64) async throws {
+  private func maintainHistory(age: HistoryAge) async throws {
+    var status: Etcdserverpb_StatusResponse?
+    do { status = try await prefix.client.status() } catch EtcdError.needsRootRole {}
+    etcdStatus.withLock { $0 = status }
+    try await history.oldestRevision()
+    guard let retention = options.retention else { return }
+    // Revision 0 discards nothing. It shows a denial days before the first compaction is due.
+    if !missingPrivileges.isEmpty { try await prefix.client.compact(to: 0) }
+    guard isCoordinator else { return }
     let (oldest, newest) = (history.knownOldestRevision, hub.publishedRevision)
-    let now = UInt64(Date().timeIntervalSince1970 * 1_000)
-    func revision(ago milliseconds: UInt64) async throws -> Revision {
-      try await history.revision(atMilliseconds: now - min(now, milliseconds), notAfter: newest)
-        ?? 0
-    }
     // `taffrail cluster compact` sets a floor through an ordinary write.
     var target = max(
-      try await revision(ago: retention.milliseconds), Compaction.floor(in: hub.current) ?? 0)
-    if usedBytes > retention.bytes, newest > oldest {
-      let limit = try await revision(ago: EtcdRetention.minimumMilliseconds)
+      age.revision(olderThan: retention.milliseconds) ?? 0, Compaction.floor(in: hub.current) ?? 0)
+    if status?.dbSizeInUse ?? 0 > retention.bytes, newest > oldest {
+      let limit = age.revision(olderThan: retention.minimumMilliseconds) ?? 0
       let first = max(oldest, format.revision)
       target = max(target, min(limit, (first + newest) / 2))
     }

@@ -1,3 +1,4 @@
+import EventStore
 import Keyspace
 
 /// The changes in etcd's retained history, without their values. Pure.
@@ -120,6 +121,26 @@ public struct HistoryIndex: Sendable {
     guard let own = positions[key] else { return nil }
     let count = Self.bisect(own.count) { changes[Int(own[$0])].revision <= revision }
     return count == 0 ? nil : changes[Int(own[count - 1])]
+  }
+
+  /// Returns the revision in `revisions` whose state existed at `time`; `nil` if they begin later.
+  ///
+  /// - Parameter start: The time of the state at the first of `revisions`, if it has one.
+  func revision(atMilliseconds time: UInt64, in revisions: ClosedRange<Revision>, start: UInt64?)
+    -> Revision?
+  {
+    var search = TimeSearch(milliseconds: time)
+    var closest: (time: UInt64, revision: Revision)?
+    func add(_ revision: Revision, _ milliseconds: UInt64) {
+      search.add(through: revision, milliseconds: milliseconds)
+      if milliseconds <= time, milliseconds >= closest?.time ?? 0 {
+        closest = (milliseconds, revision)
+      }
+    }
+    if let start { add(revisions.lowerBound, start) }
+    let range = position(after: revisions.lowerBound)..<position(after: revisions.upperBound)
+    for change in changes[range] { add(change.revision, change.timeMilliseconds) }
+    return closest.flatMap { search.revision(closest: $0.revision) }
   }
 
   /// Visits the keys in `start..<end` that have a change, in order, until `body` returns false.

@@ -43,6 +43,21 @@ public actor HistoryIndexer {
     query(index ?? HistoryIndex(state: [], at: 0))
   }
 
+  /// Returns the revision whose state existed at `time`; `nil` if the history begins later.
+  ///
+  /// - Parameter revisions: The result of `update`.
+  public func revision(atMilliseconds time: UInt64, in revisions: ClosedRange<Revision>)
+    async throws -> Revision?
+  {
+    let history = store.history
+    let first = max(revisions.lowerBound, history.knownOldestRevision)
+    // Other programs' compaction can pass the latest commit, whose state then stays readable.
+    let start = try await history.commit(notAfter: first)?.transaction.timeMilliseconds
+    return index?.revision(
+      atMilliseconds: time, in: min(first, revisions.upperBound)...revisions.upperBound,
+      start: start)
+  }
+
   private func extend(to newest: Revision) async {
     defer { isUpdating = false }
     failure = nil

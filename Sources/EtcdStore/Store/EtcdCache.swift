@@ -5,7 +5,7 @@ import Keyspace
 struct EtcdCache: Sendable {
   /// A reason to stop applying the watch stream.
   enum Interruption: Error, Hashable {
-    /// The stream skipped a commit.
+    /// The stream skipped a commit, or one of its changes.
     case gap
     /// The cluster was deleted or replaced.
     case replaced
@@ -92,16 +92,30 @@ struct EtcdCache: Sendable {
         throw .replaced
       }
     }
+    var transaction = EtcdLayout.transaction(record: commit?.value)
     if let commit {
-      guard commit.version == commitCount + 1 else { throw .gap }
+      guard commit.version == commitCount + 1, covers(mutations, recorded: transaction.mutations)
+      else { throw .gap }
       commitCount = commit.version
       commitRevision = revision
       completeRevision = max(completeRevision, revision)
     } else if mutations.isEmpty {
       return []
     }
-    var transaction = EtcdLayout.transaction(record: commit?.value)
     transaction.mutations = mutations
     return state.replay(transaction, at: revision)
+  }
+
+  /// Whether each recorded mutation has its event. Deleting an absent key has none.
+  ///
+  /// etcd before 3.4.34 and 3.5.16 omits the deletes at its compaction revision from a resumed watch.
+  private func covers(_ delivered: [Mutation], recorded: [Mutation]) -> Bool {
+    if delivered.count == recorded.count { return true }
+    let keys = Set(delivered.map(\.key))
+    return recorded.allSatisfy { mutation in
+      if keys.contains(mutation.key) { return true }
+      guard case .delete(let key) = mutation else { return false }
+      return state.snapshot.get(key) == nil
+    }
   }
 }

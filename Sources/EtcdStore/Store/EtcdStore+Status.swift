@@ -34,6 +34,12 @@ extension EtcdStore {
       stateBytes: bytes)
   }
 
+  /// The calls that this server needs and etcd denies. Reads, writes and history work without them.
+  public var missingPrivileges: [EtcdPrivilege] {
+    let denied = prefix.client.denied.withLock { $0 }
+    return EtcdPrivilege.allCases.filter(denied.contains)
+  }
+
   public var metrics: [MetricFamily] {
     let status = status
     func gauge(_ name: String, _ help: String, _ value: some BinaryInteger) -> MetricFamily {

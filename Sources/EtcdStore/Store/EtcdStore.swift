@@ -14,6 +14,8 @@ public final class EtcdStore: EventStore {
     public var memberID: UInt64
     /// `nil` leaves compaction to etcd or to another program.
     public var retention: EtcdRetention?
+    /// Keeps the age of the history across restarts; `nil` keeps it in memory.
+    public var directory: String?
     /// The size of the recent events that memory holds for watches.
     public var windowBytes: Int = 16 << 20
     /// Called once if the prefix is deleted or replaced, after the store has stopped.
@@ -89,7 +91,7 @@ public final class EtcdStore: EventStore {
     }
   }
 
-  private init(
+  init(
     _ prefix: EtcdPrefix, format: EtcdFormat, cache: EtcdCache, options: Options, logger: Logger
   ) {
     let (wakeups, wake) = AsyncStream.makeStream(

@@ -55,7 +55,45 @@ extension HistorySource {
         if isThere, blocks.integer(1) == 1 { break }
       }
     }
-    return found?.revision
+    guard let closest = found?.revision else { return nil }
+    return try search(for: timeMilliseconds).revision(closest: closest)
+  }
+
+  /// Returns a search over the retained events; an empty one if no clock jump surrounds the time.
+  private func search(for time: UInt64) throws(ProjectionError) -> TimeSearch {
+    var search = TimeSearch(milliseconds: time)
+    let window = search.window
+    func isDisordered(_ earlier: UInt64, _ later: UInt64) throws(ProjectionError) -> Bool {
+      guard let first = try firstID(since: later), let last = try lastID(until: earlier) else {
+        return false
+      }
+      return first < last
+    }
+    let isAhead = try isDisordered(time, window.upperBound)
+    let isBehind = try isDisordered(window.lowerBound, time)
+    guard isAhead || isBehind else { return search }
+    let start = ProjectionSchema.id(meta.compactedRevision)
+    for tables in tables {
+      let blocks = try connection.prepare(
+        """
+        SELECT first, last, count, least_ms, greatest_ms FROM \(tables.schema).blocks
+        WHERE last >= ? ORDER BY first
+        """)
+      blocks.bind(1, start)
+      while try blocks.step() {
+        let (least, greatest) = (blocks.unsigned(3), blocks.unsigned(4))
+        if greatest < window.lowerBound || least > window.upperBound {
+          search.add(
+            through: ProjectionSchema.revision(ofID: blocks.integer(1)), milliseconds: least,
+            count: Int(blocks.integer(2)))
+          continue
+        }
+        for row in try tables.block(upTo: blocks.integer(0))?.rows ?? [] where row.id >= start {
+          search.add(through: row.revision, milliseconds: row.timeMilliseconds)
+        }
+      }
+    }
+    return search
   }
 }
 

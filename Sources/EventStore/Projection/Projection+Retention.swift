@@ -12,6 +12,8 @@ public struct ProjectionPruning: Sendable, Hashable {
 public struct RecentHistory: Sendable, Hashable {
   /// It begins then, in milliseconds since 1970.
   public var sinceMilliseconds: UInt64
+  /// The revision before it, if known. Replaces `sinceMilliseconds`, which a wrong clock falsifies.
+  public var afterRevision: Revision?
   /// Beyond so many bytes of database it goes as well.
   public var maximumBytes: Int
 
@@ -96,6 +98,7 @@ extension Projection {
     let kept = meta.revision - min(meta.revision, meta.compactedRevision)
     let step = meta.compactedRevision + min(kept, max(1, min(kept / 8, Self.stepRevisions)))
     guard let recent, bytes <= recent.maximumBytes else { return step }
+    if let spared = recent.afterRevision { return min(step, spared) }
     return min(step, try revision(before: recent.sinceMilliseconds))
   }
 }

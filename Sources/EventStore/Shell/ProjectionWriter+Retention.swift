@@ -11,8 +11,10 @@ extension ProjectionWriter {
     let isDue = now >= nextPrune || unpruned.bytes >= configuration.historyBytes / 16
     guard isDue, !monitor.withLock({ failed }), let projection else { return }
     if diskIsFull { makeRoom() }
+    let isBrief = (1..<10_000).contains(configuration.retention.milliseconds)
     nextPrune =
-      now + (diskIsFull ? Self.fullIntervalNanoseconds : Self.pruneIntervalNanoseconds)
+      now + (diskIsFull || isBrief ? Self.fullIntervalNanoseconds : Self.pruneIntervalNanoseconds)
+    retentionClock.advance(to: projection.meta.revision)
     let newRevisions = unpruned.entries
     unpruned = (0, 0)
     do {
@@ -42,18 +44,17 @@ extension ProjectionWriter {
   private func forgetStep(_ projection: Projection) throws(ProjectionError) -> Bool {
     let retention = configuration.retention
     let time = wallClockMilliseconds()
+    let age = retentionClock.age
+    var recent = RecentHistory(
+      sinceMilliseconds: time - min(time, ReplicaConfiguration.recentMilliseconds),
+      maximumBytes: configuration.recentHistoryBytes)
+    recent.afterRevision = age.revision(olderThan: ReplicaConfiguration.recentMilliseconds)
+    let expired =
+      retention.milliseconds == 0 ? nil : age.revision(olderThan: retention.milliseconds)
     // On a full disk nothing is spared.
-    let recent =
-      diskIsFull
-      ? nil
-      : RecentHistory(
-        sinceMilliseconds: time - min(time, ReplicaConfiguration.recentMilliseconds),
-        maximumBytes: configuration.recentHistoryBytes)
     return try projection.prune(
-      olderThan: retention.milliseconds == 0 || retention.milliseconds > time
-        ? nil : time - retention.milliseconds,
-      maximumBytes: configuration.historyBytes,
-      upTo: monitor.withLock { floor }, sparing: recent
+      olderThan: nil, maximumBytes: configuration.historyBytes,
+      upTo: max(monitor.withLock { floor }, expired ?? 0), sparing: diskIsFull ? nil : recent
     ).isComplete
   }
 }

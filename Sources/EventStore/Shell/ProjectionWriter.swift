@@ -50,6 +50,7 @@ final class ProjectionWriter: @unchecked Sendable {
   let report: @Sendable (CoreInput) -> Void
   private var thread: WorkerThread?
   var nextPrune: UInt64 = 0
+  var retentionClock: RetentionClock
   /// Written since history was last looked at.
   var unpruned = (entries: UInt64(0), bytes: 0)
   /// What is before it goes in any case.
@@ -67,6 +68,9 @@ final class ProjectionWriter: @unchecked Sendable {
     self.configuration = configuration
     self.reserve = reserve
     written = projection.meta
+    retentionClock = RetentionClock(
+      directory: configuration.dataDirectory, clusterID: configuration.clusterID,
+      retention: configuration.retention.milliseconds)
     self.statistics = statistics
     self.logger = logger
     self.report = report
