@@ -10,7 +10,7 @@ struct RevertDataLossTests {
         grep -o '"revision": *"\\?[0-9]*' | head -n 1 | tr -dc 0-9
     }
     scale() {
-      kubectl scale sts/db --replicas $1 -o jsonpath={.metadata.resourceVersion}
+      kubectl patch sts/db -p "spec: {replicas: $1}" -o jsonpath={.metadata.resourceVersion}
       kubectl wait sts/db --for jsonpath={.status.readyReplicas}=$1 --timeout 100s >&2
     }
     gone() { while kubectl get "$1" >/dev/null 2>&1; do sleep 0.1; done; }
@@ -19,8 +19,10 @@ struct RevertDataLossTests {
 
     """
   private static let claim: String = """
-    {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-db-1},
-     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+    apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata: {name: data-db-1}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
     """
   private static let statefulSet: String = """
     apiVersion: apps/v1
