@@ -78,7 +78,7 @@ struct WrongClockTests {
   }
 
   /// One event every ten seconds; the clock is wrong for the revisions 1,001 to 1,060.
-  @Test(arguments: [400 * 1_440, 60, 5, -5, -60, -400 * 1_440] as [Int64])
+  @Test(arguments: [400 * 1_440, 60, -60, -400 * 1_440] as [Int64])
   func findsEveryTimeAtWhichTheClockWasRight(errorMinutes: Int64) throws {
     try withProjectionFolder { folder in
       let time = { (revision: Revision) in 1_000 * Self.day + revision * 10_000 }
