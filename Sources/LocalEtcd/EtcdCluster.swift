@@ -93,8 +93,20 @@ package final class EtcdCluster: Sendable {
     try? FileManager.default.removeItem(atPath: folder)
   }
 
+  /// The latest results of `freePorts`, which their servers may not have bound yet.
+  private static let allocated: Mutex<[Int]> = Mutex([])
+
   /// Ports that nobody has at the moment.
   package static func freePorts(_ count: Int) throws -> [Int] {
+    try allocated.withLock { allocated in
+      var ports = try unboundPorts(count)
+      while ports.contains(where: allocated.contains) { ports = try unboundPorts(count) }
+      allocated = allocated.suffix(256) + ports
+      return ports
+    }
+  }
+
+  private static func unboundPorts(_ count: Int) throws -> [Int] {
     var descriptors: [Int32] = []
     defer { for descriptor in descriptors { close(descriptor) } }
     return try (0..<count).map { _ in
