@@ -45,21 +45,15 @@ public struct NodeSetup: Sendable {
     await retrying("directory setup for \(node.name)") { try runtime.prepare() }
     guard !isOver else { return }
     supervisor.add(plan.containerRuntime(of: node))
-    await retrying("image import for \(node.name)") {
-      try await runtime.waitUntilServing()
-      try await runtime.importImages(images())
+    let images = ImageImport(
+      runtime: runtime, directory: plan.home.imagesFolder, includesBuiltIn: false,
+      log: { supervisor.log($0) })
+    await images.run {
+      if let agent = plan.nodeAgent(of: node) { supervisor.add(agent) }
     }
-    guard !isOver, let agent = plan.nodeAgent(of: node) else { return }
-    supervisor.add(agent)
   }
 
   private var isOver: Bool { Task.isCancelled || supervisor.isStopping }
-
-  private func images() -> [String] {
-    let folder = plan.home.imagesFolder
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-    return names.filter { $0.hasSuffix(".tar") }.sorted().map { "\(folder)/\($0)" }
-  }
 
   private func retrying(_ what: String, _ body: () async throws -> Void) async {
     while !isOver {
