@@ -5,9 +5,9 @@ import Testing
   @Test(
     .enabled(
       if: ClusterTests.hasRuntime
-        && Shell().run(["which", "iptables", "python3", "busybox", "curl"]).status == 0,
-      "needs root, containerd, iptables, python3, busybox and curl: run tools/test as root"))
-  func fourHostsFormAClusterAndSurviveTheLossOfTheLeader() throws {
+        && Shell().run(["which", "iptables", "python3", "busybox", "curl", "weed"]).status == 0,
+      "needs root, containerd, iptables, python3, busybox, curl and weed: run tools/test as root"))
+  func fourHostsFormAClusterAndSurviveTheLossOfTheirServers() throws {
     let repository = FileManager.default.currentDirectoryPath
     let environment = ProcessInfo.processInfo.environment
     let result = Shell().run(
