@@ -5,6 +5,8 @@ import Testing
 /// Data and flags of a released build, from `Releases/COMMIT`.
 struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   static let all: [ReleaseFixture] = [ReleaseFixture(testDescription: "3205779")]
+  /// The first release with hosts.
+  static let hosts: ReleaseFixture = ReleaseFixture(testDescription: "bde7c59b")
   /// The value of Secret `demo/kept`, in base64.
   static let secretValue: String = "ZXhhbXBsZS12YWx1ZQ=="
 
@@ -22,12 +24,14 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   }
 
   /// Checks every object's UID and the content of the ConfigMap and the Secret.
-  func expectObjects(get: (String) async throws -> Answer) async throws {
+  func expectObjects(
+    listedIn list: String = "objects.tsv", get: (String) async throws -> Answer
+  ) async throws {
     let groups = [
       "CustomResourceDefinition": "/apis/apiextensions.k8s.io/v1", "Deployment": "/apis/apps/v1",
       "ReplicaSet": "/apis/apps/v1", "Widget": "/apis/example.com/v1",
     ]
-    for row in try rows("objects.tsv") {
+    for row in try rows(list) {
       let scope = row[1] == "-" ? "" : "/namespaces/\(row[1])"
       let response = try await get(
         "\(groups[row[0]] ?? "/api/v1")\(scope)/\(row[0].lowercased())s/\(row[2])")
@@ -102,7 +106,27 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
     try await home.whileRunning { try await release.expectObjects(get: $0.get) }
   }
 
-  @Test(arguments: ReleaseFixture.all)
+  /// The directory has neither spare copies nor a cluster identity in its cache.
+  @Test func aHostDirectoryOpensMovesAndRecovers() async throws {
+    try await withHosts { folder, running in
+      let host = try LoopbackHost("one", 91, in: folder)
+      try FileManager.default.createDirectory(atPath: host.home, withIntermediateDirectories: true)
+      let release = ReleaseFixture.hosts
+      try Command.run(["tar", "-xf", release.path("host.tar.xz"), "-C", host.home]).expect(
+        status: 0)
+      try await host.taffrail(["init"] + host.options).expect("Reconfiguring", status: 0)
+      for recovers in [false, true] {
+        if recovers { try await host.taffrail(["cluster", "recover", "--yes"]).expect(status: 0) }
+        let process = try host.start()
+        running.append(process)
+        try await host.client().untilReady(process)
+        try await release.expectObjects(listedIn: "host-objects.tsv", get: host.client().get)
+        try await process.stop().expect(status: 0)
+      }
+    }
+  }
+
+  @Test(arguments: ReleaseFixture.all + [.hosts])
   func everySubcommandAndFlagIsAccepted(release: ReleaseFixture) async throws {
     for row in try release.rows("flags.tsv") {
       let help = try await runTaffrail(row[0].components(separatedBy: " ") + ["--help-hidden"])
