@@ -13,7 +13,10 @@ struct InitCommand: AsyncParsableCommand {
     discussion: """
       Writes keys and configuration to TAFFRAIL_HOME (default: /var/lib/taffrail), starts \
       taffrail.service and waits until the node is Ready. Add hosts with `taffrail token create` \
-      and `taffrail join`. Safe to repeat.
+      and `taffrail join`.
+
+      Safe to repeat: on a configured server it keeps all data and repairs lost files. On the only \
+      server it also applies a new --address, --san or port.
       """)
 
   @OptionGroup var host: HostArguments
