@@ -123,7 +123,9 @@ import Testing
     let source = try ServerHome(ids: [1])
     let (first, second) = (RandomSecret("a"), RandomSecret("a"))
     let (full, incremental) = (source.folder.path + "/full", source.folder.path + "/incremental")
-    let (passphrase, wrong) = (source.folder.path + "/passphrase", source.configuration)
+    let (passphrase, wrong) = (source.folder.path + "/passphrase", source.folder.path + "/wrong")
+    // Not text, so that it costs one run of scrypt rather than one for each saved form.
+    try Data([0x80]).write(to: URL(fileURLWithPath: wrong))
     try "correct horse\n".write(toFile: passphrase, atomically: true, encoding: .utf8)
     var firstRevision = ""
     try await source.whileRunning { client in
