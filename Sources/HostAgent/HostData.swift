@@ -39,6 +39,25 @@ struct HostData: Sendable {
     return prefix + String(number)
   }
 
+  /// The directory in which a recovery builds the new replica of server `id`.
+  func stagedReplica(_ id: Int) -> String { home.serverFolder(id) + ".restoring" }
+
+  /// Puts a staged replica in place if the host already has its cluster ID, which a recovery
+  /// writes only when the replica is complete.
+  ///
+  /// - Returns: The new path of the replica that it replaces.
+  func activateStagedReplica(_ id: Int) throws -> String? {
+    guard let identity = try? AtomicFile.read(stagedReplica(id) + "/identity"),
+      identity.contains("\ncluster \(try home.clusterIdentifier())\n")
+    else { return nil }
+    let retired = replicaIDs.contains(id) ? try retire(replica: id, before: "recovery") : nil
+    try FileManager.default.moveItem(atPath: stagedReplica(id), toPath: home.serverFolder(id))
+    let directory = open(home.path, O_RDONLY | O_CLOEXEC)
+    fsync(directory)
+    close(directory)
+    return retired
+  }
+
   static func retiredNote(_ path: String) -> String {
     "The previous replica is kept in \(path); read it with `taffrail log list --data`, and delete "
       + "it when you no longer need it."

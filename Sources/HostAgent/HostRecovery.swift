@@ -27,12 +27,13 @@ public struct HostRecovery: Sendable {
     self.progress = progress
   }
 
-  /// Replaces the replica and keeps the old one. An interrupted run can be repeated.
+  /// Replaces the replica and keeps the old one. The host completes an interrupted run when it
+  /// starts, or stays as it was.
   public func run(rebuild: Rebuild) async throws {
     let (home, host) = (configured.home, configured.host)
     let directory = try HostDirectory(locking: home)
     let replica = home.serverFolder(serverID)
-    let staged = replica + ".restoring"
+    let staged = HostData(home: home).stagedReplica(serverID)
     let retired = try await progress.step("Making \(host.name) the only voter") {
       try await HostPause.perform(home: home) {
         try? FileManager.default.removeItem(atPath: staged)
@@ -42,14 +43,12 @@ public struct HostRecovery: Sendable {
           cluster: cluster)
         // From here on, the old replica does not start, because it has another cluster ID.
         try directory.commit(host, view: view, clusterID: UInt64(cluster.id, radix: 16))
-        let retired = try HostData(home: home).retire(replica: serverID, before: "recovery")
-        try FileManager.default.moveItem(atPath: staged, toPath: replica)
+        let retired = try HostData(home: home).activateStagedReplica(serverID)
         SpareFiles(home: home).save()
-        sync()
         return retired
       }
     }
-    progress.note(HostData.retiredNote(retired))
+    if let retired { progress.note(HostData.retiredNote(retired)) }
     guard Machine.current.hasAddress(host.address) else {
       return progress.note(
         "This machine no longer has the address \(host.address); run `taffrail init --address IP`.")

@@ -90,6 +90,9 @@ struct HostRepair: Sendable {
     let restore =
       "run `taffrail reset --force`, which keeps the replica and the volumes, and then `taffrail "
       + "init --restore BACKUP`"
+    if let retired = try HostData(home: home).activateStagedReplica(id) {
+      log("completed an interrupted recovery. \(HostData.retiredNote(retired))")
+    }
     if isAlone, spares.recordsReplica, !HostData(home: home).hasReplica(id) {
       // Starting would create an empty cluster, whose kubelet stops every pod.
       throw HomeError(

@@ -72,6 +72,29 @@ struct HostRecoveryTests {
     }
   }
 
+  @Test(arguments: [false, true]) func anInterruptedRecoveryCompletes(hasRetired: Bool) async throws
+  {
+    try await withHosts { folder, running in
+      let host = try LoopbackHost("one", hasRetired ? 57 : 58, in: folder)
+      try await host.initialize()
+      running.append(try host.start())
+      try await host.client().untilReady(running[0])
+      var written = Acknowledged()
+      try await written.write(1, to: host.client())
+      try await running[0].stop()
+      try await host.taffrail(["cluster", "recover", "--yes"]).expect(status: 0)
+      // Undoes the last renames.
+      let replica = host.home + "/server-1"
+      try FileManager.default.moveItem(atPath: replica, toPath: replica + ".restoring")
+      if !hasRetired {
+        try FileManager.default.moveItem(atPath: replica + ".before-recovery-1", toPath: replica)
+      }
+      running.append(try host.start())
+      try await host.client().untilReady(running[1])
+      try await written.expectAll(from: host.client())
+    }
+  }
+
   @Test func hostsJoinAClusterThatWasRestoredElsewhereAndNeverGoBack() async throws {
     try await withHosts { folder, running in
       let old = try LoopbackHost("one", 61, in: folder)

@@ -129,7 +129,10 @@ public final class Supervisor: Sendable {
       }
       let delay = deadline - now
       if delay > 0 {
-        _ = condition.wait(until: Date(timeIntervalSinceNow: Double(delay) / 1000))
+        // A timed wait uses the wall clock, and would outlast a clock that is set back.
+        condition.unlock()
+        usleep(UInt32(min(delay, 50)) * 1000)
+        condition.lock()
       } else {
         perform(state.tick(nowMilliseconds: now))
       }
