@@ -119,7 +119,10 @@ struct NodeNetworkAgent: Sendable {
       NodeAnnotation.hostNetwork: uplink.network.description,
       NodeAnnotation.listeningPorts: ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
     ]
-    if Self.requiresTunnel(node) { annotations[NodeAnnotation.forcesVXLAN] = "true" }
+    // Only the default is written: repeating a cached value could undo the user's change.
+    if Self.isNew(node), node.meta.annotation(NodeAnnotation.forcesVXLAN) == nil {
+      annotations[NodeAnnotation.forcesVXLAN] = "true"
+    }
     guard annotations.contains(where: { node.meta.annotation($0.key) != $0.value }) else { return }
     _ = try await client.patch(
       .nodes, namespace: nil, name: nodeName,
