@@ -114,4 +114,20 @@ struct BackendTableTests {
     }
     #expect(table.checked(1, .ready) == [0])
   }
+
+  @Test func aSkewedServerIsUsedOnlyWithoutAReadyMember() {
+    var table = BackendTable(
+      (1...4).map { HostPort(host: "192.0.2.\($0)", port: 6443) }, requiresInspection: true)
+    #expect(table.order(nowMilliseconds: 0) == [])
+    for (index, standing) in [ServerInspection.Standing.member, .skewed, .foreign].enumerated() {
+      _ = table.inspected(index, standing)
+      _ = table.checked(index, .ready)
+    }
+    #expect(table.order(nowMilliseconds: 0) == [0])
+    _ = table.checked(0, .silent)
+    #expect(table.order(nowMilliseconds: 0) == [0, 1])
+    // Another cluster's server may listen there next.
+    _ = table.checked(0, .refused)
+    #expect(table.order(nowMilliseconds: 0) == [1])
+  }
 }

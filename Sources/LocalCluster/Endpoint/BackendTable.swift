@@ -107,9 +107,14 @@ public struct BackendTable: Sendable {
         (index + backends.count - turn) % backends.count
       )
     }
-    return members.filter {
-      !requiresInspection || backends[$0].standing == .member || backends[$0].standing == .skewed
-    }.sorted { rank($0) < rank($1) }
+    // A slow connection attempt must not fall back to a skewed server while a member is ready.
+    let admitted: [ServerInspection.Standing?] = hasReadyMember ? [.member] : [.member, .skewed]
+    return members.filter { !requiresInspection || admitted.contains(backends[$0].standing) }
+      .sorted { rank($0) < rank($1) }
+  }
+
+  private var hasReadyMember: Bool {
+    backends.contains { $0.standing == .member && $0.lastCheck == .ready && !$0.isRetired }
   }
 
   public func standing(_ index: Int) -> ServerInspection.Standing? { backends[index].standing }
@@ -117,9 +122,7 @@ public struct BackendTable: Sendable {
   /// Records an inspection, and returns whether the server's connections must be closed.
   public mutating func inspected(_ index: Int, _ standing: ServerInspection.Standing) -> Bool {
     backends[index].standing = standing
-    return standing == .foreign
-      || standing == .skewed
-        && backends.contains { $0.standing == .member && $0.lastCheck == .ready && !$0.isRetired }
+    return standing == .foreign || standing == .skewed && hasReadyMember
   }
 
   public mutating func connected(_ index: Int) {

@@ -56,9 +56,11 @@ final class HealthCheck: Sendable {
       var begin = NIODeadline.now()
       var failure: BackendTable.CheckResult?
       if let inspection, await needsInspection(after: lastInspection) {
-        let first = max(timeoutMilliseconds, ServerInspection.firstTimeoutMilliseconds)
+        let stale = ServerInspection.staleMilliseconds
+        let isFresh = lastInspection.map { begin < $0 + .milliseconds(stale) } ?? false
         let response = await get(
-          inspection.path, timeoutMilliseconds: lastInspection == nil ? first : timeoutMilliseconds)
+          inspection.path,
+          timeoutMilliseconds: isFresh ? timeoutMilliseconds : max(timeoutMilliseconds, stale))
         switch response.result {
         case .ready:
           inspected(inspection.evaluate(address, response.body))
