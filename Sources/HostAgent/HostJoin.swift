@@ -55,7 +55,7 @@ public struct HostJoin: Sendable {
       let client = EnrollmentClient(servers: [server], authority: authority)
       var retired: [String] = []
       if let directory {
-        retired = try await repeatEnrollment(host, routes: machine.routes, client, directory)
+        retired = try await repeatEnrollment(host, client, directory)
       } else {
         try await enroll(host, routes: machine.routes, client)
       }
@@ -110,14 +110,13 @@ public struct HostJoin: Sendable {
   ///
   /// - Returns: The new paths of retired replicas.
   private func repeatEnrollment(
-    _ host: HostConfiguration, routes: [HostRoute], _ client: EnrollmentClient,
-    _ directory: HostDirectory
+    _ host: HostConfiguration, _ client: EnrollmentClient, _ directory: HostDirectory
   ) async throws -> [String] {
     let before = try? ConfiguredHost(home: home)
     let hadSecret = SpareFiles(home: home).isIntact("pki/host-secret")
     let secret = try HostRepair(home: home, log: progress.note).ensureSecret()
-    let isMoving = before?.host.address != host.address
-    var request = try request(host, secret: secret, routes: isMoving ? routes : [])
+    // The host's routes are left out, because they include its own to the cluster's ranges.
+    var request = try request(host, secret: secret, routes: [])
     request.clusterID = (try? home.clusterIdentifier()).map { ClusterIdentity(id: $0).id }
     if let former = before?.host.server, former != host.server {
       return try await move(former, request, authority: client.authority, directory)
