@@ -19,6 +19,12 @@ let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-colle
 let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swift-protobuf")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
+let grpc: Target.Dependency = .product(name: "GRPCCore", package: "grpc-swift-2")
+let grpcProtobuf: Target.Dependency = .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf")
+let grpcTransport: Target.Dependency = .product(
+  name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport")
+let argumentParser: Target.Dependency = .product(
+  name: "ArgumentParser", package: "swift-argument-parser")
 
 // Links the Swift runtime into the release executable, so that it runs without a toolchain. Unlike
 // `--static-swift-stdlib`, this leaves the compile commands as they are for the tests, and one
@@ -29,12 +35,360 @@ let staticRuntime: LinkerSetting = .unsafeFlags(
     "-l_FoundationCollections", "-lswiftSynchronization",
   ], .when(configuration: .release))
 
-// Modules are listed bottom up: each may import only what stands above it here.
+// `tools/lib.sh` turns exclusivity checks off for dependencies; Taffrail's own modules keep them.
+let exclusivity: SwiftSetting = .unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])
+
+func name(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
+
+/// A Swift module in `Sources`. The tests import the same optimized code that the executable links.
+func module(_ path: String, _ dependencies: [Target.Dependency] = []) -> Target {
+  .target(
+    name: name(of: path), dependencies: dependencies, path: "Sources/\(path)",
+    swiftSettings: [exclusivity, .unsafeFlags(["-enable-testing"], .when(configuration: .release))])
+}
+
+func executable(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+  .executableTarget(
+    name: name, dependencies: dependencies, swiftSettings: [exclusivity],
+    linkerSettings: [staticRuntime])
+}
+
+/// A test target in `Tests`. Test code gains nothing from being optimized.
+func tests(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [])
+  -> Target
+{
+  .testTarget(
+    name: path.hasSuffix("Tests") ? name(of: path) : "\(path)Tests", dependencies: dependencies,
+    path: "Tests/\(path)", exclude: exclude, swiftSettings: [.unsafeFlags(["-Onone"])])
+}
+
+let cTargets: [Target] = [
+  .systemLibrary(
+    name: "CSQLite", path: "Sources/Support/CSQLite", pkgConfig: "sqlite3",
+    providers: [.apt(["libsqlite3-dev"])]),
+  .systemLibrary(
+    name: "CLZ4", path: "Sources/Support/CLZ4", pkgConfig: "liblz4",
+    providers: [.apt(["liblz4-dev"])]),
+  // The toolchain and the gRPC library need it as well.
+  .systemLibrary(
+    name: "CZlib", path: "Sources/Support/CZlib", pkgConfig: "zlib",
+    providers: [.apt(["zlib1g-dev"])]),
+  .systemLibrary(name: "CChecksum", path: "Sources/Support/CChecksum"),
+  .systemLibrary(name: "CMalloc", path: "Sources/Support/CMalloc"),
+  .systemLibrary(name: "CProcess", path: "Sources/Support/CProcess"),
+  // The program of the pause image.
+  .target(name: "CPause", path: "Sources/Support/CPause"),
+]
+
+// A group imports only from itself and the groups above it, which `tools/check-imports` enforces.
+let modules: [Target] = [
+  module("Support/ChildProcesses", ["CProcess"]),
+  module("Support/ConnectionLimits", [logging, nio, nioPosix]),
+  module("Support/GRPCSupport", [nio]),
+  module("Support/HTTPRelay", [nio, nioHTTP1, nioPosix, nioSSL, nioTLS]),
+  module(
+    "Support/HTTPServing",
+    [
+      "ConnectionLimits", "HTTPRelay", nio, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
+      nioWebSocket,
+    ]),
+  module("Support/JSONDocument"),
+  module("Support/MetricFamilies", ["ChildProcesses"]),
+  module("Support/S3Client", ["HTTPRelay", crypto, nio, nioHTTP1, nioPosix, nioSSL]),
+  module("Support/SeededRuns"),
+  module("Support/TLSCredentials", [logging, nioSSL]),
+
+  module("Store/EventLog", ["CChecksum", "CLZ4"]),
+  module("Store/Keyspace"),
+  module("Store/Raft", ["SeededRuns"]),
+  module(
+    "Store/EventStore",
+    [
+      "CLZ4", "CMalloc", "CSQLite", "ChildProcesses", "ConnectionLimits", "EventLog", "Keyspace",
+      "MetricFamilies", "Raft", "SeededRuns", "TLSCredentials", logging, nio, nioLocks, nioPosix,
+      nioSSL, nioTLS, x509,
+    ]),
+  module(
+    "Store/EtcdStore",
+    [
+      "EventStore", "GRPCSupport", "JSONDocument", "Keyspace", "MetricFamilies", grpc, grpcProtobuf,
+      grpcTransport, logging, nio, nioPosix, nioSSL, protobuf,
+    ]),
+  module("Store/LocalEtcd", ["ChildProcesses"]),
+  module(
+    "Store/SecretEncryption",
+    [
+      "ChildProcesses", "ClusterConfiguration", "JSONDocument", "Keyspace", crypto, cryptoExtras,
+      logging,
+    ]),
+
+  module("API/KubernetesCore", ["JSONDocument"]),
+  module("API/KubernetesSchema", ["JSONDocument", "KubernetesCore"]),
+  module("API/CEL", ["JSONDocument", "KubernetesCore", "KubernetesSchema"]),
+  module(
+    "API/ClusterConfiguration",
+    ["ChildProcesses", "KubernetesCore", asn1, crypto, cryptoExtras, x509, yams]),
+  module(
+    "API/HostEnrollment", ["ClusterConfiguration", "JSONDocument", "KubernetesCore", crypto, x509]),
+  module(
+    "API/KubernetesClient",
+    [
+      "JSONDocument", "KubernetesCore", "TLSCredentials", heap, logging, nio, nioHTTP1, nioLocks,
+      nioPosix, nioSSL, nioTLS, yams,
+    ]),
+  module("API/KubernetesRules", ["CEL", "JSONDocument", "KubernetesCore", "KubernetesSchema"]),
+  module("API/LogHistory", ["JSONDocument", "Keyspace", "KubernetesCore"]),
+
+  module(
+    "Server/APIRegistry",
+    [
+      "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema", asn1,
+      crypto, logging, nio, x509,
+    ]),
+  module(
+    "Server/Admission",
+    [
+      "APIRegistry", "CEL", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules",
+      "KubernetesSchema", asn1, logging, x509,
+    ]),
+  module(
+    "Server/APIServer",
+    [
+      "APIRegistry", "Admission", "CZlib", "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace",
+      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory", "MetricFamilies",
+      "TLSCredentials", asn1, crypto, cryptoExtras, logging, nio, nioHTTP1, nioPosix, nioSSL,
+      nioWebSocket, x509, yams,
+    ]),
+  module(
+    "Server/BucketBackup",
+    [
+      "ChildProcesses", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesCore",
+      "S3Client", "SecretEncryption", crypto, logging,
+    ]),
+  module(
+    "Server/ControllerManager",
+    ["JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto, logging, nioLocks, x509]),
+  module("Server/ProjectionHistory", ["EventStore", "Keyspace", "LogHistory", "SecretEncryption"]),
+  module(
+    "Server/Scheduler",
+    ["CEL", "JSONDocument", "KubernetesClient", "KubernetesCore", heap, logging, nioLocks]),
+  module(
+    "Server/ControlPlane",
+    [
+      "APIServer", "BucketBackup", "ChildProcesses", "ClusterConfiguration", "ControllerManager",
+      "EtcdStore", "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
+      "KubernetesCore", "KubernetesRules", "LogHistory", "MetricFamilies", "ProjectionHistory",
+      "Raft", "Scheduler", "SecretEncryption", "TLSCredentials", logging,
+    ]),
+
+  module(
+    "Node/ClusterDNS",
+    ["ConnectionLimits", "JSONDocument", "KubernetesClient", "KubernetesCore", nio, nioPosix]),
+  module(
+    "Node/ContainerRuntime", ["GRPCSupport", grpc, grpcProtobuf, grpcTransport, nio, protobuf]),
+  module("Node/PodNetwork", ["ChildProcesses", "JSONDocument", "KubernetesCore"]),
+  module(
+    "Node/ServiceProxy",
+    [
+      "ChildProcesses", "ConnectionLimits", "JSONDocument", "KubernetesClient", "KubernetesCore",
+      "PodNetwork", logging, nio, nioHTTP1, nioPosix,
+    ]),
+  module(
+    "Node/Kubelet",
+    [
+      "ChildProcesses", "ClusterDNS", "ConnectionLimits", "ContainerRuntime", "HTTPRelay",
+      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "PodNetwork",
+      "ServiceProxy", "TLSCredentials", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
+    ]),
+
+  module(
+    "Launch/LocalCluster",
+    [
+      "CPause", "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionLimits",
+      "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore", "PodNetwork", crypto, nio,
+      nioHTTP1, nioLocks, nioPosix, nioSSL,
+    ]),
+  module(
+    "Launch/HostAgent",
+    [
+      "ChildProcesses", "ClusterConfiguration", "HostEnrollment", "KubernetesClient",
+      "KubernetesCore", "LocalCluster", "PodNetwork",
+    ]),
+
+  module(
+    "Tools/ClusterTools",
+    [
+      "ClusterConfiguration", "ControlPlane", "EtcdStore", "EventStore", "HostEnrollment",
+      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "SecretEncryption", logging,
+    ]),
+  module("Tools/Linearizability"),
+  module(
+    "Tools/DevelopmentTools",
+    [
+      "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EtcdStore",
+      "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", "Linearizability", "LocalEtcd", "Raft", "SeededRuns",
+      "ServiceProxy", logging, nio, nioLocks, nioPosix, nioSSL, protobuf,
+    ]),
+  module(
+    "Tools/LogRevert",
+    ["JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory"]),
+  module(
+    "Tools/LogTools",
+    [
+      "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", "LogHistory", "ProjectionHistory",
+    ]),
+  module(
+    "Tools/PastAPI",
+    [
+      "APIServer", "ClusterConfiguration", "EventStore", "JSONDocument", "Keyspace",
+      "KubernetesCore", "LogHistory", "SecretEncryption", logging,
+    ]),
+  module("Tools/StoreSimulation", ["EventLog", "EventStore", "Keyspace", "Raft", "SeededRuns"]),
+  module(
+    "Tools/TimelineUI",
+    [
+      "ClusterConfiguration", "ClusterTools", "ControlPlane", "HTTPServing", "JSONDocument",
+      "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
+      "LogHistory", "LogTools", nio, nioHTTP1, nioPosix,
+    ]),
+
+  executable(
+    "taffrail",
+    [
+      "BucketBackup", "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ConnectionLimits",
+      "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore", "HostAgent", "HostEnrollment",
+      "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore", "LocalCluster",
+      "LogRevert", "LogTools", "PastAPI", "Raft", "S3Client", "SecretEncryption", "StoreSimulation",
+      "TimelineUI", argumentParser, logging,
+    ]),
+]
+
+let testTargets: [Target] = [
+  tests("Support/ChildProcessesTests", ["ChildProcesses"]),
+  tests("Support/HTTPRelayTests", ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
+  tests("Support/JSONDocumentTests", ["JSONDocument"]),
+  tests("Support/MetricFamiliesTests", ["MetricFamilies"]),
+  tests("Support/TLSCredentialsTests", ["TLSCredentials"]),
+
+  tests(
+    "Store/EtcdStoreTests",
+    ["ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", "LocalEtcd", logging]),
+  tests("Store/EventLogTests", ["EventLog", "SeededRuns"]),
+  tests(
+    "Store/EventStoreTests",
+    [
+      "CSQLite", "EventLog", "EventStore", "Keyspace", "Raft", "SeededRuns", asn1, crypto, logging,
+      nio, nioEmbedded, nioLocks, nioPosix, nioSSL, x509,
+    ]),
+  tests("Store/KeyspaceTests", ["Keyspace", "SeededRuns"]),
+  tests("Store/RaftTests", ["Raft"]),
+  tests(
+    "Store/SecretEncryptionTests", ["EventStore", "Keyspace", "SecretEncryption", crypto, logging]),
+
+  tests(
+    "API/ClusterConfigurationTests",
+    ["ClusterConfiguration", asn1, crypto, cryptoExtras, x509, yams]),
+  tests(
+    "API/KubernetesAPITests",
+    [
+      "CEL", "ChildProcesses", "JSONDocument", "KubernetesCore", "KubernetesRules",
+      "KubernetesSchema", "SeededRuns",
+    ]),
+  tests(
+    "API/KubernetesClientTests",
+    [
+      "JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto, nio, nioHTTP1, nioLocks,
+      nioPosix, nioSSL, x509,
+    ]),
+
+  tests(
+    "Server/APIServerTests",
+    [
+      "APIRegistry", "APIServer", "Admission", "CZlib", "ClusterConfiguration", "EventStore",
+      "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules",
+      "KubernetesSchema", "SeededRuns", asn1, crypto, cryptoExtras, logging, nio, nioEmbedded,
+      nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
+    ]),
+  tests(
+    "Server/BucketBackupTests",
+    ["BucketBackup", "EventStore", "Keyspace", "S3Client", "SeededRuns"]),
+  tests("Server/ControlPlaneTests", ["ControlPlane", "JSONDocument", "Raft"]),
+  tests(
+    "Server/ControllerManagerTests",
+    [
+      "ControlPlane", "ControllerManager", "JSONDocument", "Keyspace", "KubernetesClient",
+      "KubernetesCore", "Scheduler", "SeededRuns", crypto, logging, nioLocks, x509,
+    ]),
+  tests(
+    "Server/SchedulerTests",
+    ["JSONDocument", "KubernetesClient", "KubernetesCore", "Scheduler", "SeededRuns"]),
+
+  tests("Node/ClusterDNSTests", ["ClusterDNS", "JSONDocument", "SeededRuns", nio, nioPosix]),
+  tests(
+    "Node/ContainerRuntimeTests",
+    [
+      "ChildProcesses", "ContainerRuntime", "GRPCSupport", "KubernetesCore", "LocalCluster",
+      "PodNetwork", grpc, grpcProtobuf, grpcTransport, nio,
+    ]),
+  tests(
+    "Node/KubeletTests",
+    [
+      "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ContainerRuntime", "JSONDocument",
+      "Kubelet", "KubernetesClient", "KubernetesCore", "KubernetesSchema", "PodNetwork", asn1, nio,
+      nioHTTP1, nioPosix, nioSSL, x509,
+    ]),
+  tests("Node/PodNetworkTests", ["ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork"]),
+  tests(
+    "Node/ServiceProxyTests",
+    [
+      "ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork", "SeededRuns",
+      "ServiceProxy", logging,
+    ]),
+
+  tests("Launch/HostAgentTests", ["ClusterConfiguration", "HostAgent", "HostEnrollment"]),
+  tests(
+    "Launch/LocalClusterTests",
+    [
+      "ChildProcesses", "ClusterConfiguration", "JSONDocument", "KubernetesCore", "LocalCluster",
+      nio, nioHTTP1, nioLocks, nioPosix, nioSSL,
+    ]),
+
+  tests(
+    "Tools/ClusterToolsTests",
+    [
+      "ClusterConfiguration", "ClusterTools", "EventStore", "JSONDocument", "Keyspace",
+      "KubernetesClient", logging,
+    ]),
+  tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "SeededRuns", nio]),
+  tests("Tools/LinearizabilityTests", ["Linearizability"]),
+  tests("Tools/LogRevertTests", ["JSONDocument", "KubernetesCore", "LogHistory", "LogRevert"]),
+  tests(
+    "Tools/LogToolsTests",
+    [
+      "EventStore", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools", logging,
+    ]),
+  tests("Tools/StoreSimulationTests", ["EventLog", "StoreSimulation"]),
+  tests("Tools/TimelineUITests", ["JSONDocument", "Keyspace", "LogHistory", "TimelineUI"]),
+
+  tests("Documentation"),
+  // These two run the built executable. A dependency on its target would give the test bundle the
+  // executable's linker settings.
+  tests(
+    "Process",
+    [
+      "BucketBackup", "ChildProcesses", "ClusterConfiguration", "ConnectionLimits", "EventStore",
+      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesSchema",
+      "LocalEtcd", "S3Client", "SecretEncryption", "SeededRuns", logging, nio, nioLocks, nioPosix,
+      nioSSL,
+    ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
+  tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Host", "Registry"]),
+]
+
 let package = Package(
   name: "taffrail",
-  products: [
-    .executable(name: "taffrail", targets: ["taffrail"])
-  ],
+  products: [.executable(name: "taffrail", targets: ["taffrail"])],
   dependencies: [
     .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
     .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
@@ -51,425 +405,6 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
   ],
-  targets: [
-    .systemLibrary(
-      name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
-    .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
-    // The toolchain and the gRPC library need it as well.
-    .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-
-    .systemLibrary(name: "CChecksum"),
-    .systemLibrary(name: "CMalloc"),
-    .systemLibrary(name: "CProcess"),
-    // The program of the pause image.
-    .target(name: "CPause"),
-
-    // Leaves: neither NIO nor Foundation.
-    .target(name: "JSONDocument"),
-    .target(name: "SeededRuns"),
-    .target(name: "ChildProcesses", dependencies: ["CProcess"]),
-    .target(name: "Raft", dependencies: ["SeededRuns"]),
-    .target(name: "Keyspace"),
-    .target(name: "EventLog", dependencies: ["CLZ4", "CChecksum"]),
-    .target(name: "Linearizability"),
-    .target(name: "MetricFamilies", dependencies: ["ChildProcesses"]),
-
-    // TLS credentials that follow their files.
-    .target(name: "TLSCredentials", dependencies: [nioSSL, logging]),
-
-    // The open file limit, and the log of saturated listeners.
-    .target(name: "ConnectionLimits", dependencies: [nio, nioPosix, logging]),
-
-    // Channel handlers that gRPC clients need for servers written in Go.
-    .target(name: "GRPCSupport", dependencies: [nio]),
-
-    // The store.
-    .target(
-      name: "EventStore",
-      dependencies: [
-        "ConnectionLimits",
-        "SeededRuns", "Raft", "Keyspace", "EventLog", "ChildProcesses", "MetricFamilies", "CSQLite",
-        "CLZ4", "CMalloc", "TLSCredentials", nio, nioPosix, nioSSL, x509, logging, nioLocks, nioTLS,
-      ]),
-
-    // The store on an etcd cluster.
-    .target(
-      name: "EtcdStore",
-      dependencies: [
-        "EventStore", "GRPCSupport", "JSONDocument", "Keyspace", "MetricFamilies", nio, nioPosix,
-        nioSSL, logging, protobuf,
-        .product(name: "GRPCCore", package: "grpc-swift-2"),
-        .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
-        .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
-      ]),
-
-    // etcd processes for tests and benchmarks.
-    .target(name: "LocalEtcd", dependencies: ["ChildProcesses"]),
-
-    // Requests and connections that are passed on to another server.
-    .target(name: "HTTPRelay", dependencies: [nio, nioPosix, nioSSL, nioHTTP1, nioTLS]),
-
-    // An HTTP/1.1 and HTTP/2 server with its limits; independent of Kubernetes.
-    .target(
-      name: "HTTPServing",
-      dependencies: [
-        "ConnectionLimits", "HTTPRelay", nio, nioPosix, nioSSL, nioHTTP1, nioHTTP2, nioHPACK,
-        nioWebSocket,
-      ]),
-
-    // The API.
-    .target(name: "KubernetesCore", dependencies: ["JSONDocument"]),
-    .target(name: "KubernetesSchema", dependencies: ["KubernetesCore", "JSONDocument"]),
-    .target(name: "CEL", dependencies: ["KubernetesSchema", "KubernetesCore", "JSONDocument"]),
-    .target(
-      name: "KubernetesRules",
-      dependencies: ["CEL", "KubernetesSchema", "KubernetesCore", "JSONDocument"]),
-    .target(
-      name: "ClusterConfiguration",
-      dependencies: ["ChildProcesses", "KubernetesCore", yams, x509, asn1, crypto, cryptoExtras]),
-    .target(
-      name: "HostEnrollment",
-      dependencies: ["ClusterConfiguration", "JSONDocument", "KubernetesCore", x509, crypto]),
-    .target(
-      name: "KubernetesClient",
-      dependencies: [
-        heap, "KubernetesCore", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, yams, logging,
-        nioLocks, nioTLS, "TLSCredentials",
-      ]),
-    // Queries on the history of any store, and the wire format of the history API.
-    .target(name: "LogHistory", dependencies: ["KubernetesCore", "JSONDocument", "Keyspace"]),
-    .target(
-      name: "APIRegistry",
-      dependencies: [
-        "KubernetesCore", "KubernetesRules", "KubernetesSchema", "JSONDocument", "Keyspace", nio,
-        x509, asn1, crypto, logging,
-      ]),
-    .target(
-      name: "Admission",
-      dependencies: [
-        "APIRegistry", "JSONDocument", "Keyspace", "KubernetesRules", "CEL", "KubernetesSchema",
-        "KubernetesCore", x509, asn1, logging,
-      ]),
-    .target(
-      name: "APIServer",
-      dependencies: [
-        "LogHistory",
-        "Admission", "APIRegistry", "HTTPRelay", "HTTPServing", "KubernetesCore", "KubernetesRules",
-        "KubernetesSchema", "JSONDocument", "Keyspace", "MetricFamilies", "CZlib", nio, nioPosix,
-        nioSSL, nioHTTP1, nioWebSocket, x509, asn1, crypto, cryptoExtras, yams, logging,
-        "TLSCredentials",
-      ]),
-
-    // Encryption of Secrets at rest, between the API and the store.
-    .target(
-      name: "SecretEncryption",
-      dependencies: [
-        "ChildProcesses", "ClusterConfiguration", "JSONDocument", "Keyspace", crypto, cryptoExtras,
-        logging,
-      ]),
-
-    // Continuous backup to S3-compatible storage.
-    .target(
-      name: "S3Client", dependencies: ["HTTPRelay", nio, nioPosix, nioSSL, nioHTTP1, crypto]),
-    .target(
-      name: "BucketBackup",
-      dependencies: [
-        "ChildProcesses", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesCore",
-        "S3Client", "SecretEncryption", crypto, logging,
-      ]),
-
-    // The history in a replica's projection, with Secrets decrypted.
-    .target(
-      name: "ProjectionHistory",
-      dependencies: ["LogHistory", "SecretEncryption", "EventStore", "Keyspace"]),
-
-    // Reconcilers.
-    .target(
-      name: "ControllerManager",
-      dependencies: [
-        "KubernetesClient", "KubernetesCore", "JSONDocument", x509, asn1, crypto, logging, nioLocks,
-      ]),
-    .target(
-      name: "Scheduler",
-      dependencies: [
-        "KubernetesClient", "CEL", "KubernetesCore", "JSONDocument", heap, logging, nioLocks,
-      ]),
-
-    // The node.
-    .target(
-      name: "ContainerRuntime",
-      dependencies: [
-        "GRPCSupport", nio,
-        protobuf,
-        .product(name: "GRPCCore", package: "grpc-swift-2"),
-        .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
-        .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
-      ]),
-    .target(name: "PodNetwork", dependencies: ["ChildProcesses", "JSONDocument", "KubernetesCore"]),
-    .target(
-      name: "ServiceProxy",
-      dependencies: [
-        "ConnectionLimits", "ChildProcesses", "PodNetwork", "KubernetesClient", "KubernetesCore",
-        "JSONDocument", nio, nioPosix, nioHTTP1, logging,
-      ]),
-    .target(
-      name: "ClusterDNS",
-      dependencies: [
-        "ConnectionLimits", "KubernetesClient", "KubernetesCore", "JSONDocument", nio, nioPosix,
-        logging,
-      ]),
-    .target(
-      name: "Kubelet",
-      dependencies: [
-        "KubernetesCore", "ConnectionLimits", "ChildProcesses", "MetricFamilies",
-        "ContainerRuntime", "HTTPRelay", "PodNetwork", "ServiceProxy", "ClusterDNS",
-        "KubernetesClient", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, x509, crypto, logging,
-        "TLSCredentials",
-      ]),
-
-    // The store on an injected clock, network and disk; what the tests and `tools/simulate` run.
-    .target(
-      name: "StoreSimulation",
-      dependencies: ["SeededRuns", "Raft", "Keyspace", "EventLog", "EventStore"]),
-
-    // Whole processes: a server, a cluster on this machine.
-    .target(
-      name: "ControlPlane",
-      dependencies: [
-        "BucketBackup", "LogHistory", "ProjectionHistory",
-        "KubernetesCore", "HostEnrollment", "SecretEncryption", "ChildProcesses", "MetricFamilies",
-        "EtcdStore", "EventStore", "APIServer", "ControllerManager", "Scheduler", "KubernetesClient",
-        "ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesRules", "Raft",
-        "TLSCredentials", logging,
-      ]),
-    .target(
-      name: "LocalCluster",
-      dependencies: [
-        "ClusterDNS", "ConnectionLimits", "CPause", crypto, "ChildProcesses",
-        "ClusterConfiguration", "HTTPRelay", "KubernetesClient", "KubernetesCore", "JSONDocument",
-        "PodNetwork", nio, nioPosix, nioSSL, nioHTTP1, nioLocks, logging,
-      ]),
-    .target(
-      name: "HostAgent",
-      dependencies: [
-        "ChildProcesses", "ClusterConfiguration", "HostEnrollment", "KubernetesCore",
-        "KubernetesClient", "LocalCluster", "PodNetwork",
-      ]),
-    // What people look at a cluster with.
-    .target(
-      name: "LogTools",
-      dependencies: [
-        "LogHistory", "ProjectionHistory", "EventStore", "EventLog", "Keyspace", "KubernetesClient",
-        "KubernetesRules", "KubernetesSchema", "KubernetesCore", "JSONDocument",
-      ]),
-    // `log revert` and `log serve`.
-    .target(
-      name: "LogRevert",
-      dependencies: [
-        "LogHistory", "Keyspace", "KubernetesClient", "KubernetesCore", "JSONDocument",
-      ]),
-    .target(
-      name: "PastAPI",
-      dependencies: [
-        "LogHistory", "APIServer", "ClusterConfiguration", "SecretEncryption", "EventStore",
-        "Keyspace", "KubernetesCore", "JSONDocument", logging,
-      ]),
-    .target(
-      name: "ClusterTools",
-      dependencies: [
-        "SecretEncryption", "ChildProcesses", "ControlPlane", "ClusterConfiguration",
-        "KubernetesClient", "KubernetesCore", "JSONDocument", "EventStore", "EventLog", "Keyspace",
-        "EtcdStore", "Raft", "HostEnrollment", logging,
-      ]),
-    .target(
-      name: "TimelineUI",
-      dependencies: [
-        "LogTools", "LogHistory", "ClusterTools", "ControlPlane", "ClusterConfiguration",
-        "HTTPServing", "KubernetesClient", "KubernetesRules", "KubernetesSchema", "KubernetesCore",
-        "Keyspace", "JSONDocument", nio, nioPosix, nioHTTP1,
-      ]),
-    // Benchmarks, fuzzers and the torture test.
-    .target(
-      name: "DevelopmentTools",
-      dependencies: [
-        "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EventLog",
-        "EventStore", "JSONDocument", "Keyspace", "KubernetesRules", "KubernetesSchema",
-        "KubernetesCore", "KubernetesClient", "Linearizability", "Raft", "SeededRuns",
-        "EtcdStore", "LocalEtcd", "ServiceProxy", nio, nioLocks, nioPosix, nioSSL, logging, protobuf,
-      ]),
-    .executableTarget(
-      name: "taffrail",
-      dependencies: [
-        "KubernetesCore", "HostAgent", "HostEnrollment", "ConnectionLimits", "SecretEncryption",
-        "DevelopmentTools", "ChildProcesses", "LogTools", "ClusterTools", "ControlPlane",
-        "LocalCluster", "Kubelet", "EtcdStore", "EventStore", "EventLog", "StoreSimulation",
-        "ClusterConfiguration", "KubernetesClient", "APIServer", "JSONDocument", "Keyspace", "Raft",
-        logging,
-        "LogRevert", "PastAPI", "BucketBackup", "S3Client",
-        "TimelineUI",
-        .product(name: "ArgumentParser", package: "swift-argument-parser"),
-      ],
-      linkerSettings: [staticRuntime]),
-
-    .testTarget(name: "JSONDocumentTests", dependencies: ["JSONDocument"]),
-    .testTarget(name: "ChildProcessesTests", dependencies: ["ChildProcesses"]),
-    .testTarget(name: "RaftTests", dependencies: ["Raft"]),
-    .testTarget(name: "KeyspaceTests", dependencies: ["Keyspace", "SeededRuns"]),
-    .testTarget(name: "EventLogTests", dependencies: ["EventLog", "SeededRuns"]),
-    .testTarget(name: "LinearizabilityTests", dependencies: ["Linearizability"]),
-    .testTarget(name: "MetricFamiliesTests", dependencies: ["MetricFamilies"]),
-    .testTarget(
-      name: "EventStoreTests",
-      dependencies: [
-        "EventStore", "Keyspace", "EventLog", "Raft", "SeededRuns", "CSQLite", x509, crypto, nio,
-        nioPosix, nioEmbedded, nioSSL, logging, nioLocks, asn1,
-      ]),
-    .testTarget(
-      name: "EtcdStoreTests",
-      dependencies: [
-        "ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", "LocalEtcd", logging,
-      ]),
-    .testTarget(name: "TLSCredentialsTests", dependencies: ["TLSCredentials"]),
-    .testTarget(
-      name: "SecretEncryptionTests",
-      dependencies: ["SecretEncryption", "EventStore", "Keyspace", crypto, logging]),
-    .testTarget(
-      name: "BucketBackupTests",
-      dependencies: ["BucketBackup", "EventStore", "Keyspace", "S3Client", "SeededRuns"]),
-    .testTarget(
-      name: "HTTPRelayTests", dependencies: ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
-    .testTarget(
-      name: "KubernetesAPITests",
-      dependencies: [
-        "KubernetesRules", "CEL", "KubernetesSchema", "KubernetesCore", "JSONDocument",
-        "SeededRuns", "ChildProcesses",
-      ]),
-    .testTarget(
-      name: "ClusterConfigurationTests",
-      dependencies: ["ClusterConfiguration", x509, asn1, crypto, cryptoExtras, yams]),
-    .testTarget(
-      name: "KubernetesClientTests",
-      dependencies: [
-        "KubernetesClient", "KubernetesCore", "JSONDocument", nio, nioPosix, nioSSL, nioHTTP1, x509,
-        crypto, nioLocks, asn1,
-      ]),
-    .testTarget(
-      name: "APIServerTests",
-      dependencies: [
-        "Admission", "APIRegistry", "HTTPServing", "APIServer", "ClusterConfiguration",
-        "EventStore", "Keyspace", "KubernetesRules", "KubernetesSchema", "KubernetesCore",
-        "JSONDocument", "KubernetesClient", "SeededRuns", "CZlib", "HTTPRelay", nio, nioPosix,
-        nioEmbedded, nioSSL, nioHTTP1, nioHTTP2, nioHPACK, nioWebSocket, x509, asn1, crypto,
-        cryptoExtras, logging,
-      ]),
-    .testTarget(
-      name: "ControllerManagerTests",
-      dependencies: [
-        "ControllerManager", "Scheduler", "ControlPlane", "KubernetesClient", "KubernetesCore",
-        "JSONDocument", "Keyspace", "SeededRuns", x509, crypto, logging, nioLocks,
-      ]),
-    .testTarget(
-      name: "SchedulerTests",
-      dependencies: [
-        "Scheduler", "KubernetesClient", "KubernetesCore", "JSONDocument", "SeededRuns",
-      ]),
-    .testTarget(
-      name: "ContainerRuntimeTests",
-      dependencies: [
-        "ChildProcesses", "ContainerRuntime", "LocalCluster", "PodNetwork", "KubernetesCore", nio,
-        "GRPCSupport",
-        .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
-        .product(name: "GRPCCore", package: "grpc-swift-2"),
-        .product(name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport"),
-      ]),
-    .testTarget(
-      name: "PodNetworkTests",
-      dependencies: ["ChildProcesses", "PodNetwork", "JSONDocument", "KubernetesCore"]),
-    .testTarget(
-      name: "ServiceProxyTests",
-      dependencies: [
-        "ChildProcesses", "PodNetwork", "ServiceProxy", "KubernetesClient", "KubernetesCore",
-        "JSONDocument", "SeededRuns", logging,
-      ]),
-    .testTarget(
-      name: "ClusterDNSTests",
-      dependencies: [
-        "ClusterDNS", "KubernetesClient", "JSONDocument", "SeededRuns", nio, nioPosix,
-      ]),
-    .testTarget(
-      name: "KubeletTests",
-      dependencies: [
-        "Kubelet", "ClusterConfiguration", "ContainerRuntime", "PodNetwork", "KubernetesClient",
-        "ChildProcesses", "KubernetesSchema", "KubernetesCore", "JSONDocument", "ClusterDNS",
-        nioHTTP1, x509, asn1, nio, nioPosix, nioSSL,
-      ]),
-    .testTarget(
-      name: "ControlPlaneTests",
-      dependencies: [
-        "ControlPlane", "ClusterConfiguration", "APIServer", "KubernetesClient", "EventStore",
-        "JSONDocument", "Raft",
-      ]),
-    .testTarget(
-      name: "LocalClusterTests",
-      dependencies: [
-        "ChildProcesses", "JSONDocument", "LocalCluster", "ClusterConfiguration",
-        "KubernetesClient", "KubernetesCore", nio, nioPosix, nioSSL, nioHTTP1, nioLocks,
-      ]),
-    .testTarget(
-      name: "HostAgentTests", dependencies: ["HostAgent", "HostEnrollment", "ClusterConfiguration"]),
-    .testTarget(
-      name: "LogToolsTests",
-      dependencies: [
-        "LogTools", "LogHistory", "EventStore", "Keyspace", "KubernetesCore", "JSONDocument",
-        logging,
-      ]),
-    .testTarget(
-      name: "LogRevertTests",
-      dependencies: ["LogRevert", "LogHistory", "KubernetesCore", "JSONDocument"]),
-    .testTarget(
-      name: "TimelineUITests",
-      dependencies: ["TimelineUI", "LogHistory", "Keyspace", "JSONDocument"]),
-    .testTarget(name: "DocumentationTests"),
-    // These two run the built executable. A dependency on its target would give the test bundle
-    // the executable's linker settings.
-    .testTarget(
-      name: "EndToEndTests", dependencies: ["ChildProcesses"],
-      exclude: ["Clients", "Host", "Registry"]),
-    .testTarget(
-      name: "ServerProcessTests",
-      dependencies: [
-        "ConnectionLimits", "ChildProcesses", "JSONDocument", "KubernetesSchema", "LocalEtcd",
-        "KubernetesCore", "BucketBackup", "ClusterConfiguration", "EventStore", "Keyspace",
-        "S3Client", "SecretEncryption", "SeededRuns", logging,
-        "KubernetesClient", nio, nioPosix, nioSSL, nioLocks,
-      ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
-    .testTarget(
-      name: "ClusterToolsTests",
-      dependencies: [
-        "ClusterTools", "ClusterConfiguration", "EventStore", "Keyspace", "JSONDocument",
-        "KubernetesClient", "SeededRuns", nio, logging,
-      ]),
-    .testTarget(
-      name: "DevelopmentToolsTests",
-      dependencies: ["DevelopmentTools", "JSONDocument", "SeededRuns", nio]),
-    .testTarget(
-      name: "StoreSimulationTests", dependencies: ["StoreSimulation", "Raft", "EventLog"]),
-  ],
+  targets: cTargets + modules + testTargets,
   swiftLanguageModes: [.v6]
 )
-
-// `tools/lib.sh` turns exclusivity checks off for dependencies; Taffrail's own modules keep them.
-for target in package.targets where target.type == .regular || target.type == .executable {
-  target.swiftSettings =
-    (target.swiftSettings ?? []) + [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])]
-}
-
-// The tests import the same optimized modules that the executable links.
-for target in package.targets where target.type == .regular {
-  target.swiftSettings?.append(.unsafeFlags(["-enable-testing"], .when(configuration: .release)))
-}
-
-// Tests run what they test as it is shipped, but gain nothing from being optimized themselves.
-for target in package.targets where target.type == .test {
-  target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-Onone"])]
-}

@@ -189,7 +189,7 @@ make_python_clients() {
 # install_python_clients FOLDER: installs the Python clients that the tests run, unless they are
 # there. Fails where that can't be done, having said why.
 install_python_clients() {
-  local requirements="$root/Tests/EndToEndTests/Clients/requirements.txt"
+  local requirements="$root/Tests/EndToEnd/Clients/requirements.txt"
   cmp -s "$requirements" "$1/installed.txt" && return
   # In a shell of its own, which is all that a step that fails ends.
   (step "Installing the Python clients" make_python_clients "$1" "$requirements")

@@ -67,7 +67,7 @@ struct ClusterConfigurationTests {
 
   @Test func theShippedFileIsValid() throws {
     let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .deletingLastPathComponent().deletingLastPathComponent()
+      .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
       .appendingPathComponent("cluster.conf").path
     let configuration = try ClusterConfiguration.load(path: path)
     #expect(configuration.servers.count == 3)

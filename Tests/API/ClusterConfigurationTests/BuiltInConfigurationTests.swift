@@ -4,7 +4,7 @@ import Testing
 
 struct BuiltInConfigurationTests {
   @Test func equalsTheConfigurationOfTheRepository() throws {
-    let path = URL(fileURLWithPath: #filePath + "/../../../cluster.conf").standardized.path
+    let path = URL(fileURLWithPath: #filePath + "/../../../../cluster.conf").standardized.path
     let builtIn = try ClusterConfiguration.parse(yaml: BuiltInConfiguration.text(), path: path)
     #expect(try builtIn == ClusterConfiguration.load(path: path))
   }

@@ -12,7 +12,7 @@ import Testing
     let environment = ProcessInfo.processInfo.environment
     let result = Shell().run(
       [
-        repository + "/Tests/EndToEndTests/Host/four-hosts",
+        repository + "/Tests/EndToEnd/Host/four-hosts",
         environment["TAFFRAIL_PACKAGE"] ?? environment["TAFFRAIL_BINARY"]
           ?? repository + "/.build/release/taffrail",
       ], timeoutSeconds: 600)

@@ -22,7 +22,7 @@ final class FleetOperator {
 
   /// Makes the definition of ships and all that the operator needs in `cluster`, and starts it.
   init(in cluster: TestCluster, clients: PythonClients) throws {
-    scripts = cluster.repository + "/Tests/EndToEndTests/Clients"
+    scripts = cluster.repository + "/Tests/EndToEnd/Clients"
     journalPath = cluster.root + "/journal"
     logPath = cluster.root + "/operator.log"
     cluster.kubectl("apply", "-f", scripts + "/ships.yaml", "-f", scripts + "/fleet.yaml").expect(

@@ -7,7 +7,8 @@ import Testing
 @Suite struct TypedViewTests {
   private static let generated: URL = URL(fileURLWithPath: #filePath)
     .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-    .appendingPathComponent("Sources/KubernetesCore/Views/Generated")
+    .deletingLastPathComponent()
+    .appendingPathComponent("Sources/API/KubernetesCore/Views/Generated")
 
   /// Returns the type that a view must give to a field, without optionality or namespace.
   private static func swiftType(_ type: FieldType) -> String {

@@ -25,7 +25,7 @@ import Testing
   /// Three servers, which are started here one by one, if at all.
   private static func configuration() throws -> ClusterConfiguration {
     let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .deletingLastPathComponent().deletingLastPathComponent()
+      .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
     return try ClusterConfiguration.load(path: root.appendingPathComponent("cluster.conf").path)
   }
 

@@ -13,7 +13,7 @@ import Testing
 
   @Test func genericOperationsNameNoKind() throws {
     let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appendingPathComponent("../../Sources/APIRegistry/Operations").standardized
+      .appendingPathComponent("../../../Sources/Server/APIRegistry/Operations").standardized
     var names: Set<String> = []
     for info in Catalogue.shared.resources {
       let plural = info.kind + info.resource.dropFirst(info.kind.count)

@@ -12,7 +12,7 @@ import Testing
     let environment = ProcessInfo.processInfo.environment
     Shell().run(
       [
-        repository + "/Tests/EndToEndTests/Host/workstation",
+        repository + "/Tests/EndToEnd/Host/workstation",
         environment["TAFFRAIL_BINARY"] ?? repository + "/.build/release/taffrail",
         environment["TAFFRAIL_IMAGES"] ?? repository + "/.build/images",
       ], timeoutSeconds: 360

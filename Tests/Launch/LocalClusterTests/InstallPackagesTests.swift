@@ -6,7 +6,7 @@ import Testing
 /// its calls and changes nothing.
 @Suite struct InstallPackagesTests {
   private static let library = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-    .appendingPathComponent("../../tools/lib.sh").standardized.path
+    .appendingPathComponent("../../../tools/lib.sh").standardized.path
 
   /// A host with Docker CE: containerd.io provides containerd and runc.
   private static let dockerHost = [

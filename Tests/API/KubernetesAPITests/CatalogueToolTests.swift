@@ -6,10 +6,11 @@ import Testing
 @Suite final class CatalogueToolTests {
   private static let repository: URL = URL(fileURLWithPath: #filePath)
     .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-  private static let tablesPath: String = "Sources/KubernetesRules/Tables"
+    .deletingLastPathComponent()
+  private static let tablesPath: String = "Sources/API/KubernetesRules/Tables"
   private static let outputPaths: [String] = [
-    tablesPath, "Sources/KubernetesSchema/Tables", "Sources/KubernetesCore/Tables",
-    "Sources/KubernetesCore/Views/Generated",
+    tablesPath, "Sources/API/KubernetesSchema/Tables", "Sources/API/KubernetesCore/Tables",
+    "Sources/API/KubernetesCore/Views/Generated",
   ]
 
   private let root: URL = FileManager.default.temporaryDirectory

@@ -13,7 +13,7 @@ import Testing
     let environment = ProcessInfo.processInfo.environment
     let result = Shell().run(
       [
-        repository + "/Tests/EndToEndTests/Host/node-faults",
+        repository + "/Tests/EndToEnd/Host/node-faults",
         environment["TAFFRAIL_BINARY"] ?? repository + "/.build/release/taffrail", scenario,
       ], timeoutSeconds: 600)
     print(result.output)

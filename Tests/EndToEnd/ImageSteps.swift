@@ -8,7 +8,7 @@ enum Images {
   static let server = "172.29.67.1"
 
   static func run(_ cluster: TestCluster) throws {
-    let files = cluster.repository + "/Tests/EndToEndTests/Registry"
+    let files = cluster.repository + "/Tests/EndToEnd/Registry"
     let folder = cluster.root + "/registry"
     let images =
       ProcessInfo.processInfo.environment["TAFFRAIL_IMAGES"] ?? cluster.repository

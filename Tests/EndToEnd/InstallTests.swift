@@ -8,7 +8,7 @@ struct InstallTests {
   @Test(.enabled(if: ClusterTests.hasRuntime, "needs root and containerd"))
   func executableAloneRunsPodsOrNamesTheCause() throws {
     let script =
-      FileManager.default.currentDirectoryPath + "/Tests/EndToEndTests/Host/executable-alone"
+      FileManager.default.currentDirectoryPath + "/Tests/EndToEnd/Host/executable-alone"
     Shell().run([script, try #require(packagePath)], timeoutSeconds: 360).expect(
       "missing: the program nft. On Debian or Ubuntu, run: apt-get install nftables",
       "Without nft: taffrail taffrail.none.", "The cluster taffrail is ready.", "A pod ran.",
