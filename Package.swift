@@ -83,44 +83,36 @@ let cTargets: [Target] = [
 // A group imports only from itself and the groups above it, which `tools/check-imports` enforces.
 let modules: [Target] = [
   module("Support/ChildProcesses", ["CProcess"]),
-  module("Support/ConnectionLimits", [logging, nio, nioPosix]),
-  module("Support/GRPCSupport", [nio]),
+  module("Support/ConnectionSupport", [logging, nio, nioPosix, nioSSL]),
   module("Support/HTTPRelay", [nio, nioHTTP1, nioPosix, nioSSL, nioTLS]),
   module(
     "Support/HTTPServing",
     [
-      "ConnectionLimits", "HTTPRelay", nio, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
+      "ConnectionSupport", "HTTPRelay", nio, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
       nioWebSocket,
     ]),
   module("Support/JSONDocument"),
   module("Support/MetricFamilies", ["ChildProcesses"]),
   module("Support/S3Client", ["HTTPRelay", crypto, nio, nioHTTP1, nioPosix, nioSSL]),
-  module("Support/SeededRuns"),
-  module("Support/TLSCredentials", [logging, nioSSL]),
 
-  module("Store/EventLog", ["CChecksum", "CLZ4"]),
   module("Store/Keyspace"),
-  module("Store/Raft", ["SeededRuns"]),
-  module(
-    "Store/EventStore",
-    [
-      "CLZ4", "CMalloc", "CSQLite", "ChildProcesses", "ConnectionLimits", "EventLog", "Keyspace",
-      "MetricFamilies", "Raft", "SeededRuns", "TLSCredentials", logging, nio, nioLocks, nioPosix,
-      nioSSL, nioTLS, x509,
-    ]),
   module(
     "Store/EtcdStore",
     [
-      "EventStore", "GRPCSupport", "JSONDocument", "Keyspace", "MetricFamilies", grpc, grpcProtobuf,
-      grpcTransport, logging, nio, nioPosix, nioSSL, protobuf,
+      "ChildProcesses", "ConnectionSupport", "JSONDocument", "Keyspace", "MetricFamilies", grpc,
+      grpcProtobuf, grpcTransport, logging, nio, nioPosix, nioSSL, protobuf,
     ]),
-  module("Store/LocalEtcd", ["ChildProcesses"]),
+  module("Store/EventLog", ["CChecksum", "CLZ4"]),
+  module("Store/Raft"),
+  module(
+    "Store/EventStore",
+    [
+      "CLZ4", "CMalloc", "CSQLite", "ChildProcesses", "ConnectionSupport", "EventLog", "Keyspace",
+      "MetricFamilies", "Raft", logging, nio, nioLocks, nioPosix, nioSSL, nioTLS, x509,
+    ]),
   module(
     "Store/SecretEncryption",
-    [
-      "ChildProcesses", "ClusterConfiguration", "JSONDocument", "Keyspace", crypto, cryptoExtras,
-      logging,
-    ]),
+    ["ChildProcesses", "JSONDocument", "Keyspace", crypto, cryptoExtras, logging]),
 
   module("API/KubernetesCore", ["JSONDocument"]),
   module("API/KubernetesSchema", ["JSONDocument", "KubernetesCore"]),
@@ -129,13 +121,16 @@ let modules: [Target] = [
     "API/ClusterConfiguration",
     ["ChildProcesses", "KubernetesCore", asn1, crypto, cryptoExtras, x509, yams]),
   module(
-    "API/HostEnrollment", ["ClusterConfiguration", "JSONDocument", "KubernetesCore", crypto, x509]),
-  module(
     "API/KubernetesClient",
     [
-      "JSONDocument", "KubernetesCore", "TLSCredentials", heap, logging, nio, nioHTTP1, nioLocks,
+      "ConnectionSupport", "JSONDocument", "KubernetesCore", heap, logging, nio, nioHTTP1, nioLocks,
       nioPosix, nioSSL, nioTLS, yams,
     ]),
+  module(
+    "API/ClusterMessages",
+    ["ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesClient", "Raft"]),
+  module(
+    "API/HostEnrollment", ["ClusterConfiguration", "JSONDocument", "KubernetesCore", crypto, x509]),
   module("API/KubernetesRules", ["CEL", "JSONDocument", "KubernetesCore", "KubernetesSchema"]),
   module("API/LogHistory", ["JSONDocument", "Keyspace", "KubernetesCore"]),
 
@@ -154,81 +149,99 @@ let modules: [Target] = [
   module(
     "Server/APIServer",
     [
-      "APIRegistry", "Admission", "CZlib", "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace",
-      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory", "MetricFamilies",
-      "TLSCredentials", asn1, crypto, cryptoExtras, logging, nio, nioHTTP1, nioPosix, nioSSL,
-      nioWebSocket, x509, yams,
+      "APIRegistry", "Admission", "CZlib", "ConnectionSupport", "HTTPRelay", "HTTPServing",
+      "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
+      "LogHistory", "MetricFamilies", asn1, crypto, cryptoExtras, logging, nio, nioHTTP1, nioPosix,
+      nioSSL, nioWebSocket, x509, yams,
     ]),
   module(
-    "Server/BucketBackup",
+    "Server/ClusterBackups",
     [
-      "ChildProcesses", "ClusterConfiguration", "EventStore", "Keyspace", "KubernetesCore",
-      "S3Client", "SecretEncryption", crypto, logging,
+      "ChildProcesses", "ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace",
+      "KubernetesCore", "S3Client", "SecretEncryption", crypto, logging,
     ]),
   module(
     "Server/ControllerManager",
     ["JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto, logging, nioLocks, x509]),
-  module("Server/ProjectionHistory", ["EventStore", "Keyspace", "LogHistory", "SecretEncryption"]),
   module(
     "Server/Scheduler",
     ["CEL", "JSONDocument", "KubernetesClient", "KubernetesCore", heap, logging, nioLocks]),
   module(
+    "Server/StoreHistory",
+    ["EtcdStore", "EventStore", "Keyspace", "LogHistory", "SecretEncryption"]),
+  module(
     "Server/ControlPlane",
     [
-      "APIServer", "BucketBackup", "ChildProcesses", "ClusterConfiguration", "ControllerManager",
-      "EtcdStore", "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "KubernetesRules", "LogHistory", "MetricFamilies", "ProjectionHistory",
-      "Raft", "Scheduler", "SecretEncryption", "TLSCredentials", logging,
+      "APIServer", "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
+      "ConnectionSupport", "ControllerManager", "EtcdStore", "EventStore", "HostEnrollment",
+      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules",
+      "LogHistory", "MetricFamilies", "Raft", "Scheduler", "SecretEncryption", "StoreHistory",
+      logging,
     ]),
 
+  module("Node/PodNetwork", ["ChildProcesses", "JSONDocument", "KubernetesCore"]),
   module(
     "Node/ClusterDNS",
-    ["ConnectionLimits", "JSONDocument", "KubernetesClient", "KubernetesCore", nio, nioPosix]),
+    [
+      "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore", "PodNetwork", nio,
+      nioPosix,
+    ]),
   module(
-    "Node/ContainerRuntime", ["GRPCSupport", grpc, grpcProtobuf, grpcTransport, nio, protobuf]),
-  module("Node/PodNetwork", ["ChildProcesses", "JSONDocument", "KubernetesCore"]),
+    "Node/ContainerRuntime",
+    [
+      "ChildProcesses", "ConnectionSupport", "KubernetesCore", "PodNetwork", grpc, grpcProtobuf,
+      grpcTransport, nio, protobuf,
+    ]),
   module(
     "Node/ServiceProxy",
     [
-      "ChildProcesses", "ConnectionLimits", "JSONDocument", "KubernetesClient", "KubernetesCore",
+      "ChildProcesses", "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore",
       "PodNetwork", logging, nio, nioHTTP1, nioPosix,
     ]),
   module(
     "Node/Kubelet",
     [
-      "ChildProcesses", "ClusterDNS", "ConnectionLimits", "ContainerRuntime", "HTTPRelay",
+      "ChildProcesses", "ClusterDNS", "ConnectionSupport", "ContainerRuntime", "HTTPRelay",
       "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "PodNetwork",
-      "ServiceProxy", "TLSCredentials", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
+      "ServiceProxy", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
     ]),
 
   module(
-    "Launch/LocalCluster",
+    "Launch/Supervision",
     [
-      "CPause", "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionLimits",
-      "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore", "PodNetwork", crypto, nio,
-      nioHTTP1, nioLocks, nioPosix, nioSSL,
+      "CPause", "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "ContainerRuntime",
+      "HTTPRelay", "JSONDocument", "KubernetesClient", "PodNetwork", crypto, nio, nioHTTP1,
+      nioLocks, nioPosix, nioSSL,
     ]),
   module(
     "Launch/HostAgent",
     [
-      "ChildProcesses", "ClusterConfiguration", "HostEnrollment", "KubernetesClient",
-      "KubernetesCore", "LocalCluster", "PodNetwork",
+      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "HostEnrollment",
+      "KubernetesClient", "KubernetesCore", "PodNetwork", "Supervision",
+    ]),
+  module(
+    "Launch/LocalCluster",
+    [
+      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "JSONDocument",
+      "KubernetesClient", "KubernetesCore", "PodNetwork", "Supervision", nio, nioPosix,
     ]),
 
   module(
     "Tools/ClusterTools",
     [
-      "ClusterConfiguration", "ControlPlane", "EtcdStore", "EventStore", "HostEnrollment",
-      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "SecretEncryption", logging,
+      "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages", "EtcdStore",
+      "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
+      "KubernetesCore", "SecretEncryption", logging,
     ]),
   module("Tools/Linearizability"),
+  module("Tools/StoreSimulation", ["EventLog", "EventStore", "Keyspace", "Raft"]),
   module(
     "Tools/DevelopmentTools",
     [
       "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EtcdStore",
       "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "Linearizability", "LocalEtcd", "Raft", "SeededRuns",
-      "ServiceProxy", logging, nio, nioLocks, nioPosix, nioSSL, protobuf,
+      "KubernetesRules", "KubernetesSchema", "Linearizability", "Raft", "ServiceProxy",
+      "StoreSimulation", logging, nio, nioLocks, nioPosix, nioSSL, protobuf,
     ]),
   module(
     "Tools/LogRevert",
@@ -236,20 +249,14 @@ let modules: [Target] = [
   module(
     "Tools/LogTools",
     [
-      "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "LogHistory", "ProjectionHistory",
+      "APIServer", "ClusterConfiguration", "EventLog", "EventStore", "JSONDocument", "Keyspace",
+      "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
+      "SecretEncryption", "StoreHistory", logging,
     ]),
-  module(
-    "Tools/PastAPI",
-    [
-      "APIServer", "ClusterConfiguration", "EventStore", "JSONDocument", "Keyspace",
-      "KubernetesCore", "LogHistory", "SecretEncryption", logging,
-    ]),
-  module("Tools/StoreSimulation", ["EventLog", "EventStore", "Keyspace", "Raft", "SeededRuns"]),
   module(
     "Tools/TimelineUI",
     [
-      "ClusterConfiguration", "ClusterTools", "ControlPlane", "HTTPServing", "JSONDocument",
+      "ClusterConfiguration", "ClusterMessages", "ClusterTools", "HTTPServing", "JSONDocument",
       "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
       "LogHistory", "LogTools", nio, nioHTTP1, nioPosix,
     ]),
@@ -257,44 +264,48 @@ let modules: [Target] = [
   executable(
     "taffrail",
     [
-      "BucketBackup", "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ConnectionLimits",
-      "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore", "HostAgent", "HostEnrollment",
-      "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore", "LocalCluster",
-      "LogRevert", "LogTools", "PastAPI", "Raft", "S3Client", "SecretEncryption", "StoreSimulation",
-      "TimelineUI", argumentParser, logging,
+      "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages", "ClusterTools",
+      "ConnectionSupport", "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore",
+      "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient",
+      "KubernetesCore", "LocalCluster", "LogRevert", "LogTools", "Raft", "S3Client",
+      "SecretEncryption", "StoreSimulation", "Supervision", "TimelineUI", argumentParser, logging,
     ]),
 ]
 
 let testTargets: [Target] = [
   tests("Support/ChildProcessesTests", ["ChildProcesses"]),
+  tests("Support/ConnectionSupportTests", ["ConnectionSupport"]),
   tests("Support/HTTPRelayTests", ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
   tests("Support/JSONDocumentTests", ["JSONDocument"]),
   tests("Support/MetricFamiliesTests", ["MetricFamilies"]),
-  tests("Support/TLSCredentialsTests", ["TLSCredentials"]),
 
   tests(
     "Store/EtcdStoreTests",
-    ["ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", "LocalEtcd", logging]),
-  tests("Store/EventLogTests", ["EventLog", "SeededRuns"]),
+    ["ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", logging]),
+  tests("Store/EventLogTests", ["EventLog", "Raft"]),
   tests(
     "Store/EventStoreTests",
     [
-      "CSQLite", "EventLog", "EventStore", "Keyspace", "Raft", "SeededRuns", asn1, crypto, logging,
-      nio, nioEmbedded, nioLocks, nioPosix, nioSSL, x509,
+      "CSQLite", "EventLog", "EventStore", "Keyspace", "Raft", asn1, crypto, logging, nio,
+      nioEmbedded, nioLocks, nioPosix, nioSSL, x509,
     ]),
-  tests("Store/KeyspaceTests", ["Keyspace", "SeededRuns"]),
+  tests("Store/KeyspaceTests", ["Keyspace", "Raft"]),
   tests("Store/RaftTests", ["Raft"]),
   tests(
     "Store/SecretEncryptionTests", ["EventStore", "Keyspace", "SecretEncryption", crypto, logging]),
 
   tests(
     "API/ClusterConfigurationTests",
-    ["ClusterConfiguration", asn1, crypto, cryptoExtras, x509, yams]),
+    [
+      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", asn1, crypto, cryptoExtras, x509,
+      yams,
+    ]),
+  tests("API/ClusterMessagesTests", ["ClusterMessages", "JSONDocument", "Raft"]),
   tests(
     "API/KubernetesAPITests",
     [
       "CEL", "ChildProcesses", "JSONDocument", "KubernetesCore", "KubernetesRules",
-      "KubernetesSchema", "SeededRuns",
+      "KubernetesSchema", "Raft",
     ]),
   tests(
     "API/KubernetesClientTests",
@@ -306,30 +317,30 @@ let testTargets: [Target] = [
   tests(
     "Server/APIServerTests",
     [
-      "APIRegistry", "APIServer", "Admission", "CZlib", "ClusterConfiguration", "EventStore",
-      "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules",
-      "KubernetesSchema", "SeededRuns", asn1, crypto, cryptoExtras, logging, nio, nioEmbedded,
-      nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
+      "APIRegistry", "APIServer", "Admission", "CZlib", "ChildProcesses", "ClusterConfiguration",
+      "EventStore", "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", "Raft", asn1, crypto, cryptoExtras, logging, nio,
+      nioEmbedded, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
     ]),
   tests(
-    "Server/BucketBackupTests",
-    ["BucketBackup", "EventStore", "Keyspace", "S3Client", "SeededRuns"]),
-  tests("Server/ControlPlaneTests", ["ControlPlane", "JSONDocument", "Raft"]),
+    "Server/ClusterBackupsTests", ["ClusterBackups", "EventStore", "Keyspace", "Raft", "S3Client"]),
+  tests("Server/ControlPlaneTests", ["ControlPlane"]),
   tests(
     "Server/ControllerManagerTests",
     [
       "ControlPlane", "ControllerManager", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "Scheduler", "SeededRuns", crypto, logging, nioLocks, x509,
+      "KubernetesCore", "Raft", "Scheduler", crypto, logging, nioLocks, x509,
     ]),
   tests(
     "Server/SchedulerTests",
-    ["JSONDocument", "KubernetesClient", "KubernetesCore", "Scheduler", "SeededRuns"]),
+    ["JSONDocument", "KubernetesClient", "KubernetesCore", "Raft", "Scheduler"]),
 
-  tests("Node/ClusterDNSTests", ["ClusterDNS", "JSONDocument", "SeededRuns", nio, nioPosix]),
+  tests(
+    "Node/ClusterDNSTests", ["ClusterDNS", "JSONDocument", "PodNetwork", "Raft", nio, nioPosix]),
   tests(
     "Node/ContainerRuntimeTests",
     [
-      "ChildProcesses", "ContainerRuntime", "GRPCSupport", "KubernetesCore", "LocalCluster",
+      "ChildProcesses", "ConnectionSupport", "ContainerRuntime", "JSONDocument", "KubernetesCore",
       "PodNetwork", grpc, grpcProtobuf, grpcTransport, nio,
     ]),
   tests(
@@ -343,16 +354,24 @@ let testTargets: [Target] = [
   tests(
     "Node/ServiceProxyTests",
     [
-      "ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork", "SeededRuns",
-      "ServiceProxy", logging,
+      "ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork", "Raft", "ServiceProxy",
+      logging,
     ]),
 
-  tests("Launch/HostAgentTests", ["ClusterConfiguration", "HostAgent", "HostEnrollment"]),
+  tests(
+    "Launch/HostAgentTests",
+    ["ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment"]),
   tests(
     "Launch/LocalClusterTests",
     [
       "ChildProcesses", "ClusterConfiguration", "JSONDocument", "KubernetesCore", "LocalCluster",
-      nio, nioHTTP1, nioLocks, nioPosix, nioSSL,
+      "Supervision",
+    ]),
+  tests(
+    "Launch/SupervisionTests",
+    [
+      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "KubernetesCore", "PodNetwork",
+      "Supervision", nio, nioHTTP1, nioLocks, nioPosix, nioSSL,
     ]),
 
   tests(
@@ -361,7 +380,7 @@ let testTargets: [Target] = [
       "ClusterConfiguration", "ClusterTools", "EventStore", "JSONDocument", "Keyspace",
       "KubernetesClient", logging,
     ]),
-  tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "SeededRuns", nio]),
+  tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "Raft", nio]),
   tests("Tools/LinearizabilityTests", ["Linearizability"]),
   tests("Tools/LogRevertTests", ["JSONDocument", "KubernetesCore", "LogHistory", "LogRevert"]),
   tests(
@@ -378,9 +397,9 @@ let testTargets: [Target] = [
   tests(
     "Process",
     [
-      "BucketBackup", "ChildProcesses", "ClusterConfiguration", "ConnectionLimits", "EventStore",
-      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesSchema",
-      "LocalEtcd", "S3Client", "SecretEncryption", "SeededRuns", logging, nio, nioLocks, nioPosix,
+      "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ConnectionSupport", "EtcdStore",
+      "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "KubernetesSchema", "Raft", "S3Client", "SecretEncryption", logging, nio, nioLocks, nioPosix,
       nioSSL,
     ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
   tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Host", "Registry"]),

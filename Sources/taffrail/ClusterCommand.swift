@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterConfiguration
+import ClusterMessages
 import ClusterTools
 import ControlPlane
 import Foundation

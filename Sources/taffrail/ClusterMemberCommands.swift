@@ -1,9 +1,10 @@
 import ArgumentParser
 import ClusterConfiguration
+import ClusterMessages
 import ClusterTools
 import ControlPlane
-import LocalCluster
 import Raft
+import Supervision
 
 extension ClusterCommand {
   struct Add: AsyncParsableCommand {

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import Foundation
-import LocalCluster
+import Supervision
 
 /// Selects the configuration of a cluster on this machine.
 struct ConfigurationOptions: ParsableArguments {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterBackups
 import ClusterConfiguration
 import ClusterTools
 import ControlPlane

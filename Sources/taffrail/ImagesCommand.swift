@@ -1,5 +1,5 @@
 import ArgumentParser
-import LocalCluster
+import Supervision
 
 struct ImagesCommand: AsyncParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(

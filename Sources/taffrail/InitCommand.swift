@@ -1,5 +1,5 @@
 import ArgumentParser
-import BucketBackup
+import ClusterBackups
 import ClusterConfiguration
 import ClusterTools
 import ControlPlane

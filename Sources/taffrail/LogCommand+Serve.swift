@@ -2,7 +2,6 @@ import ArgumentParser
 import Foundation
 import LogTools
 import Logging
-import PastAPI
 
 extension LogCommand {
   struct Serve: AsyncParsableCommand {

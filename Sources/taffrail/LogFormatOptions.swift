@@ -1,8 +1,8 @@
 import ArgumentParser
 import ClusterTools
 import Foundation
-import LocalCluster
 import Logging
+import Supervision
 
 /// How a process writes its own log. What `taffrail up` starts takes it from the environment.
 struct LogFormatOptions: ParsableArguments {

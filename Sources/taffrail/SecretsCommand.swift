@@ -1,5 +1,7 @@
 import ArgumentParser
+import ChildProcesses
 import ClusterConfiguration
+import ClusterMessages
 import ClusterTools
 import ControlPlane
 import Foundation

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import LocalCluster
+import Supervision
 
 struct SuperviseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -18,7 +19,7 @@ struct SuperviseCommand: AsyncParsableCommand {
     let plan = ClusterPlan(
       configuration: configuration, home: home,
       pki: try ClusterPKI.ensure(configuration: configuration, home: home),
-      executable: ClusterPlan.ownExecutable(),
+      executable: Supervisor.ownExecutable(),
       runsContainers: NodeRequirements.missing().isEmpty)
     try await SupervisorRun.run(plan: plan, log: logFormat.lines(of: "taffrail.supervisor")) {
       await Signals.waitForStop()

@@ -1,5 +1,5 @@
 import ArgumentParser
-import ConnectionLimits
+import ConnectionSupport
 
 @main
 struct Taffrail: AsyncParsableCommand {

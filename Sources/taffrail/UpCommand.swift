@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterConfiguration
 import ControlPlane
 import LocalCluster
+import Supervision
 
 struct UpCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -30,7 +31,7 @@ struct UpCommand: AsyncParsableCommand {
     let isHollow = try await ClusterStart(configuration: configuration, home: home, progress: progress)
       .run(images: images)
     let state = isHollow ? "is running, but its hollow nodes start no containers" : "is ready"
-    let program = ClusterPlan.ownExecutable()
+    let program = Supervisor.ownExecutable()
     let config = options.config.map { " --config \($0)" } ?? ""
     let plugin = KubectlPlugin.missingPathEntry(executable: program).map {
       "\n  export PATH=\"$PATH:\($0)\"    # for kubectl taffrail"

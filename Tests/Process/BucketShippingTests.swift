@@ -1,10 +1,10 @@
 import ClusterConfiguration
 import Foundation
 import Keyspace
-import SeededRuns
+import Raft
 import Testing
 
-@testable import BucketBackup
+@testable import ClusterBackups
 @testable import EventStore
 @testable import S3Client
 

@@ -1,6 +1,6 @@
+import EtcdStore
 import Foundation
 import JSONDocument
-import LocalEtcd
 import Testing
 
 /// Servers that ship to a real S3 server, and the commands that read from it.

@@ -1,6 +1,6 @@
+import EtcdStore
 import Foundation
 import JSONDocument
-import LocalEtcd
 import Testing
 
 extension Trait where Self == ConditionTrait {

@@ -1,6 +1,6 @@
+import EtcdStore
 import Foundation
 import JSONDocument
-import LocalEtcd
 import Testing
 
 /// Forms clusters with `init`, `token`, `join`, `run` and `reset`.

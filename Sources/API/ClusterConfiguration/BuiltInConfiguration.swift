@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// The configuration that `taffrail up` uses when there is no cluster.conf.

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// A kubeconfig file with one cluster, one user with a client certificate, and everything inside.

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// A process, told from a later one that got the same number by the time it was started.

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// The folder that holds everything a cluster leaves on this machine, and where in it.

@@ -1,6 +1,7 @@
+import ChildProcesses
 import ClusterConfiguration
 import HostEnrollment
-import LocalCluster
+import Supervision
 
 /// A host that has completed `init` or `join`, as its files describe it.
 struct ConfiguredHost: Sendable {

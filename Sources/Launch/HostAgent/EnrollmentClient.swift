@@ -3,7 +3,7 @@ import Foundation
 import HostEnrollment
 import KubernetesClient
 import KubernetesCore
-import LocalCluster
+import Supervision
 
 /// Calls the enrollment routes of a cluster's servers. Follows redirects to the leader, and moves
 /// on to the next server when one is unavailable.

@@ -1,7 +1,8 @@
+import ChildProcesses
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
-import LocalCluster
+import Supervision
 
 /// Exclusive access to a host's data directory during `init`, `join` and `reset`.
 ///

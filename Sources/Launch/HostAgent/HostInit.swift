@@ -1,6 +1,6 @@
 import ClusterConfiguration
 import HostEnrollment
-import LocalCluster
+import Supervision
 
 /// `taffrail init`: makes this host the first server of a new cluster.
 public struct HostInit: Sendable {

@@ -1,6 +1,7 @@
+import ChildProcesses
 import ClusterConfiguration
 import HostEnrollment
-import LocalCluster
+import Supervision
 
 /// `taffrail join`: adds this host to a cluster as a worker or a server.
 public struct HostJoin: Sendable {

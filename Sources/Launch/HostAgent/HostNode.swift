@@ -1,7 +1,8 @@
 import ClusterConfiguration
+import ContainerRuntime
 import Foundation
-import LocalCluster
 import PodNetwork
+import Supervision
 
 /// The container runtime and the kubelet of a host.
 struct HostNode: Sendable {

@@ -1,7 +1,7 @@
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
-import LocalCluster
+import Supervision
 
 /// The host's part of the command line of `init` and `join`. Nil selects the default.
 public struct HostOptions: Sendable {

@@ -1,6 +1,7 @@
+import ChildProcesses
 import ClusterConfiguration
 import Foundation
-import LocalCluster
+import Supervision
 
 /// Stops a host's processes while a command changes its files; containers keep running.
 ///
@@ -58,10 +59,6 @@ enum HostPause {
 extension TaffrailHome {
   /// Stops `taffrail run` and any process that it left running.
   func stopProcesses(progress: ProgressReport) async throws {
-    // The configuration only tells `ClusterStop` that there are no nodes in namespaces.
-    try await ClusterStop(
-      configuration: ClusterConfiguration.parse(settings: "", path: hostFile), home: self,
-      progress: progress
-    ).stopProcesses(of: "host")
+    try await ProcessStop(home: self, progress: progress).run(of: "host")
   }
 }

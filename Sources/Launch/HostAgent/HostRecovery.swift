@@ -1,6 +1,6 @@
 import ClusterConfiguration
 import Foundation
-import LocalCluster
+import Supervision
 
 /// The host's part of `taffrail cluster recover`: makes its server the only one of a new cluster.
 public struct HostRecovery: Sendable {

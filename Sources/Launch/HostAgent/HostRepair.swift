@@ -1,7 +1,8 @@
+import ChildProcesses
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
-import LocalCluster
+import Supervision
 
 /// Returns the cluster facts that the replica in a directory holds; nil if it is unreadable.
 public typealias StoredViewReader = @Sendable (_ replicaDirectory: String) -> ClusterView?

@@ -1,8 +1,10 @@
+import ChildProcesses
 import ClusterConfiguration
+import ContainerRuntime
 import Foundation
 import HostEnrollment
-import LocalCluster
 import PodNetwork
+import Supervision
 
 /// `taffrail reset`: removes this host from its cluster and undoes `init` or `join`.
 public struct HostReset: Sendable {
@@ -144,7 +146,7 @@ public struct HostReset: Sendable {
   private func leave(_ configured: ConfiguredHost, _ client: EnrollmentClient) async throws {
     var temporary: Supervisor?
     if home.supervisor == nil,
-      let server = configured.serverProcess(executable: ClusterPlan.ownExecutable())
+      let server = configured.serverProcess(executable: Supervisor.ownExecutable())
     {
       temporary = Supervisor(home: home) { _ in }
       temporary?.add(server)

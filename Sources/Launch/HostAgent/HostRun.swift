@@ -2,7 +2,7 @@ import ChildProcesses
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
-import LocalCluster
+import Supervision
 import Synchronization
 
 /// `taffrail run`: runs a host's processes, and restarts them when its configuration changes.

@@ -1,8 +1,9 @@
+import ChildProcesses
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
 import KubernetesClient
-import LocalCluster
+import Supervision
 
 /// Supervises a host's processes and serves its local API proxy, for one configuration.
 struct HostSession: Sendable {
@@ -39,7 +40,7 @@ struct HostSession: Sendable {
           + "\(configured.isOnlyServer ? "init" : "join")` with --address")
     }
 
-    let executable = ClusterPlan.ownExecutable()
+    let executable = Supervisor.ownExecutable()
     let supervisor = Supervisor(home: home, log: log)
     if let server = configured.serverProcess(executable: executable) { supervisor.add(server) }
     let node = Task {

@@ -1,7 +1,7 @@
 import ClusterConfiguration
 import HostEnrollment
 import KubernetesClient
-import LocalCluster
+import Supervision
 
 /// The last step of `init` and `join`: starts the service and shows progress until the host is ready.
 struct HostStart: Sendable {
@@ -25,7 +25,7 @@ struct HostStart: Sendable {
     }
     if home.supervisor == nil {
       try await progress.step("Starting \(SystemService.name)") {
-        try await SystemService(home: home).enableAndStart(executable: ClusterPlan.ownExecutable())
+        try await SystemService(home: home).enableAndStart(executable: Supervisor.ownExecutable())
       }
     }
     try await waitUntilReady()

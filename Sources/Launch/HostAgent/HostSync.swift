@@ -1,6 +1,7 @@
+import ChildProcesses
 import ClusterConfiguration
 import HostEnrollment
-import LocalCluster
+import Supervision
 
 /// Keeps a running host current: the proxy's servers, `cluster.json` and a worker's certificates.
 /// It also notices when a known server belongs to a successor of the host's cluster.

@@ -1,8 +1,9 @@
+import ChildProcesses
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
 import KubernetesClient
-import LocalCluster
+import Supervision
 
 /// `taffrail token`: manages join tokens through the kubeconfig of a server host.
 public final class JoinTokens: Sendable {

@@ -1,5 +1,5 @@
 import ClusterConfiguration
-import LocalCluster
+import Supervision
 
 /// The checks that `init` and `join` run before they change anything.
 enum Preflight {

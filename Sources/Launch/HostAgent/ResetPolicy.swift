@@ -1,4 +1,4 @@
-import LocalCluster
+import Supervision
 
 /// The flags of `taffrail reset`, and the decision about the host's replica. Pure.
 public struct ResetPolicy: Sendable {

@@ -1,7 +1,7 @@
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
-import LocalCluster
+import Supervision
 import Synchronization
 
 /// The latest response of each server to the proxy's inspection. None is authenticated.

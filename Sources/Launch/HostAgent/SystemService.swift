@@ -1,7 +1,8 @@
+import ChildProcesses
 import ClusterConfiguration
 import Foundation
-import LocalCluster
 import PodNetwork
+import Supervision
 
 /// The systemd unit that runs `taffrail run` for one data directory.
 public struct SystemService: Sendable {

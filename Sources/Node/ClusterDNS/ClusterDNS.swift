@@ -1,7 +1,8 @@
-import ConnectionLimits
+import ConnectionSupport
 import KubernetesClient
 import NIOCore
 import NIOPosix
+import PodNetwork
 
 /// The DNS server of a cluster, as each node has one: it answers for services and endpoints, and
 /// asks the machine's own resolvers for everything else. Over UDP and TCP.

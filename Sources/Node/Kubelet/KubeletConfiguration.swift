@@ -1,4 +1,4 @@
-import ClusterDNS
+import ContainerRuntime
 import JSONDocument
 import KubernetesCore
 import PodNetwork

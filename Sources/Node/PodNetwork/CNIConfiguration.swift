@@ -28,7 +28,7 @@ public struct CNIConfiguration: Sendable, Hashable {
     """
     {
       "cniVersion": "0.4.0",
-      "name": \(NodeRuntime.quoted(name)),
+      "name": \(ConfigurationFile.quoted(name)),
       "plugins": [
         {
           "type": "ptp",
@@ -36,7 +36,7 @@ public struct CNIConfiguration: Sendable, Hashable {
           "mtu": \(mtu),
           "ipam": {
             "type": "host-local",
-            "dataDir": \(NodeRuntime.quoted(ipamDirectory)),
+            "dataDir": \(ConfigurationFile.quoted(ipamDirectory)),
             "ranges": [[{"subnet": "\(podRange)"}]],
             "routes": [{"dst": "0.0.0.0/0"}]
           }
@@ -50,7 +50,7 @@ public struct CNIConfiguration: Sendable, Hashable {
   /// Replaces the conflist file in `directory` atomically. containerd watches the directory, and
   /// reports the network as not ready while it holds no such file.
   public func write(to directory: String) throws {
-    try NodeRuntime.write(text, to: Self.path(in: directory))
+    try ConfigurationFile.write(text, to: Self.path(in: directory))
   }
 
   /// Removes a conflist file for another pod range, so that no new pod gets an address from it.

@@ -8,6 +8,12 @@ public struct CommandError: Error, Sendable, CustomStringConvertible {
   public var status: Int32
   public var output: String
 
+  package init(command: Command, status: Int32, output: String) {
+    self.command = command
+    self.status = status
+    self.output = output
+  }
+
   public var description: String {
     if status == 127, output.isEmpty { return "\(command.arguments[0]): command not found" }
     return "`\(command)` failed (\(status)): \(output)"
@@ -44,7 +50,7 @@ public enum CommandRunner {
     for command in commands { try await check(command) }
   }
 
-  static func runBlocking(_ command: Command) -> Result {
+  package static func runBlocking(_ command: Command) -> Result {
     do {
       let result = try ChildProcess.run(command.arguments, input: Array(command.input.utf8))
       return Result(

@@ -1,3 +1,4 @@
+import ConnectionSupport
 import Foundation
 import HTTPServing
 import JSONDocument
@@ -8,7 +9,6 @@ import Logging
 import MetricFamilies
 import NIOCore
 import NIOPosix
-import TLSCredentials
 
 /// Why the API server did not start.
 public enum APIServerError: Error, Sendable, CustomStringConvertible {

@@ -1,12 +1,13 @@
 import ChildProcesses
 import ClusterConfiguration
+import ClusterMessages
+import ConnectionSupport
 import Foundation
 import JSONDocument
 import KubernetesClient
 import Logging
 import MetricFamilies
 import Synchronization
-import TLSCredentials
 
 /// Renews the certificates of a running server and reports their expiry.
 ///
@@ -93,13 +94,5 @@ final class CertificateRenewer: Sendable {
     status["certificates"] = .array(expiries.current.map(\.json))
     status["certificateErrors"] = .array(failures.withLock { $0.latest }.map { .string($0) })
     return status
-  }
-}
-
-extension CertificateSet.Expiry {
-  /// The form used by `/taffrail/status` and `cluster status`; `notAfter` is RFC 3339 in UTC.
-  public var json: JSONValue {
-    let time = WallClock(seconds: Int64(notAfter.timeIntervalSince1970)).time
-    return ["name": .string(name), "type": isAuthority ? "ca" : "leaf", "notAfter": .string(time)]
   }
 }

@@ -1,4 +1,6 @@
+import ClusterBackups
 import ClusterConfiguration
+import ClusterMessages
 import EtcdStore
 import EventStore
 import Foundation
@@ -7,8 +9,8 @@ import Keyspace
 import LogHistory
 import Logging
 import MetricFamilies
-import ProjectionHistory
 import SecretEncryption
+import StoreHistory
 
 /// The store of one server: a replica of the built-in store, or a client of etcd.
 enum ServerStore: Sendable {

@@ -1,5 +1,6 @@
 import APIServer
 import ChildProcesses
+import ClusterBackups
 import ClusterConfiguration
 import ControllerManager
 import EventStore

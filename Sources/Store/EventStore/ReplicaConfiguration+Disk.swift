@@ -1,3 +1,5 @@
+import EventLog
+
 /// What a replica lets its files take of a small disk, as shares of `diskBytes`.
 ///
 /// The log gives up only what the database has. So both, and what is on its way from one to the
@@ -60,5 +62,5 @@ extension ReplicaConfiguration {
   var recentHistoryBytes: Int { max(historyBytes, stateBytes / 8 * 7) }
 
   /// How new that is: kube-apiserver has etcd forget what is five to ten minutes old.
-  static let recentMilliseconds: UInt64 = 600_000
+  static let recentMilliseconds: UInt64 = HistoryAge.sparedMilliseconds
 }

@@ -1,5 +1,3 @@
-import SeededRuns
-
 /// One replica's part in the consensus: events in, actions out.
 ///
 /// A plain value without I/O, clock or threads. The shell feeds it ticks, messages, proposals and

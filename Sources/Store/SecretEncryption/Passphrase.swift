@@ -1,4 +1,4 @@
-import ClusterConfiguration
+import ChildProcesses
 import Crypto
 import CryptoExtras
 import Foundation

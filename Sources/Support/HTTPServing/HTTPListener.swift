@@ -1,4 +1,4 @@
-import ConnectionLimits
+import ConnectionSupport
 import HTTPRelay
 import NIOCore
 import NIOHTTP1

@@ -1,4 +1,4 @@
-import ControlPlane
+import ClusterBackups
 import EventStore
 import KubernetesClient
 import SecretEncryption
@@ -28,7 +28,7 @@ public final class BackupDownload: Sendable {
   public func run(from client: HTTPSClient, since base: String?, passphrase: [UInt8]?) async throws
     -> Backup.Made
   {
-    let path = BackupRoute.path(base: try base.map(Backup.Base.init(file:)))
+    let path = ClusterBackup.path(base: try base.map(Backup.Base.init(file:)))
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await client.stream(path: path) { self.receive($0) } }

@@ -1,5 +1,6 @@
+import ChildProcesses
 import ClusterConfiguration
-import ControlPlane
+import ClusterMessages
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -45,7 +46,7 @@ public final class ClusterClients: Sendable {
   public convenience init(kubeconfig: KubeConfiguration, userAgent: String) async throws {
     try self.init(kubeconfig, local: nil, source: .kubeconfig, userAgent: userAgent)
     let response: JSONValue
-    do { response = try await endpoint.read(path: MemberRelay.Target.status.path) } catch {
+    do { response = try await endpoint.read(path: ServerRoute.status.path) } catch {
       shutDown()
       throw ClusterAccessError(error, server: kubeconfig.server)
     }

@@ -1,4 +1,3 @@
-import ControlPlane
 import JSONDocument
 import KubernetesClient
 

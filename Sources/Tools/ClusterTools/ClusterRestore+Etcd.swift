@@ -1,5 +1,5 @@
+import ClusterBackups
 import ClusterConfiguration
-import ControlPlane
 import EtcdStore
 import EventStore
 import Foundation

@@ -1,5 +1,5 @@
+import ClusterBackups
 import ClusterConfiguration
-import ControlPlane
 import EventStore
 import Foundation
 import Keyspace

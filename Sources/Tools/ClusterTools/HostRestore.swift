@@ -1,5 +1,6 @@
+import ChildProcesses
+import ClusterBackups
 import ClusterConfiguration
-import ControlPlane
 import EtcdStore
 import EventStore
 import Foundation

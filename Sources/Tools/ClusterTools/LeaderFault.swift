@@ -1,5 +1,5 @@
 import ClusterConfiguration
-import ControlPlane
+import ClusterMessages
 import Foundation
 import JSONDocument
 import KubernetesClient

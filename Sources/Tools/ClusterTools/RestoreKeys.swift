@@ -1,4 +1,4 @@
-import ControlPlane
+import ClusterBackups
 import EventStore
 import Foundation
 import SecretEncryption

@@ -1,5 +1,5 @@
 import ClusterConfiguration
-import ControlPlane
+import ClusterMessages
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -34,7 +34,7 @@ public final class ServerConnection: Sendable {
   }
 
   /// Sends a request on the path by which `status` last succeeded.
-  func post(_ target: MemberRelay.Target, _ body: JSONValue) async throws -> HTTPAnswer {
+  func post(_ target: ServerRoute, _ body: JSONValue) async throws -> HTTPAnswer {
     if let client = reachableClient {
       return try await client.raw(method: "POST", path: target.path, body: body.serialized())
     }
@@ -63,7 +63,7 @@ public final class ServerConnection: Sendable {
     Task { [self] in
       var result = failure("no server reports its API address")
       if let relay {
-        result = await status(relay, path: MemberRelay.Target.status.relayPath(server: id))
+        result = await status(relay, path: ServerRoute.status.relayPath(server: id))
       }
       if result.answer == nil, let probed = await probe.value { result = probed }
       continuation.yield(result)
@@ -73,7 +73,7 @@ public final class ServerConnection: Sendable {
   }
 
   private func status(directly client: HTTPSClient) async -> ClusterStatus.Replica {
-    let result = await status(client, path: MemberRelay.Target.status.path)
+    let result = await status(client, path: ServerRoute.status.path)
     state.withLock { $0.isDirect = result.answer != nil }
     return result
   }

@@ -2,7 +2,7 @@ import ClusterTools
 import EventStore
 import Foundation
 import Keyspace
-import SeededRuns
+import Raft
 
 extension StoreBench {
   /// Values that differ as objects of a cluster do: most of their text repeats, names and hashes do

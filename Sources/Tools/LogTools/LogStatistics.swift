@@ -2,7 +2,7 @@ import EventStore
 import Keyspace
 import KubernetesCore
 import LogHistory
-import ProjectionHistory
+import StoreHistory
 
 /// The report of `log stats`: event counts and sizes by user, resource and verb.
 public enum LogStatistics {

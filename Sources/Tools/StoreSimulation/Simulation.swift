@@ -2,7 +2,6 @@ import EventLog
 import EventStore
 import Keyspace
 import Raft
-import SeededRuns
 
 /// Three replicas of the store with their clients, on one thread and one clock that this class
 /// winds. Everything follows from the seed.

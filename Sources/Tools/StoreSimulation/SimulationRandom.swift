@@ -1,4 +1,4 @@
-import SeededRuns
+import Raft
 
 /// xoshiro256** (Blackman and Vigna 2018), seeded by SplitMix64: everything random in a
 /// simulation comes from here, so that a seed always tells the same story.

@@ -1,5 +1,4 @@
 import Dispatch
-import SeededRuns
 import Synchronization
 
 /// Runs many seeds, on several threads.

@@ -1,6 +1,6 @@
 import ClusterConfiguration
+import ClusterMessages
 import ClusterTools
-import ControlPlane
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -82,7 +82,7 @@ final class ClusterConnection: Sendable {
 
   private func monitor() async throws -> ReplicaMonitor? {
     if let monitor = state.withLock({ $0.monitor }) { return monitor }
-    let status = try await session().client.read(path: MemberRelay.Target.status.path)
+    let status = try await session().client.read(path: ServerRoute.status.path)
     guard status["term"] != nil else { return nil }
     let monitor = await ReplicaMonitor(
       try await ClusterClients(kubeconfig: kubeconfig, userAgent: Self.userAgent))

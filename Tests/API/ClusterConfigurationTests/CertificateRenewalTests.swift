@@ -1,3 +1,5 @@
+import ChildProcesses
+import ClusterMessages
 import Foundation
 import Testing
 import X509

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Crypto
 import CryptoExtras
 import Foundation

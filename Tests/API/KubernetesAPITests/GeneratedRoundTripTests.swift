@@ -1,5 +1,5 @@
 import JSONDocument
-import SeededRuns
+import Raft
 import Testing
 
 @testable import KubernetesCore

@@ -4,6 +4,7 @@ import Testing
 
 @testable import ClusterConfiguration
 @testable import LocalCluster
+@testable import Supervision
 
 /// Three servers and one node; no node if `nodes` is false.
 func testConfiguration(path: String, nodes: Bool = false, endpointPort: Int = 6443) throws

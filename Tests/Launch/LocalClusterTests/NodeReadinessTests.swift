@@ -3,6 +3,7 @@ import JSONDocument
 import Testing
 
 @testable import LocalCluster
+@testable import Supervision
 
 struct NodeReadinessTests {
   @Test(arguments: [

@@ -1,4 +1,5 @@
-import SeededRuns
+import PodNetwork
+import Raft
 import Testing
 
 @testable import ClusterDNS

@@ -1,3 +1,4 @@
+import ContainerRuntime
 import PodNetwork
 import Testing
 

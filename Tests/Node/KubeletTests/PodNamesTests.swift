@@ -1,6 +1,7 @@
 import ClusterDNS
 import JSONDocument
 import KubernetesCore
+import PodNetwork
 import Testing
 
 @testable import Kubelet

@@ -1,6 +1,6 @@
 import JSONDocument
 import KubernetesCore
-import SeededRuns
+import Raft
 import Testing
 
 @testable import ServiceProxy

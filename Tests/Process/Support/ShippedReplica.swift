@@ -8,7 +8,7 @@ import S3Client
 import SecretEncryption
 import Testing
 
-@testable import BucketBackup
+@testable import ClusterBackups
 
 /// A replica in this process, with a shipper that has short intervals and a cheap key.
 final class ShippedReplica {

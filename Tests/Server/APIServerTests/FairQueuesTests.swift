@@ -1,4 +1,4 @@
-import SeededRuns
+import Raft
 import Testing
 
 @testable import APIRegistry

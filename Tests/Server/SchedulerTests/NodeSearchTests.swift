@@ -1,7 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
-import SeededRuns
+import Raft
 import Testing
 
 @testable import Scheduler

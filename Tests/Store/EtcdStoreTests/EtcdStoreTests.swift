@@ -1,8 +1,8 @@
 import ClusterConfiguration
+import EventLog
 import EventStore
 import Foundation
 import Keyspace
-import LocalEtcd
 import Synchronization
 import Testing
 

@@ -1,7 +1,6 @@
 import ClusterConfiguration
 import Foundation
 import Keyspace
-import LocalEtcd
 import Testing
 
 @testable import EtcdStore

@@ -2,7 +2,6 @@ import EtcdStore
 import EventStore
 import Foundation
 import Keyspace
-import LocalEtcd
 import Testing
 
 /// One three-member etcd for a whole suite.

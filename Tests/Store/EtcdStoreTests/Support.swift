@@ -1,7 +1,6 @@
 import EventStore
 import Foundation
 import Keyspace
-import LocalEtcd
 import Logging
 import Synchronization
 import Testing

@@ -1,5 +1,5 @@
 import Keyspace
-import SeededRuns
+import Raft
 import Testing
 
 @testable import EventStore

@@ -1,6 +1,6 @@
 import Foundation
 import Keyspace
-import SeededRuns
+import Raft
 import Testing
 
 @testable import EventStore

@@ -1,7 +1,7 @@
 import EventLog
 import Foundation
 import Keyspace
-import SeededRuns
+import Raft
 import Testing
 
 @testable import EventStore

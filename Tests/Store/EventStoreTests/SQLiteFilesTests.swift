@@ -1,6 +1,6 @@
 import CSQLite
 import Foundation
-import SeededRuns
+import Raft
 import Testing
 
 @testable import EventStore

@@ -2,7 +2,6 @@ import Foundation
 import Keyspace
 import NIOConcurrencyHelpers
 import Raft
-import SeededRuns
 import Testing
 
 @testable import EventStore

@@ -1,7 +1,7 @@
 import Foundation
 import Keyspace
 import Logging
-import SeededRuns
+import Raft
 import Testing
 
 @testable import EventStore

@@ -1,5 +1,5 @@
 import Foundation
-import SeededRuns
+import Raft
 import Testing
 
 @testable import DevelopmentTools

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Yams
 
 extension ClusterConfiguration {

@@ -1,3 +1,5 @@
+import ChildProcesses
+
 /// The cluster-wide facts that a host needs before it can read the log, cached in `cluster.json`.
 public struct ClusterView: Sendable, Hashable, Codable {
   public struct Server: Sendable, Hashable, Codable {

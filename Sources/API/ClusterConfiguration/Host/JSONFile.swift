@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// Reads and atomically writes small JSON files in the data directory.

@@ -1,5 +1,5 @@
+import ConnectionSupport
 import NIOSSL
-import TLSCredentials
 
 /// A TLS context for one set of credentials. A connection is reused only while the instance that
 /// opened it is current, so no request is sent with a superseded client certificate.

@@ -1,6 +1,6 @@
+import ConnectionSupport
 import NIOConcurrencyHelpers
 import NIOCore
-import TLSCredentials
 
 /// Keeps connections alive between requests, and bounds how many requests run at once.
 ///

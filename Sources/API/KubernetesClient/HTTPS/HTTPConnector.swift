@@ -1,9 +1,9 @@
+import ConnectionSupport
 import Foundation
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
-import TLSCredentials
 
 /// Opens connections to one server.
 struct HTTPConnector: Sendable {

@@ -1,4 +1,5 @@
 import ChildProcesses
+import ContainerRuntime
 import Foundation
 import Glibc
 import PodNetwork

@@ -1,6 +1,6 @@
-import ClusterDNS
 import JSONDocument
 import KubernetesCore
+import PodNetwork
 
 /// A pod's /etc/resolv.conf. Pure.
 enum PodResolver {

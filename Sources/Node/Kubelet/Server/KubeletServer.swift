@@ -1,11 +1,10 @@
-import ConnectionLimits
+import ConnectionSupport
 import HTTPRelay
 import KubernetesCore
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
-import TLSCredentials
 
 /// The node's HTTPS server, which API servers ask for the output of containers and for streams into
 /// them, and others for figures.

@@ -1,3 +1,4 @@
+import ContainerRuntime
 import KubernetesCore
 import MetricFamilies
 import PodNetwork

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// Serializes changes to the host's network across clusters and processes.
@@ -6,7 +7,7 @@ enum HostLock {
   static func holding<Value: Sendable>(_ path: String, _ body: () async throws -> Value)
     async throws -> Value
   {
-    let descriptor = try await NodeRuntime.blocking { try acquire(path) }
+    let descriptor = try await OwnThread.value { try acquire(path) }
     defer {
       unlink(path)
       flock(descriptor, LOCK_UN)

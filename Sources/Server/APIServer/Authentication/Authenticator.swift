@@ -1,7 +1,7 @@
+import ConnectionSupport
 import HTTPServing
 import Keyspace
 import KubernetesCore
-import TLSCredentials
 
 /// Finds out who makes a request: by client certificate, service account token or
 /// bootstrap token.

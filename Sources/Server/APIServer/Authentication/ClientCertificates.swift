@@ -1,9 +1,9 @@
+import ConnectionSupport
 import Crypto
 import Foundation
 import HTTPServing
 import NIOCore
 import NIOSSL
-import TLSCredentials
 import X509
 
 /// The user of a verified client certificate.

@@ -1,5 +1,5 @@
+import ConnectionSupport
 import NIOSSL
-import TLSCredentials
 
 /// The TLS settings for one accepted connection: the serving certificate and the client CA.
 struct ServingTLS: Sendable {

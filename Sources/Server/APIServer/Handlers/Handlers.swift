@@ -1,8 +1,8 @@
+import ConnectionSupport
 import HTTPServing
 import LogHistory
 import Logging
 import MetricFamilies
-import TLSCredentials
 
 /// The handlers that the route table leads to.
 final class Handlers: Sendable {

@@ -1,8 +1,8 @@
+import ConnectionSupport
 import HTTPServing
 import Keyspace
 import KubernetesCore
 import Synchronization
-import TLSCredentials
 
 /// Serves `/healthz`, `/livez`, `/readyz` and their individual checks.
 final class HealthHandler: Sendable {

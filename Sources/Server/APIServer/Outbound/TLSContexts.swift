@@ -1,6 +1,6 @@
+import ConnectionSupport
 import NIOSSL
 import Synchronization
-import TLSCredentials
 
 /// How this server speaks TLS with others. Making a context reads all certificates anew, so they
 /// are kept until one of their files changes.

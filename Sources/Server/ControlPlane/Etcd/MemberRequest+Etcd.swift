@@ -1,18 +1,10 @@
+import ClusterMessages
 import EtcdStore
 import Foundation
 import JSONDocument
 import Keyspace
 
 extension MemberRequest {
-  /// Explains why a cluster on etcd rejects membership changes.
-  public static let etcdMembershipMessage: String =
-    "this cluster runs on etcd, and its servers are stateless: start or stop them as needed. To "
-    + "change etcd's own members, use `etcdctl member add`, `promote` or `remove`"
-  /// Explains why a cluster on etcd has no leader to move or kill.
-  public static let etcdLeaderMessage: String =
-    "this cluster runs on etcd, so the Raft leader is an etcd member; find it with `etcdctl "
-    + "endpoint status --cluster` and move it with `etcdctl move-leader`"
-
   /// Carries out a compaction, and rejects the requests that belong to the built-in store.
   static func answer(_ body: [UInt8], on store: EtcdStore) async -> (status: Int, body: JSONValue) {
     func failure(_ status: Int, _ message: String) -> (Int, JSONValue) {

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ClusterMessages
 import EtcdStore
 import EventStore
 import HostEnrollment

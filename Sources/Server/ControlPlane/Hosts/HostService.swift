@@ -1,4 +1,5 @@
 import APIServer
+import ChildProcesses
 import ClusterConfiguration
 import EventStore
 import Foundation

@@ -1,5 +1,6 @@
 import APIServer
 import ChildProcesses
+import ClusterBackups
 import EventStore
 import Foundation
 import KubernetesCore
@@ -7,8 +8,7 @@ import Logging
 import Synchronization
 
 /// `GET /taffrail/backup`: streams a backup of this server's replica, with the cluster's keys.
-public final class BackupRoute: Sendable {
-  private static let path: String = "/taffrail/backup"
+final class BackupRoute: Sendable {
   /// Each download occupies disk space until it ends.
   private static let maximumDownloads: Int = 2
   private static let chunkBytes: Int = 256 << 10
@@ -22,13 +22,8 @@ public final class BackupRoute: Sendable {
     self.logger = logger
   }
 
-  /// Returns the path and query that request a full backup, or the changes after `base`.
-  public static func path(base: Backup.Base?) -> String {
-    path + (base.map { "?base=\($0.id)&cluster=\($0.clusterID)&since=\($0.revision)" } ?? "")
-  }
-
   var route: NonResourceRoute {
-    NonResourceRoute(.get, Self.path, isLongRunning: true) { try await self.respond(to: $0) }
+    NonResourceRoute(.get, ClusterBackup.path, isLongRunning: true) { try await self.respond(to: $0) }
   }
 
   private func respond(to request: NonResourceRequest) async throws -> NonResourceResponse {

@@ -1,4 +1,4 @@
-import BucketBackup
+import ClusterBackups
 import ClusterConfiguration
 import EtcdStore
 import EventStore

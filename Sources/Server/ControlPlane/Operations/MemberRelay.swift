@@ -1,5 +1,6 @@
 import APIServer
 import ClusterConfiguration
+import ClusterMessages
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -9,24 +10,8 @@ import Synchronization
 /// clients that can reach only the address in their kubeconfig.
 ///
 /// The request is forwarded with this server's administrator credential, so only the fixed
-/// `Target` paths of current members can be reached.
-public final class MemberRelay: Sendable {
-  /// The routes below `/taffrail` that can be forwarded.
-  public enum Target: String, Sendable, CaseIterable {
-    case status
-    case members
-    case drill
-
-    public var method: NonResourceRoute.Method { self == .status ? .get : .post }
-    public var path: String { "/taffrail/\(rawValue)" }
-
-    public func relayPath(server: Int) -> String {
-      "\(MemberRelay.path)?server=\(server)&to=\(rawValue)"
-    }
-  }
-
-  private static let path: String = "/taffrail/relay"
-
+/// `ServerRoute` paths of current members can be reached.
+final class MemberRelay: Sendable {
   private let kubeconfig: String
   private let apiAddress: @Sendable (_ member: Int) async -> HostPort?
   /// At most one client for each member ID.
@@ -39,14 +24,15 @@ public final class MemberRelay: Sendable {
 
   var routes: [NonResourceRoute] {
     [NonResourceRoute.Method.get, .post].map { method in
-      NonResourceRoute(method, Self.path) { try await self.forward($0, method: method) }
+      NonResourceRoute(method, ServerRoute.relay) { try await self.forward($0, method: method) }
     }
   }
 
   private func forward(_ request: NonResourceRequest, method: NonResourceRoute.Method) async throws
     -> NonResourceResponse
   {
-    guard let target = request.query["to"].flatMap(Target.init(rawValue:)), target.method == method,
+    guard let target = request.query["to"].flatMap(ServerRoute.init(rawValue:)),
+      method == (target == .status ? .get : .post),
       let id = request.query["server"].flatMap({ Int($0) })
     else {
       throw APIStatus(
@@ -78,18 +64,5 @@ public final class MemberRelay: Sendable {
       clients.updateValue(client, forKey: id)?.shutDown()
       return client
     }
-  }
-}
-
-extension KubeConfiguration {
-  public var address: HostPort { HostPort(host: host, port: port) }
-
-  /// Returns the same credentials for the server at `address`.
-  public func connecting(to address: HostPort) -> KubeConfiguration {
-    var direct = self
-    direct.server = "https://\(address)"
-    direct.host = address.host
-    direct.port = address.port
-    return direct
   }
 }

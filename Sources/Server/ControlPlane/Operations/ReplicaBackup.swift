@@ -1,4 +1,5 @@
 import ChildProcesses
+import ClusterBackups
 import ClusterConfiguration
 import EtcdStore
 import EventStore

@@ -1,9 +1,10 @@
 import APIServer
 import ClusterConfiguration
+import ClusterMessages
+import ConnectionSupport
 import JSONDocument
 import Logging
 import MetricFamilies
-import TLSCredentials
 
 /// The parts of a server that serve its operator: backups, drills and the relay to other members.
 struct ServerOperations: Sendable {

@@ -1,4 +1,4 @@
-import EventStore
+import EventLog
 import Keyspace
 import Logging
 import Synchronization

@@ -1,4 +1,3 @@
-import EventStore
 import Keyspace
 
 /// The changes in etcd's retained history, without their values. Pure.

@@ -1,4 +1,3 @@
-import EventStore
 import Foundation
 import GRPCCore
 import Keyspace

@@ -1,6 +1,5 @@
 import Keyspace
 import Raft
-import SeededRuns
 
 /// One replica's decisions: consensus, the keyspace, and the callers that wait for either.
 ///

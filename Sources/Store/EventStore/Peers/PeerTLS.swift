@@ -1,6 +1,6 @@
+import ConnectionSupport
 import NIOSSL
 import Raft
-import TLSCredentials
 import X509
 
 /// Mutual TLS between replicas: both sides show a certificate of the cluster's authority that

@@ -1,4 +1,4 @@
-import ConnectionLimits
+import ConnectionSupport
 import Foundation
 import Logging
 import NIOConcurrencyHelpers

@@ -1,4 +1,5 @@
 import Foundation
+import Keyspace
 
 /// Keeps other replicas, of this or another process, out of a folder.
 ///

@@ -1,4 +1,5 @@
 import ChildProcesses
+import Keyspace
 
 #if canImport(Glibc)
   import CMalloc

@@ -1,5 +1,6 @@
 import EventLog
 import Foundation
+import Keyspace
 
 /// Writing to a disk that may be full.
 extension LogWriter {

@@ -1,3 +1,5 @@
+import Keyspace
+
 /// A queue of inputs for one thread, which takes all that wait at once.
 ///
 /// `@unchecked Sendable`: every access to the variables is under the monitor's lock.

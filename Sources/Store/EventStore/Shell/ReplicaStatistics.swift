@@ -1,3 +1,4 @@
+import Keyspace
 import MetricFamilies
 import Raft
 import Synchronization

@@ -1,3 +1,5 @@
+import Keyspace
+
 /// Watches over free space, so that writes are refused while there is still enough of it to
 /// finish and clean up what is under way.
 ///

@@ -1,4 +1,5 @@
 import Foundation
+import Keyspace
 import NIOCore
 import Raft
 

@@ -1,4 +1,4 @@
-import ConnectionLimits
+import ConnectionSupport
 import NIOCore
 import Synchronization
 

@@ -1,4 +1,4 @@
-import ConnectionLimits
+import ConnectionSupport
 import Foundation
 
 /// Bounds on what one client may send, take and leave lying about.

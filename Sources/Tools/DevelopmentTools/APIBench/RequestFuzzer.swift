@@ -1,5 +1,5 @@
 import NIOCore
-import SeededRuns
+import Raft
 
 /// Makes requests that no server should take, from a seed: the same one always makes the same.
 struct RequestFuzzer {

@@ -1,3 +1,5 @@
+import EtcdStore
+
 /// Measures one server on a single etcd member, set up as `KubeAPIServerBench` sets up its own.
 ///
 /// Each of the two starts with an empty etcd, so that neither pays for the other's history.

@@ -1,3 +1,5 @@
+import EtcdStore
+
 /// Measures the controllers and the scheduler on hollow nodes. Each scenario gets a new cluster.
 public struct ClusterBench: Sendable {
   public enum Scenario: String, Sendable, CaseIterable {

@@ -1,5 +1,6 @@
 import ChildProcesses
 import ClusterConfiguration
+import EtcdStore
 import Foundation
 import KubernetesClient
 

@@ -1,7 +1,4 @@
 import EtcdStore
-import LocalEtcd
-
-typealias EtcdCluster = LocalEtcd.EtcdCluster
 
 extension EtcdCluster {
   /// Returns the index of the leader; `nil` during an election.

@@ -1,4 +1,4 @@
-import SeededRuns
+import Raft
 
 /// Changes bytes in the ways in which decoders are known to go wrong: flipped bits, numbers at the
 /// ends of their ranges, pieces that are cut, doubled, moved or taken from another example.

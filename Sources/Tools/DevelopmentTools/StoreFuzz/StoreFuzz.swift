@@ -1,4 +1,5 @@
-import SeededRuns
+import Raft
+import StoreSimulation
 
 /// Something that reads bytes, and must bear any.
 protocol FuzzTarget: Sendable {

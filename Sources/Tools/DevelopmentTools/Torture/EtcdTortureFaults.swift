@@ -1,5 +1,6 @@
+import EtcdStore
 import Foundation
-import SeededRuns
+import Raft
 
 /// The faults of a torture run on etcd, in turn. Each is healed before the next.
 struct EtcdTortureFaults: Sendable {

@@ -2,7 +2,7 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import Linearizability
-import SeededRuns
+import Raft
 
 /// A client that reads and writes a few keys, each of them a ConfigMap, one operation at a time.
 struct TortureClient: Sendable {

@@ -1,5 +1,5 @@
 import Foundation
-import SeededRuns
+import Raft
 
 /// What goes wrong in a torture run, one thing after the other, in an order that follows from the
 /// seed; each is put right before the next.

@@ -1,10 +1,11 @@
 import ClusterTools
+import EtcdStore
 import Foundation
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import Linearizability
-import SeededRuns
+import Raft
 
 /// Three servers in processes of their own, killed, stopped and cut off while clients and watches
 /// use them; afterwards what all of those saw must be what one store could have shown.

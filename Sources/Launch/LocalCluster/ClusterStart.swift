@@ -1,0 +1,283 @@
+import ChildProcesses
+import ClusterConfiguration
+import Foundation
+import JSONDocument
+import KubernetesClient
+import PodNetwork
+import Supervision
+
+/// Starts the cluster of a configuration and waits until it serves.
+public struct ClusterStart: Sendable {
+  static let readySeconds = 90
+  static let nodeSeconds = 120
+  /// After `crashSeconds` without a server that ran for `stableSeconds`, waiting is in vain.
+  static let crashSeconds = 15
+  static let stableSeconds = 5
+  /// So long the last servers may take once the cluster serves, until they are named.
+  static let lateSeconds = 3
+
+  let configuration: ClusterConfiguration
+  let home: TaffrailHome
+  let progress: ProgressReport
+  let executable: String
+
+  public init(
+    configuration: ClusterConfiguration, home: TaffrailHome,
+    progress: ProgressReport = ProgressReport(), executable: String = Supervisor.ownExecutable()
+  ) {
+    self.configuration = configuration
+    self.home = home
+    self.progress = progress
+    self.executable = executable
+  }
+
+  /// Harmless when the cluster runs already. `images`: a folder of image archives for the nodes.
+  ///
+  /// - Returns: Whether the configured nodes were replaced by hollow ones.
+  /// - Throws: an error that says what is wrong and where to look.
+  @discardableResult
+  public func run(images: String?) async throws -> Bool {
+    let missing = configuration.nodes.isEmpty ? [] : NodeRequirements.missing()
+    let runsContainers = missing.isEmpty && !configuration.nodes.isEmpty
+    for warning in configuration.warnings { progress.note(warning) }
+    try await progress.step("Keys and certificates in \(home.path)") {
+      try home.prepare()
+      try ClusterPKI.ensure(configuration: configuration, home: home)
+      if let images { try copyImages(from: images) }
+    }
+    if runsContainers {
+      for warning in try await BuiltInImages.write(to: home.imagesFolder) { progress.note(warning) }
+    }
+    if !missing.isEmpty {
+      progress.note(
+        "Cannot run containers; missing: \(missing.joined(separator: ", ")). "
+          + "Using \(configuration.nodes.count) hollow nodes, which report pod status "
+          + "without running containers.")
+    }
+    var started: Date?
+    if let running = ProcessIdentity.running(pidFile: home.pidFile("supervisor")) {
+      progress.note("The cluster is already running (supervisor \(running.pid)).")
+      if let loaded = try? ClusterConfiguration.load(path: home.runningConfiguration),
+        Self.differs(configuration, from: loaded)
+      {
+        progress.note(
+          "It uses \(configuration.path) as read at startup. Run `taffrail down` and "
+            + "`taffrail up` to apply later changes.")
+      }
+    } else {
+      try await check(runsContainers: missing.isEmpty)
+      started = Date()
+      let count = configuration.servers.count
+      try await progress.step("Starting \(count) \(count == 1 ? "server" : "servers")") {
+        try await startSupervisor()
+      }
+    }
+    let kubeConfiguration = try KubeConfiguration.load(path: home.kubeconfig)
+    let client = try HTTPSClient(
+      configuration: kubeConfiguration,
+      options: .init(
+        userAgent: "taffrail-up", maximumConnections: 1, requestTimeoutSeconds: 5,
+        retryBudgetMilliseconds: 0))
+    defer { client.shutDown() }
+    try await progress.step("Waiting for the API at https://\(configuration.endpointAddress)") {
+      try await waitForAPI(client)
+    }
+    if runsContainers { try await reportHostWarnings() }
+    let expected = configuration.nodes.count + configuration.hollowNodes
+    if expected > 0 {
+      let ready = try await progress.step("Waiting for the nodes") {
+        if runsContainers { try await waitForKubelets(client, reportingSince: started) }
+        return try await waitForNodes(client, expected: expected, isHollow: !missing.isEmpty)
+      }
+      if ready < expected {
+        progress.note("\(ready) of \(expected) nodes are Ready; the logs are in \(home.logsFolder)")
+      }
+    }
+    await nameMissingServers(kubeConfiguration)
+    return !missing.isEmpty
+  }
+
+  /// Prints the settings of the host that keep pods from reaching the network.
+  private func reportHostWarnings() async throws {
+    let started = try? ClusterConfiguration.load(path: home.runningConfiguration)
+    let network = ClusterPlan.network(configuration: started ?? configuration, home: home)
+    for warning in try await HostNetwork(plan: network).reconcile() { progress.note(warning) }
+    if let warning = HostResolver().warning { progress.note(warning) }
+  }
+
+  static func differs(
+    _ configuration: ClusterConfiguration, from started: ClusterConfiguration
+  ) -> Bool {
+    var started = started
+    // The copy has a place of its own, and warnings begin with it.
+    (started.path, started.warnings) = (configuration.path, configuration.warnings)
+    return started != configuration
+  }
+
+  /// The cluster serves without a minority of its servers, but somebody should know.
+  private func nameMissingServers(_ kubeConfiguration: KubeConfiguration) async {
+    let deadline = ContinuousClock.now + .seconds(Self.lateSeconds)
+    for server in configuration.servers {
+      var direct = kubeConfiguration
+      direct.server = "https://\(server.apiAddress)"
+      direct.host = server.apiAddress.host
+      direct.port = server.apiAddress.port
+      let client = try? HTTPSClient(
+        configuration: direct,
+        options: .init(
+          userAgent: "taffrail-up", maximumConnections: 1, requestTimeoutSeconds: 2,
+          retryBudgetMilliseconds: 0))
+      guard let client else { continue }
+      defer { client.shutDown() }
+      while (try? await client.raw(method: "GET", path: "/livez")) == nil {
+        guard ContinuousClock.now < deadline else {
+          let name = "server-\(server.id)"
+          let isStarted = FileManager.default.fileExists(atPath: home.logFile(name))
+          progress.note(
+            isStarted
+              ? failure("Server \(server.id) is not serving yet", log: name)
+              : "Server \(server.id) was not started.")
+          break
+        }
+        try? await Task.sleep(for: .milliseconds(50))
+      }
+    }
+  }
+
+  private func copyImages(from folder: String) throws {
+    try AtomicFile.createFolder(home.imagesFolder)
+    let files = FileManager.default
+    for name in try files.contentsOfDirectory(atPath: folder) where name.hasSuffix(".tar") {
+      let target = "\(home.imagesFolder)/\(name)"
+      if files.contentsEqual(atPath: "\(folder)/\(name)", andPath: target) { continue }
+      try? files.removeItem(atPath: target)
+      try files.copyItem(atPath: "\(folder)/\(name)", toPath: target)
+    }
+  }
+
+  /// What would keep the cluster from starting, all at once.
+  private func check(runsContainers: Bool) async throws {
+    let own = Set(RunningProcesses.all(home: home).map(\.process.pid))
+    var problems = PortCheck.conflicts(configuration, own: own)
+    if runsContainers, !configuration.nodes.isEmpty {
+      let text = try await CommandRunner.check(Command(["ip", "-json", "route", "show"]))
+      // An empty table is printed as nothing.
+      let routes = text.utf8.allSatisfy({ $0 <= 32 }) ? .array([]) : try JSONValue(parsing: text)
+      problems += ClusterPlan.network(configuration: configuration, home: home)
+        .conflicts(routes: routes)
+    }
+    guard problems.isEmpty else {
+      throw OperationError(problems.joined(separator: "\n"))
+    }
+  }
+
+  private func startSupervisor() async throws {
+    let logFile = home.logFile("supervisor")
+    let path = URL(fileURLWithPath: configuration.path).standardizedFileURL.path
+    let process = try SupervisedProcess(
+      [executable, "supervise", "--config", path], logFile: logFile,
+      environment: ["TAFFRAIL_HOME": home.path]
+    ).identity
+    let deadline = ContinuousClock.now + .seconds(30)
+    while ProcessIdentity.running(pidFile: home.pidFile("supervisor")) != process {
+      guard process.isRunning, ContinuousClock.now < deadline else {
+        throw OperationError(failure("the supervisor did not start", log: "supervisor"))
+      }
+      try await Task.sleep(for: .milliseconds(20))
+    }
+  }
+
+  private func waitForAPI(_ client: HTTPSClient) async throws {
+    let start = ContinuousClock.now
+    let deadline = start + .seconds(Self.readySeconds)
+    var firstSeen: [ProcessIdentity: ContinuousClock.Instant] = [:]
+    var last = "no response"
+    while true {
+      do {
+        let answer = try await client.raw(method: "GET", path: "/readyz")
+        if answer.status == 200 { return }
+        last = "status \(answer.status)"
+      } catch {
+        last = "\(error)"
+      }
+      let now = ContinuousClock.now
+      for server in configuration.servers {
+        let file = home.pidFile("server-\(server.id)")
+        guard let process = ProcessIdentity.running(pidFile: file) else { continue }
+        if firstSeen[process] == nil { firstSeen[process] = now }
+      }
+      let isAnyStable = firstSeen.contains { process, seen in
+        process.isRunning && now - seen > .seconds(Self.stableSeconds)
+      }
+      let id = configuration.servers.first?.id ?? 1
+      if !isAnyStable, now - start > .seconds(Self.crashSeconds) {
+        throw OperationError(
+          failure("the servers keep exiting at startup", log: "server-\(id)"))
+      }
+      guard now < deadline else {
+        throw OperationError(
+          failure(
+            "the API did not become ready in \(Self.readySeconds) s (\(last)); "
+              + "run `taffrail cluster status` to check the replicas", log: "server-\(id)")
+        )
+      }
+      try await Task.sleep(for: .milliseconds(100))
+    }
+  }
+
+  /// Waits until every node that runs containers is Ready, and so has started a test sandbox.
+  private func waitForKubelets(_ client: HTTPSClient, reportingSince started: Date?) async throws {
+    let running = try? ClusterConfiguration.load(path: home.runningConfiguration)
+    let deadline = ContinuousClock.now + .seconds(Self.nodeSeconds)
+    for name in (running ?? configuration).nodes.map(\.name) {
+      var failingSince: ContinuousClock.Instant?
+      while true {
+        let node = try? await client.get(.nodes, namespace: nil, name: name)
+        let readiness = NodeReadiness(node, reportedSince: started)
+        guard case .notReady(let reason) = readiness else { break }
+        let now = ContinuousClock.now
+        failingSince = readiness.cannotStartPods ? failingSince ?? now : nil
+        if now >= deadline || now - (failingSince ?? now) > .seconds(Self.crashSeconds) {
+          throw OperationError(
+            failure("node \(name) cannot run pods: \(reason)", log: "kubelet-\(name)"))
+        }
+        try await Task.sleep(for: .milliseconds(100))
+      }
+    }
+  }
+
+  /// The number of Ready nodes: all that are expected, or what there is when the time is over.
+  private func waitForNodes(
+    _ client: HTTPSClient, expected: Int, isHollow: Bool
+  ) async throws -> Int {
+    let deadline = ContinuousClock.now + .seconds(Self.nodeSeconds)
+    var ready = 0
+    while true {
+      if let list = try? await client.list(.nodes, namespace: nil, options: ListOptions()) {
+        ready = list.items.filter(Self.isReady).count
+      }
+      if ready >= expected { return ready }
+      guard ContinuousClock.now < deadline else {
+        if ready > 0 { return ready }
+        let log = configuration.nodes.first.map { isHollow ? "hollow-nodes" : "kubelet-\($0.name)" }
+        throw OperationError(
+          failure("no node became Ready in \(Self.nodeSeconds) s", log: log ?? "hollow-nodes"))
+      }
+      try await Task.sleep(for: .milliseconds(200))
+    }
+  }
+
+  static func isReady(_ node: JSONValue) -> Bool {
+    (node["status"]?["conditions"]?.arrayValue ?? []).contains { condition in
+      condition["type"]?.stringValue == "Ready" && condition["status"]?.stringValue == "True"
+    }
+  }
+
+  private func failure(_ what: String, log: String) -> String {
+    let path = home.logFile(log)
+    guard let tail = LogRotation.tail(path, lines: 8) else {
+      return "\(what); see \(home.logFile("supervisor"))"
+    }
+    return "\(what). Last lines of \(path):\n\(tail)"
+  }
+}

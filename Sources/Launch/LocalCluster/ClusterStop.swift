@@ -1,0 +1,76 @@
+import ChildProcesses
+import ClusterConfiguration
+import Foundation
+import PodNetwork
+import Supervision
+
+/// Stops everything that `ClusterStart` started, also after its supervisor was killed.
+public struct ClusterStop: Sendable {
+  let configuration: ClusterConfiguration
+  let home: TaffrailHome
+  let progress: ProgressReport
+
+  public init(
+    configuration: ClusterConfiguration, home: TaffrailHome,
+    progress: ProgressReport = ProgressReport()
+  ) {
+    // What runs is what was started, not what the file says by now.
+    let started = try? ClusterConfiguration.load(path: home.runningConfiguration)
+    self.configuration = started ?? configuration
+    self.home = home
+    self.progress = progress
+  }
+
+  /// Harmless when nothing runs. `wipe`: removes the home folder as well.
+  ///
+  /// - Throws: an error that says what is left.
+  public func run(wipe: Bool) async throws {
+    guard home.exists else {
+      progress.note("There is no cluster in \(home.path).")
+      return
+    }
+    if wipe { progress.note("Deleting \(dataSummary).") }
+    try await ProcessStop(home: home, progress: progress).run(of: "cluster")
+    if !configuration.nodes.isEmpty, NodeRequirements.missing().isEmpty {
+      let failures = await NodeSetup.tearDown(
+        configuration: configuration, home: home, removingState: wipe)
+      guard failures.isEmpty else {
+        throw OperationError(
+          "cleanup is incomplete:\n\(failures.joined(separator: "\n"))")
+      }
+    }
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: home.runFolder)) ?? [] {
+      if name.hasSuffix(".pid") { unlink("\(home.runFolder)/\(name)") }
+    }
+    unlink(home.runningConfiguration)
+    if wipe {
+      try await progress.step("Removing \(home.path)") {
+        try refuseMounts()
+        try home.wipe()
+      }
+    }
+  }
+
+  /// Names the data that a wipe deletes.
+  private var dataSummary: String {
+    let volumes = configuration.nodes.flatMap { node in
+      let directory = "\(home.nodeFolder(node.name))/kubelet/volumes"
+      return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
+        .filter { !$0.hasPrefix(".") }
+    }
+    return "all replicas, keys and backups in \(home.path)"
+      + (volumes.isEmpty ? "" : ", and the volumes \(volumes.sorted().joined(separator: ", "))")
+  }
+
+  /// Removing a folder reaches through mounts in it, into files that are not the cluster's.
+  private func refuseMounts() throws {
+    let table = KernelFile.read("/proc/self/mounts") ?? []
+    let prefix = home.path + "/"
+    for line in String(decoding: table, as: UTF8.self).split(separator: "\n") {
+      let fields = line.split(separator: " ")
+      if fields.count >= 2, fields[1].hasPrefix(prefix) {
+        throw OperationError("\(fields[1]) is still mounted; unmount it and try again")
+      }
+    }
+  }
+}

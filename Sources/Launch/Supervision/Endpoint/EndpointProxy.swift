@@ -1,0 +1,311 @@
+import ClusterConfiguration
+import ConnectionSupport
+import HTTPRelay
+import NIOConcurrencyHelpers
+import NIOCore
+import NIOPosix
+import Synchronization
+
+/// The one address of the API: relays each TCP connection to an API server that is alive.
+///
+/// TLS stays between client and API server. A server that refuses is passed over at once; when
+/// none answers, a connection waits up to a second and is then closed. When a server dies, its
+/// connections are closed, so that clients reconnect and reach another; `checkServers` does the
+/// same for servers that hang.
+public final class EndpointProxy: Sendable {
+  /// Above this, new connections are closed at once.
+  public static let maximumConnections = 8192
+  /// File descriptors kept for listeners, health checks and event loops.
+  private static let reservedDescriptors = 64 + 4 * System.coreCount
+  static let patienceMilliseconds: Int64 = 1_000
+  static let retryMilliseconds: Int64 = 25
+  static let connectTimeoutMilliseconds: Int64 = 500
+  /// The wait for one server before the next is tried in parallel, as in RFC 8305. Only a server
+  /// on another host can leave a connection attempt unanswered.
+  static let fallbackMilliseconds: Int64 = 150
+
+  private let group: any EventLoopGroup
+  private let table: NIOLockedValueBox<BackendTable>
+  /// The connections to each server.
+  private let relayed: NIOLockedValueBox<[Int: [ObjectIdentifier: any Channel]]> = .init([:])
+  /// How often something came from each server.
+  private let readCounts: NIOLockedValueBox<[Int: ReadCounter.Count]> = .init([:])
+  private let connectionCount = NIOLockedValueBox(0)
+  /// A relayed connection needs two file descriptors.
+  private let connectionLimit = max(
+    16,
+    min(
+      EndpointProxy.maximumConnections,
+      (OpenFileLimit.raise() - EndpointProxy.reservedDescriptors) / 2))
+  private let saturation: SaturationLog
+  private let start = NIODeadline.now()
+  private let checkTimeoutMilliseconds: Int64
+  private let inspection: ServerInspection?
+
+  /// - Parameter preferred: The server on this host; see `BackendTable`.
+  /// - Parameter inspection: If given, only servers that pass it get connections.
+  public convenience init(
+    backends: [HostPort], preferred: HostPort? = nil, inspection: ServerInspection? = nil,
+    group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+    log: (@Sendable (String) -> Void)? = nil
+  ) {
+    self.init(
+      backends: backends, preferred: preferred, inspection: inspection, group: group,
+      checkTimeoutMilliseconds: HealthCheck.timeoutMilliseconds, log: log)
+  }
+
+  init(
+    backends: [HostPort], preferred: HostPort? = nil, inspection: ServerInspection? = nil,
+    group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+    checkTimeoutMilliseconds: Int64, log: (@Sendable (String) -> Void)? = nil
+  ) {
+    saturation = SaturationLog(listener: "the endpoint", write: log)
+    self.checkTimeoutMilliseconds = checkTimeoutMilliseconds
+    precondition(!backends.isEmpty)
+    self.group = group
+    self.inspection = inspection
+    table = NIOLockedValueBox(
+      BackendTable(backends, preferred: preferred, requiresInspection: inspection != nil))
+  }
+
+  /// Replaces the servers for new connections. Restart `checkServers` afterwards.
+  public func update(backends: [HostPort]) {
+    precondition(!backends.isEmpty)
+    table.withLockedValue { $0.update(backends) }
+  }
+
+  private func reads(_ index: Int) -> ReadCounter.Count {
+    readCounts.withLockedValue { counts in
+      let count = counts[index] ?? ReadCounter.Count()
+      counts[index] = count
+      return count
+    }
+  }
+
+  /// Accepts connections at `address` until the returned channel is closed.
+  ///
+  /// - Throws: `IOError` where the address can't be had.
+  public func listen(on address: HostPort) async throws -> any Channel {
+    try await ServerBootstrap(group: group)
+      .reportingSaturation(to: saturation)
+      .serverChannelOption(.backlog, value: 1024)
+      .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+      .childChannelOption(.allowRemoteHalfClosure, value: true)
+      .childChannelOption(.autoRead, value: false)
+      .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+      .childChannelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
+      .childChannelInitializer { [self] client in
+        client.eventLoop.makeCompletedFuture {
+          let handler = RelayHandler(closesAfterEnd: false) { [self] in accept(client) }
+          try client.pipeline.syncOperations.addHandler(handler)
+        }
+      }
+      .bind(host: address.host, port: address.port).get()
+  }
+
+  /// Open connections, for each server in the order given.
+  public var connections: [Int] {
+    table.withLockedValue { table in (0..<table.count).map { table.connections($0) } }
+  }
+
+  /// What the last check of each server found; nil before the first.
+  public var checks: [BackendTable.CheckResult?] {
+    table.withLockedValue { table in (0..<table.count).map { table.lastCheck($0) } }
+  }
+
+  /// Asks each server over and over whether it is ready, until the task is cancelled: new
+  /// connections go to those that are, and connections to one that hangs are closed.
+  ///
+  /// - Parameter changed: is told in words what has become of a server.
+  /// - Throws: where TLS can't be set up.
+  public func checkServers(changed: @escaping @Sendable (String) -> Void = { _ in }) async throws {
+    let tls = try HealthCheck.makeTLS()
+    let addresses = table.withLockedValue { table in
+      table.members.map { ($0, table.address($0)) }
+    }
+    await withTaskGroup(of: Void.self) { tasks in
+      for (index, address) in addresses {
+        let check = HealthCheck(
+          address: address, eventLoop: group.next(), tls: tls,
+          timeoutMilliseconds: checkTimeoutMilliseconds)
+        tasks.addTask {
+          await check.run(
+            inspection: self.inspection,
+            inspected: { self.note(index, address, $0, changed: changed) },
+            report: { self.note(index, address, $0, milliseconds: $1, changed: changed) })
+        }
+      }
+    }
+  }
+
+  private func note(
+    _ index: Int, _ address: HostPort, _ result: BackendTable.CheckResult, milliseconds: Int64,
+    changed: (String) -> Void
+  ) {
+    let reads = reads(index).value.load(ordering: .relaxed)
+    let (last, hung) = table.withLockedValue { table in
+      (
+        table.lastCheck(index),
+        table.checked(index, result, milliseconds: milliseconds, reads: reads)
+      )
+    }
+    if last != result {
+      switch result {
+      case .ready: changed("\(address) is ready")
+      case .notReady: changed("\(address) is not ready; preferring other servers")
+      case .refused: changed("\(address) refuses connections; preferring other servers")
+      case .silent: changed("\(address) is not responding; preferring other servers")
+      }
+    }
+    for index in hung { closeConnections(to: index) }
+  }
+
+  private func note(
+    _ index: Int, _ address: HostPort, _ standing: ServerInspection.Standing,
+    changed: (String) -> Void
+  ) {
+    let (last, closes) = table.withLockedValue { ($0.standing(index), $0.inspected(index, standing)) }
+    if closes { closeConnections(to: index) }
+    guard standing != last ?? .member else { return }
+    switch standing {
+    case .member: changed("\(address) is in the rotation again")
+    case .skewed: changed("\(address) and this host have different clocks; preferring other servers")
+    case .foreign: changed("\(address) belongs to another cluster; not using it")
+    }
+  }
+
+  /// Closes all relayed connections.
+  public func closeConnections() {
+    for index in relayed.withLockedValue({ Array($0.keys) }) { closeConnections(to: index) }
+  }
+
+  private func closeConnections(to index: Int) {
+    for server in relayed.withLockedValue({ Array($0[index, default: [:]].values) }) {
+      server.close(promise: nil)
+    }
+  }
+
+  private var now: Int64 { (NIODeadline.now() - start).nanoseconds / 1_000_000 }
+
+  private func accept(_ client: any Channel) {
+    let isAdmitted = connectionCount.withLockedValue { count in
+      guard count < connectionLimit else { return false }
+      count += 1
+      return true
+    }
+    guard isAdmitted else {
+      saturation.rejected(
+        maximum: connectionLimit, isFileLimit: connectionLimit < Self.maximumConnections)
+      client.close(promise: nil)
+      return
+    }
+    client.closeFuture.whenComplete { [connectionCount] _ in
+      connectionCount.withLockedValue { $0 -= 1 }
+    }
+    let order = table.withLockedValue { $0.order(nowMilliseconds: now) }
+    connect(
+      client, candidates: order[...], deadline: now + Self.patienceMilliseconds, isPaired: Flag())
+  }
+
+  /// Tries one server after the other, and all again after a moment.
+  ///
+  /// - Parameter isPaired: Set by the first attempt that succeeds; later ones are closed.
+  private func connect(
+    _ client: any Channel, candidates: ArraySlice<Int>, deadline: Int64, isPaired: Flag
+  ) {
+    guard !isPaired.isSet else { return }
+    guard let index = candidates.first else {
+      guard now < deadline else {
+        client.close(promise: nil)
+        return
+      }
+      client.eventLoop.scheduleTask(in: .milliseconds(Self.retryMilliseconds)) { [self] in
+        guard client.isActive else { return }
+        let order = table.withLockedValue { $0.order(nowMilliseconds: now) }
+        connect(client, candidates: order[...], deadline: deadline, isPaired: isPaired)
+      }
+      return
+    }
+    let address = table.withLockedValue { $0.address(index) }
+    let hasAdvanced = Flag()
+    let advance: @Sendable () -> Void = { [self] in
+      guard hasAdvanced.set() else { return }
+      connect(client, candidates: candidates.dropFirst(), deadline: deadline, isPaired: isPaired)
+    }
+    let fallback = client.eventLoop.scheduleTask(in: .milliseconds(Self.fallbackMilliseconds)) {
+      if candidates.count > 1, !address.host.hasPrefix("127.") { advance() }
+    }
+    ClientBootstrap(group: client.eventLoop)
+      .connectTimeout(.milliseconds(Self.connectTimeoutMilliseconds))
+      .channelOption(.allowRemoteHalfClosure, value: true)
+      .channelOption(.autoRead, value: false)
+      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+      .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
+      .connect(host: address.host, port: address.port)
+      .whenComplete { [self] result in
+        fallback.cancel()
+        switch result {
+        case .success(let server):
+          guard isPaired.set() else { return server.close(promise: nil) }
+          table.withLockedValue { $0.connected(index) }
+          let key = ObjectIdentifier(server)
+          relayed.withLockedValue { $0[index, default: [:]][key] = server }
+          server.closeFuture.whenComplete { [table, relayed] _ in
+            relayed.withLockedValue { $0[index]?[key] = nil }
+            table.withLockedValue { $0.closed(index) }
+          }
+          relay(client, server, reads(index))
+        case .failure:
+          table.withLockedValue { $0.failed(index, nowMilliseconds: now) }
+          advance()
+        }
+      }
+  }
+
+  private func relay(_ client: any Channel, _ server: any Channel, _ reads: ReadCounter.Count) {
+    // Both are on one event loop, so neither can change in between.
+    client.eventLoop.preconditionInEventLoop()
+    guard client.isActive else {
+      server.close(promise: nil)
+      return
+    }
+    do {
+      let handler = RelayHandler(closesAfterEnd: true)
+      try server.pipeline.syncOperations.addHandlers(ReadCounter(reads), handler)
+      try client.pipeline.syncOperations.handler(type: RelayHandler.self).pair(with: handler)
+    } catch {
+      client.close(promise: nil)
+      server.close(promise: nil)
+    }
+  }
+}
+
+/// A flag that is set at most once.
+private final class Flag: Sendable {
+  private let value: Synchronization.Atomic<Bool> = .init(false)
+
+  var isSet: Bool { value.load(ordering: .relaxed) }
+
+  /// Returns whether this call set it.
+  func set() -> Bool { !value.exchange(true, ordering: .relaxed) }
+}
+
+/// Counts how often something comes from a server, whatever it is: one that says something is slow, but
+/// does not hang.
+private final class ReadCounter: ChannelInboundHandler {
+  typealias InboundIn = ByteBuffer
+  typealias InboundOut = ByteBuffer
+
+  final class Count: Sendable {
+    let value = Atomic(0)
+  }
+
+  private let count: Count
+
+  init(_ count: Count) { self.count = count }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    count.value.wrappingAdd(1, ordering: .relaxed)
+    context.fireChannelRead(data)
+  }
+}

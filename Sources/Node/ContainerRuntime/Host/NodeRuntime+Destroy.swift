@@ -1,0 +1,179 @@
+import ChildProcesses
+import Foundation
+import Glibc
+import PodNetwork
+
+extension NodeRuntime {
+  /// Ends everything that this node's runtime runs and removes what it mounted, also when its
+  /// containerd is dead: processes in the node's cgroups, shims and containerd (known by its
+  /// socket and configuration in their command lines), mounts below the node's folders, cgroups,
+  /// and records of the CNI plugins.
+  ///
+  /// - Parameter removingState: whether the folder goes as well, with the logs of the node's pods;
+  ///   otherwise images, logs and volumes stay, and a new `prepare()` starts from them. A host
+  ///   always keeps its volumes.
+  public func destroy(removingState: Bool) async throws {
+    try await OwnThread.value { try destroyBlocking(removingState: removingState) }
+  }
+
+  private func destroyBlocking(removingState: Bool) throws {
+    // containerd first: it would answer the death of a container.
+    end(processes(withArguments: ["--config", configurationPath]))
+    end(cgroupProcesses())
+    end(processes(withArguments: ["-address", socketPath]))
+    removeShimSockets()
+    try unmount()
+    removeSlices()
+    removeCgroups()
+    removeNetworkRecords()
+    try remove(runDirectory)
+    // Succeeds for the cluster's last node.
+    rmdir("/run/taffrail-\(cluster)")
+    // What the containers were is gone with them; images would be kept, but containerd's
+    // records of containers and snapshots would point to nothing that runs.
+    if removingState {
+      let pods = try? FileManager.default.contentsOfDirectory(atPath: "\(kubeletDirectory)/pods")
+      PodLogs().remove(pods: Set(pods ?? []))
+      for path in statePaths { try remove(path) }
+    } else {
+      try remove(ipamDirectory)
+    }
+  }
+
+  /// The node's directory or, on a host, everything in it except the volumes, which may also be a
+  /// mounted file system.
+  private var statePaths: [String] {
+    guard placement == .host else { return [directory] }
+    return [(directory, "kubelet"), (kubeletDirectory, "volumes")].flatMap { parent, kept in
+      let names = (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? []
+      return names.filter { $0 != kept }.map { "\(parent)/\($0)" }
+    }
+  }
+
+  private func remove(_ path: String) throws {
+    guard FileManager.default.fileExists(atPath: path) else { return }
+    try FileManager.default.removeItem(atPath: path)
+  }
+
+  /// Ids of processes whose command line holds the two arguments in a row.
+  private func processes(withArguments pair: [String]) -> [pid_t] {
+    let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
+    return entries.compactMap { entry in
+      guard let id = pid_t(entry), id != getpid(),
+        let data = KernelFile.read("/proc/\(entry)/cmdline")
+      else { return nil }
+      let arguments = data.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+      let found = zip(arguments, arguments.dropFirst()).contains { $0 == pair[0] && $1 == pair[1] }
+      return found ? id : nil
+    }
+  }
+
+  /// Kills and waits (up to ten seconds) until the processes are gone.
+  private func end(_ ids: [pid_t]) {
+    for id in ids { kill(id, SIGKILL) }
+    var left = ids
+    for _ in 0..<1000 {
+      left = left.filter { isRunning($0) }
+      if left.isEmpty { return }
+      usleep(10_000)
+    }
+  }
+
+  /// A zombie whose parent has not waited for it counts as gone.
+  private func isRunning(_ id: pid_t) -> Bool {
+    guard let data = KernelFile.read("/proc/\(id)/stat") else { return false }
+    let text = String(decoding: data, as: UTF8.self)
+    guard let end = text.lastIndex(of: ")") else { return false }
+    return !text[end...].dropFirst(2).hasPrefix("Z")
+  }
+
+  /// The node's folder in each cgroup hierarchy (one with cgroup v2), for both drivers: pods
+  /// keep the driver they were started with.
+  private func cgroupFolders() -> [String] {
+    let base = "/sys/fs/cgroup"
+    let controllers = (try? FileManager.default.contentsOfDirectory(atPath: base)) ?? []
+    return ([base] + controllers.map { "\(base)/\($0)" })
+      .flatMap { [$0 + cgroupParent, $0 + CgroupDriver.systemd.directory(of: cgroupParent)] }
+      .filter { FileManager.default.fileExists(atPath: $0) }
+  }
+
+  /// Deepest first.
+  private func foldersBelow(_ root: String) -> [String] {
+    var found: [String] = []
+    let entries = (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? []
+    for entry in entries {
+      var isDirectory: ObjCBool = false
+      let path = "\(root)/\(entry)"
+      if FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory),
+        isDirectory.boolValue
+      {
+        found += foldersBelow(path)
+      }
+    }
+    return found + [root]
+  }
+
+  private func cgroupProcesses() -> [pid_t] {
+    var ids: Set<pid_t> = []
+    for folder in cgroupFolders().flatMap(foldersBelow) {
+      guard let data = KernelFile.read("\(folder)/cgroup.procs") else {
+        continue
+      }
+      for line in data.split(separator: UInt8(ascii: "\n")) {
+        if let id = pid_t(String(decoding: line, as: UTF8.self)), id > 1 { ids.insert(id) }
+      }
+    }
+    return Array(ids)
+  }
+
+  /// Stops the node's slice and, with the last node of a local cluster, the cluster's slice.
+  private func removeSlices() {
+    guard CgroupDriver.isSystemdRunning else { return }
+    SystemdSlice(path: cgroupParent).remove()
+    guard placement != .host else { return }
+    let parent = SystemdSlice(path: "/taffrail-\(cluster)")
+    if foldersBelow(CgroupDriver.mountPoint + parent.directory).count == 1 { parent.remove() }
+  }
+
+  private func removeCgroups() {
+    for root in cgroupFolders() {
+      for folder in foldersBelow(root) { rmdir(folder) }
+      // The cluster's folder goes with its last node.
+      if placement != .host { rmdir((root as NSString).deletingLastPathComponent) }
+    }
+  }
+
+  /// Shims listen on sockets in /run/containerd/s, whose paths their bundles name.
+  private func removeShimSockets() {
+    let tasks = "\(runDirectory)/containerd/io.containerd.runtime.v2.task/k8s.io"
+    for id in (try? FileManager.default.contentsOfDirectory(atPath: tasks)) ?? [] {
+      // containerd 1.x writes the address as text, 2.x inside a JSON object.
+      for file in ["address", "bootstrap.json"] {
+        let text = KernelFile.text("\(tasks)/\(id)/\(file)")
+        guard let prefix = text.range(of: "unix:///run/containerd/s/") else { continue }
+        unlink("/run/containerd/s/\(text[prefix.upperBound...].prefix(while: \.isHexDigit))")
+      }
+    }
+  }
+
+  private func unmount() throws {
+    if MountTable.unmount(below: statePaths + [runDirectory]) { return }
+    throw CommandError(
+      command: Command(["umount", directory]), status: 1,
+      output: "mounts below \(directory) are still busy; stop the processes that use them and try again")
+  }
+
+  /// libcni keeps a result per pod and plugin chain in one folder of the machine. Ours carry the
+  /// network's name or the id of a sandbox that containerd knows.
+  private func removeNetworkRecords() {
+    let folder = "/var/lib/cni/results"
+    let ids = ["\(directory)/containerd", "\(runDirectory)/containerd"].flatMap { root in
+      let sandboxes = "\(root)/io.containerd.grpc.v1.cri/sandboxes"
+      return (try? FileManager.default.contentsOfDirectory(atPath: sandboxes)) ?? []
+    }
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    where name.hasPrefix("\(networkName)-") || ids.contains(where: { name.contains("-\($0)-") }) {
+      unlink("\(folder)/\(name)")
+    }
+  }
+}

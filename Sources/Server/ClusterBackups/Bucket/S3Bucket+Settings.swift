@@ -1,0 +1,40 @@
+import ChildProcesses
+import ClusterConfiguration
+import EventStore
+import Foundation
+import S3Client
+
+extension S3Bucket {
+  /// Reads the credentials and CAs that `settings` name. Sends no request.
+  public init(_ settings: S3Settings) throws {
+    guard let location = settings.location, let endpoint = settings.endpoint else {
+      throw BackupError("backups.s3.url and backups.s3.endpoint must both be set")
+    }
+    let connection = try S3Connection(
+      host: endpoint.host, port: endpoint.port, usesTLS: endpoint.usesTLS,
+      caFile: settings.caFile.isEmpty ? nil : settings.caFile, region: settings.region,
+      credentials: try S3Credentials(file: settings.credentialsFile))
+    self.init(connection: connection, name: location.bucket, prefix: location.prefix)
+  }
+}
+
+extension S3Credentials {
+  /// Reads a credentials file, or the environment if `file` is empty.
+  public init(file: String) throws {
+    guard !file.isEmpty else {
+      try self.init(
+        variables: ProcessInfo.processInfo.environment,
+        source: "an S3 credentials file or the environment")
+      return
+    }
+    guard let handle = FileHandle(forReadingAtPath: file) else {
+      throw BackupError(
+        "cannot open the S3 credentials file \(file): \(String(cString: strerror(errno)))")
+    }
+    defer { try? handle.close() }
+    let bytes = [UInt8]((try? handle.read(upToCount: 1 << 20)) ?? Data())
+    // A comment in another encoding does no harm, and values are checked.
+    let text = SavedText.decode(bytes) ?? String(decoding: bytes, as: UTF8.self)
+    try self.init(text: text, source: "the S3 credentials file \(file)")
+  }
+}
