@@ -128,7 +128,10 @@ let modules: [Target] = [
     ]),
   module(
     "API/ClusterMessages",
-    ["ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesClient", "Raft"]),
+    [
+      "ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "Raft",
+    ]),
   module(
     "API/HostEnrollment", ["ClusterConfiguration", "JSONDocument", "KubernetesCore", crypto, x509]),
   module("API/KubernetesRules", ["CEL", "JSONDocument", "KubernetesCore", "KubernetesSchema"]),
@@ -377,8 +380,8 @@ let testTargets: [Target] = [
   tests(
     "Tools/ClusterToolsTests",
     [
-      "ClusterConfiguration", "ClusterTools", "EventStore", "JSONDocument", "Keyspace",
-      "KubernetesClient", logging,
+      "ClusterConfiguration", "ClusterMessages", "ClusterTools", "EventStore", "JSONDocument",
+      "Keyspace", "KubernetesClient", logging,
     ]),
   tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "Raft", nio]),
   tests("Tools/LinearizabilityTests", ["Linearizability"]),

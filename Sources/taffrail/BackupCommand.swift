@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterBackups
 import ClusterConfiguration
+import ClusterMessages
 import ClusterTools
 import ControlPlane
 import EtcdStore
@@ -73,7 +74,7 @@ struct BackupCommand: AsyncParsableCommand {
         case .remote(let kubeconfig):
           let clients = try await ClusterClients(kubeconfig: kubeconfig, userAgent: "taffrail-backup")
           defer { clients.shutDown() }
-          let newest = await clients.status().replicas.compactMap { $0.number("revision") }.max()
+          let newest = await clients.status().replicas.compactMap { $0.answer?.revision }.max()
           let made = try await BackupDownload(target: target)
             .run(from: clients.endpoint, since: since, passphrase: passphrase)
           return (made, UInt64(clamping: newest ?? 0))

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterBackups
 import ClusterConfiguration
+import ClusterMessages
 import ClusterTools
 import ControlPlane
 import Foundation
@@ -128,7 +129,7 @@ struct LogOptions: ParsableArguments {
     let status = await clients?.status()
     clients?.shutDown()
     let running = (status?.replicas ?? []).compactMap { replica in
-      replica.number("revision").map { (revision: UInt64(clamping: $0), id: replica.id) }
+      replica.answer?.revision.map { (revision: UInt64(clamping: $0), id: replica.id) }
     }
     let furthest = running.filter { local.contains($0.id) }.max { $0.revision < $1.revision }
     guard let furthest, furthest.revision > 0 else {

@@ -3,8 +3,6 @@ import ClusterConfiguration
 import ClusterMessages
 import ConnectionSupport
 import Foundation
-import JSONDocument
-import KubernetesClient
 import Logging
 import MetricFamilies
 import Synchronization
@@ -89,10 +87,10 @@ final class CertificateRenewer: Sendable {
   }
 
   /// Adds `certificates` and `certificateErrors` to a `/taffrail/status` response.
-  func adding(to status: JSONValue) -> JSONValue {
+  func adding(to status: ServerStatus) -> ServerStatus {
     var status = status
-    status["certificates"] = .array(expiries.current.map(\.json))
-    status["certificateErrors"] = .array(failures.withLock { $0.latest }.map { .string($0) })
+    status.certificates = expiries.current.map(\.status)
+    status.certificateErrors = failures.withLock { $0.latest }
     return status
   }
 }

@@ -82,7 +82,7 @@ public struct Server: Sendable {
       metadata: ["address": "\(api.boundAddresses.map(\.url).joined(separator: ", "))"])
     let leaving = Task {
       for await _ in removals {
-        guard case .builtIn(let replica) = store, await replica.isLeaving() else { continue }
+        guard await store.isLeaving() else { continue }
         logger.notice("this server was removed from the cluster; clients must use the other servers")
         await Self.stopServing(api, reconcilers)
         return true
@@ -111,11 +111,11 @@ public struct Server: Sendable {
   private func start(
     _ replicaConfiguration: ReplicaConfiguration, _ apiConfiguration: APIServerConfiguration,
     _ renewer: CertificateRenewer
-  ) async throws -> (ServerStore, KeyCoordinator, APIServer, HostService?, ServerOperations) {
-    var started: ServerStore?
+  ) async throws -> (any ServerStore, KeyCoordinator, APIServer, HostService?, ServerOperations) {
+    var started: (any ServerStore)?
     var startedEncryption: KeyCoordinator?
     do {
-      let store = try await ServerStore.start(
+      let store = try await startStore(
         replicaConfiguration, memberID: UInt64(id), settings: configuration.settings, home: home,
         logger: logger)
       started = store
@@ -130,7 +130,7 @@ public struct Server: Sendable {
         configuration: apiConfiguration, store: encryption.store,
         clusterStatus: {
           let status = renewer.adding(to: await encryption.status(of: store))
-          return operations.adding(to: hosts?.adding(to: status) ?? status)
+          return operations.adding(to: hosts?.adding(to: status) ?? status).json
         },
         serverMetrics: {
           await store.metrics() + renewer.metrics + operations.metrics

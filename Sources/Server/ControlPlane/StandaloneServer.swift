@@ -50,7 +50,7 @@ public struct StandaloneServer: Sendable {
     public var keys: StandalonePKI
     /// The path of the administrator's kubeconfig.
     public var kubeconfig: String
-    let store: ServerStore
+    let store: any ServerStore
     let encryption: KeyCoordinator
     let renewing: Task<Void, Never>
     let operating: Task<Void, Never>
@@ -87,7 +87,7 @@ public struct StandaloneServer: Sendable {
       logMemoryBytes: 4 << 20)
     replicaConfiguration.apply(settings)
     let home = TaffrailHome(path: dataDirectory)
-    let store = try await ServerStore.start(
+    let store = try await startStore(
       replicaConfiguration,
       memberID: EtcdDirectory.standaloneID(directory: home.path, address: "\(host):\(port)"),
       settings: settings, home: home, logger: logger)
@@ -110,7 +110,9 @@ public struct StandaloneServer: Sendable {
         store: store, settings: settings, home: home, configuration: nil, logger: logger)
       let api = try await APIServer.start(
         configuration: configuration, store: encryption.store,
-        clusterStatus: { operations.adding(to: renewer.adding(to: await encryption.status(of: store))) },
+        clusterStatus: {
+          operations.adding(to: renewer.adding(to: await encryption.status(of: store))).json
+        },
         serverMetrics: { await store.metrics() + renewer.metrics + operations.metrics },
         clusterChange: { await encryption.respond(to: $0, on: store) },
         routes: operations.routes, history: store.history(secrets: encryption.store), logger: logger)

@@ -45,13 +45,13 @@ public final class ClusterClients: Sendable {
   /// - Throws: If that server is unreachable, denies the request or is not Taffrail.
   public convenience init(kubeconfig: KubeConfiguration, userAgent: String) async throws {
     try self.init(kubeconfig, local: nil, source: .kubeconfig, userAgent: userAgent)
-    let response: JSONValue
-    do { response = try await endpoint.read(path: ServerRoute.status.path) } catch {
+    let response: ServerStatus
+    do { response = ServerStatus(try await endpoint.read(path: ServerRoute.status.path)) } catch {
       shutDown()
       throw ClusterAccessError(error, server: kubeconfig.server)
     }
     var members = Self.members(in: response)
-    if let id = response["id"]?.intValue.map({ Int($0) }), members[id, default: nil] == nil {
+    if let id = response.id.map({ Int($0) }), members[id, default: nil] == nil {
       // A standalone server or an older build, which reports no addresses.
       members[id] = kubeconfig.address
     }
@@ -88,7 +88,7 @@ public final class ClusterClients: Sendable {
     if let local, status.certificates.isEmpty {
       status.localCertificates = ClusterPKI.layout(
         configuration: local.configuration, home: local.home
-      ).certificates.expiries().map(\.json)
+      ).certificates.expiries().map(\.status)
     }
     return status
   }
@@ -107,7 +107,7 @@ public final class ClusterClients: Sendable {
 
   /// Adds the members that the most current response names, and drops removed servers.
   private func followMembership(_ status: inout ClusterStatus) async {
-    let furthest = status.replicas.max { $0.number("applied") ?? -1 < $1.number("applied") ?? -1 }
+    let furthest = status.replicas.max { $0.answer?.applied ?? -1 < $1.answer?.applied ?? -1 }
     guard let response = (status.leader ?? furthest)?.answer else { return }
     let members = Self.members(in: response)
     let known = connections.withLock { $0 }
@@ -143,10 +143,10 @@ public final class ClusterClients: Sendable {
   }
 
   /// Returns the API address of each member in a `/taffrail/status` response.
-  private static func members(in response: JSONValue) -> [Int: HostPort?] {
-    let members = (response["members"]?.arrayValue ?? []).compactMap { member in
-      member["id"]?.intValue.map {
-        (Int($0), member["apiAddress"]?.stringValue.flatMap { HostPort($0) })
+  private static func members(in response: ServerStatus) -> [Int: HostPort?] {
+    let members = (response.members ?? []).compactMap { member in
+      member.id.map {
+        (Int($0), member.apiAddress.flatMap { HostPort($0) })
       }
     }
     return Dictionary(members) { first, _ in first }

@@ -1,3 +1,4 @@
+import ClusterMessages
 import JSONDocument
 import KubernetesClient
 
@@ -9,15 +10,15 @@ public struct MemberChangeError: Error, CustomStringConvertible {
 extension ClusterStatus {
   /// What the leader says a server is: voter, learner, leaving, none; `nil`: unknown.
   public func member(_ id: Int) -> String? {
-    leader?.answer?["members"]?.arrayValue?
-      .first { $0["id"]?.intValue == Int64(id) }?["member"]?.stringValue
+    leader?.answer?.members?
+      .first { $0.id == Int64(id) }?.member
   }
 
   /// The members as the leader knows them, in a line.
   public var membersLine: String {
-    let members = leader?.answer?["members"]?.arrayValue ?? []
+    let members = leader?.answer?.members ?? []
     return members.map { member in
-      "\(member["id"]?.intValue ?? 0) \(member["member"]?.stringValue ?? "?")"
+      "\(member.id ?? 0) \(member.member ?? "?")"
     }.joined(separator: ", ")
   }
 }

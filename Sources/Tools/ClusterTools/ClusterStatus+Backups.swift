@@ -1,4 +1,4 @@
-import JSONDocument
+import ClusterMessages
 
 // Backups in `cluster status`. Times are RFC 3339 in UTC, which sorts as text.
 extension ClusterStatus {
@@ -12,36 +12,36 @@ extension ClusterStatus {
   }
 
   private var continuousSummary: String? {
-    let report = leader?.answer?["continuousBackup"]
-    let other = replicas.lazy.compactMap { $0.answer?["continuousBackup"] }.first
-    guard let url = (report ?? other)?["url"]?.stringValue else { return nil }
-    guard let stream = report?["stream"]?.stringValue, let revision = report?["revision"]?.intValue
+    let report = leader?.answer?.continuousBackup
+    let other = replicas.lazy.compactMap { $0.answer?.continuousBackup }.first
+    guard let url = (report ?? other)?.url else { return nil }
+    guard let stream = report?.stream, let revision = report?.revision
     else { return "continuous backup: \(url), no upload confirmed yet" }
     return "continuous backup: \(url), stream \(stream), through revision \(revision)"
   }
 
   private var scheduledSummary: String? {
     let reports = replicas.compactMap { replica in
-      replica.answer?["backups"].map { (id: replica.id, backups: $0) }
+      replica.answer?.backups.map { (id: replica.id, backups: $0) }
     }
-    func time(_ backups: JSONValue) -> String { backups["lastSuccess"]?.stringValue ?? "" }
+    func time(_ backups: ServerStatus.ScheduledBackups) -> String { backups.lastSuccess ?? "" }
     guard let newest = reports.max(by: { time($0.backups) < time($1.backups) }) else { return nil }
-    guard let file = newest.backups["lastFile"]?.stringValue else { return "backups: none yet" }
+    guard let file = newest.backups.lastFile else { return "backups: none yet" }
     return "backups: newest \(time(newest.backups)) on server \(newest.id), "
-      + "\(newest.backups["directory"]?.stringValue ?? "")/\(file)"
+      + "\(newest.backups.directory ?? "")/\(file)"
   }
 
   /// One line for each backup that failed or is behind.
   var backupNotes: [String] {
     replicas.flatMap { replica -> [String] in
       var notes: [String] = []
-      if let error = replica.answer?.at("backups", "error")?.stringValue {
+      if let error = replica.answer?.backups?.error {
         notes.append("scheduled backup failed: \(error)")
       }
-      if let error = replica.answer?.at("continuousBackup", "error")?.stringValue {
+      if let error = replica.answer?.continuousBackup?.error {
         notes.append("continuous backup failed: \(error)")
       }
-      if let lag = replica.answer?.at("continuousBackup", "lagSeconds")?.intValue,
+      if let lag = replica.answer?.continuousBackup?.lagSeconds,
         lag > Self.maximumLagSeconds
       {
         notes.append("continuous backup is \(lag)s behind; the bucket may lack newer writes")

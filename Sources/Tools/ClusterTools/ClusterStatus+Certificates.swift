@@ -1,12 +1,12 @@
-import JSONDocument
+import ClusterMessages
 import KubernetesClient
 
 // Certificate expiry in `cluster status`. Times are RFC 3339 in UTC, which sorts as text.
 extension ClusterStatus {
   /// The certificates that the servers report, earliest expiry first. Falls back to the local files
   /// when no server reports any, since an expired certificate also makes the servers unreachable.
-  var certificates: [JSONValue] {
-    let reported = replicas.flatMap { $0.answer?["certificates"]?.arrayValue ?? [] }
+  var certificates: [ServerStatus.Certificate] {
+    let reported = replicas.flatMap { $0.answer?.certificates ?? [] }
     var seen: Set<String> = []
     return (reported.isEmpty ? localCertificates : reported)
       .sorted { (Self.expiry($0), Self.name($0)) < (Self.expiry($1), Self.name($1)) }
@@ -17,7 +17,7 @@ extension ClusterStatus {
   public var certificateSummary: String? {
     let certificates = certificates
     let parts = [("leaf", "next expiry"), ("ca", "next CA expiry")].compactMap { type, label in
-      certificates.first { $0["type"]?.stringValue == type }
+      certificates.first { $0.type == type }
         .map { "\(label) \(Self.expiry($0)) (\(Self.name($0)))" }
     }
     return parts.isEmpty ? nil : "certificates: " + parts.joined(separator: ", ")
@@ -26,7 +26,7 @@ extension ClusterStatus {
   /// Renewal errors and expired certificates, one line each.
   func certificateNotes(now: WallClock) -> [String] {
     var notes = replicas.flatMap { replica in
-      (replica.answer?["certificateErrors"]?.arrayValue ?? []).compactMap(\.stringValue).map {
+      (replica.answer?.certificateErrors ?? []).map {
         "replica \(replica.id): certificate renewal failed: \($0)"
       }
     }
@@ -39,11 +39,11 @@ extension ClusterStatus {
     return notes
   }
 
-  private static func name(_ certificate: JSONValue) -> String {
-    certificate["name"]?.stringValue ?? ""
+  private static func name(_ certificate: ServerStatus.Certificate) -> String {
+    certificate.name ?? ""
   }
 
-  private static func expiry(_ certificate: JSONValue) -> String {
-    certificate["notAfter"]?.stringValue ?? ""
+  private static func expiry(_ certificate: ServerStatus.Certificate) -> String {
+    certificate.notAfter ?? ""
   }
 }

@@ -7,7 +7,7 @@ extension ClusterStatus.Replica {
   /// Older builds report only the pid, which must then match the supervisor's pid file.
   func localProcess(home: TaffrailHome) -> ProcessIdentity? {
     let process: ProcessIdentity? =
-      if let reported = answer?["process"]?.stringValue {
+      if let reported = answer?.process {
         ProcessIdentity(text: reported)
       } else {
         ProcessIdentity.running(pidFile: home.pidFile("server-\(id)"))

@@ -1,3 +1,4 @@
+import ClusterMessages
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -9,7 +10,7 @@ public struct ClusterStatus: Sendable {
     public var id: Int
     public var address: String
     /// What the server answered at `/taffrail/status`; nil where it did not answer.
-    public var answer: JSONValue?
+    public var answer: ServerStatus?
     /// Why it did not.
     public var failure: String?
     /// Where `cluster.conf` says that the other replicas reach it.
@@ -17,9 +18,8 @@ public struct ClusterStatus: Sendable {
     /// False for a member of the store that `cluster.conf` doesn't name: where would one ask it?
     public var isNamed = true
 
-    public var role: String { answer?["role"]?.stringValue ?? (isNamed ? "down" : "-") }
-    public var pid: Int64? { answer?["pid"]?.intValue }
-    public func number(_ key: String) -> Int64? { answer?[key]?.intValue }
+    public var role: String { answer?.role ?? (isNamed ? "down" : "-") }
+    public var pid: Int64? { answer?.pid }
   }
 
   /// How the command found the cluster, which determines the advice in `notes`.
@@ -32,31 +32,31 @@ public struct ClusterStatus: Sendable {
   public var replicas: [Replica]
   var source: Source = .file
   /// The certificates in the local PKI directory; read only if no server reports any.
-  var localCertificates: [JSONValue] = []
+  var localCertificates: [ServerStatus.Certificate] = []
 
   /// The Raft leader, or the coordinator of a cluster on etcd.
   public var leader: Replica? { replicas.first { ["leader", "coordinator"].contains($0.role) } }
 
   /// Entries of the log that a replica is behind the furthest one.
   public func lag(of replica: Replica) -> Int64? {
-    guard let applied = replica.number("applied") else { return nil }
-    let furthest = replicas.compactMap { $0.number("commit") }.max() ?? applied
+    guard let applied = replica.answer?.applied else { return nil }
+    let furthest = replicas.compactMap { $0.answer?.commit }.max() ?? applied
     return max(0, furthest - applied)
   }
 
   /// What a server is to the store, by the word of the leader where there is one: who is down, or was
   /// removed meanwhile, doesn't know.
   public func part(of replica: Replica) -> String {
-    guard leader?.answer?["members"] != nil, !usesEtcd else {
-      return replica.answer?["member"]?.stringValue ?? "-"
+    guard leader?.answer?.members != nil, !usesEtcd else {
+      return replica.answer?.member ?? "-"
     }
     return member(replica.id) ?? "none"
   }
 
   /// Members that `cluster.conf` doesn't name count for majorities all the same.
   mutating func addUnnamedMembers() {
-    for member in leader?.answer?["members"]?.arrayValue ?? [] where !usesEtcd {
-      guard let id = member["id"]?.intValue.map({ Int($0) }),
+    for member in leader?.answer?.members ?? [] where !usesEtcd {
+      guard let id = member.id.map({ Int($0) }),
         !replicas.contains(where: { $0.id == id })
       else { continue }
       let part = self.member(id) ?? "member"
@@ -83,16 +83,16 @@ public struct ClusterStatus: Sendable {
             + "\(replica.peerAddress ?? "-"); to change the address, run "
             + "`taffrail cluster remove \(replica.id)` and add it again")
       }
-      if replica.answer?["diskIsFull"]?.boolValue == true {
+      if replica.answer?.diskIsFull == true {
         notes.append("replica \(replica.id): its disk is full; free some space")
       }
-      for key in replica.answer?["missingSecretKeys"]?.arrayValue ?? [] {
+      for key in replica.answer?.missingSecretKeys ?? [] {
         notes.append(
-          "replica \(replica.id): Secret encryption key \(key.stringValue ?? key.text) is missing; "
+          "replica \(replica.id): Secret encryption key \(key) is missing; "
             + "see `taffrail secrets status`")
       }
-      for damage in replica.answer?["damage"]?.arrayValue ?? [] {
-        notes.append("replica \(replica.id): corruption: \(damage.stringValue ?? damage.text)")
+      for damage in replica.answer?.damage ?? [] {
+        notes.append("replica \(replica.id): corruption: \(damage)")
       }
     }
     notes += etcdNotes + backupNotes + certificateNotes(now: .now)
@@ -126,8 +126,8 @@ public struct ClusterStatus: Sendable {
   /// Where the members in the log say that a server is, if that is not where `cluster.conf` has it.
   private func misplaced(_ replica: Replica) -> String? {
     guard let wanted = replica.peerAddress, part(of: replica) != "leaving",
-      let known = leader?.answer?["members"]?.arrayValue?
-        .first(where: { $0["id"]?.intValue == Int64(replica.id) })?["peerAddress"]?.stringValue,
+      let known = leader?.answer?.members?
+        .first(where: { $0.id == Int64(replica.id) })?.peerAddress,
       // One that listened on a port that the system chose is not known by it.
       !known.hasSuffix(":0"), known != wanted
     else { return nil }
@@ -143,9 +143,9 @@ public struct ClusterStatus: Sendable {
       func text(_ value: Int64?) -> String { value.map(String.init) ?? "-" }
       return [
         String(replica.id), text(replica.pid), replica.role, part(of: replica),
-        text(replica.number("term")),
-        text(replica.number("revision")), text(replica.number("applied")), text(lag(of: replica)),
-        replica.number("logBytes").map(Self.size) ?? "-", replica.address,
+        text(replica.answer?.term),
+        text(replica.answer?.revision), text(replica.answer?.applied), text(lag(of: replica)),
+        replica.answer?.logBytes.map(Self.size) ?? "-", replica.address,
       ]
     }
   }
@@ -154,7 +154,7 @@ public struct ClusterStatus: Sendable {
     .object([
       "replicas": .array(
         replicas.map { replica in
-          var object = replica.answer?.objectValue ?? JSONObject()
+          var object = replica.answer?.json.objectValue ?? JSONObject()
           object["id"] = JSONValue(replica.id)
           object["address"] = .string(replica.address)
           object["role"] = .string(replica.role)
@@ -163,7 +163,7 @@ public struct ClusterStatus: Sendable {
           if let failure = replica.failure { object["failure"] = .string(failure) }
           return .object(object)
         }),
-      "certificates": .array(certificates),
+      "certificates": certificates.jsonField,
     ])
   }
 

@@ -1,4 +1,4 @@
-import JSONDocument
+import ClusterMessages
 
 /// What `taffrail cluster watch` draws: a table of the replicas, rates since the last look, and
 /// bars for those that catch up. Knows nothing of clocks and terminals but what it is told.
@@ -59,17 +59,19 @@ public struct ClusterWatchView: Sendable {
   private mutating func row(
     _ replica: ClusterStatus.Replica, _ status: ClusterStatus, _ seconds: Double
   ) -> [String] {
-    func text(_ key: String) -> String { replica.number(key).map(String.init) ?? "-" }
+    func text(_ field: (ServerStatus) -> Int64?) -> String {
+      replica.answer.flatMap(field).map(String.init) ?? "-"
+    }
     let lag = status.lag(of: replica)
     return [
-      String(replica.id), replica.role, text("term"), text("commit"), text("applied"),
+      String(replica.id), replica.role, text(\.term), text(\.commit), text(\.applied),
       lag.map(String.init) ?? "-", writes(replica, seconds),
-      replica.number("logBytes").map(ClusterStatus.size) ?? "-", text("keys"),
+      replica.answer?.logBytes.map(ClusterStatus.size) ?? "-", text(\.keys),
     ]
   }
 
   private mutating func writes(_ replica: ClusterStatus.Replica, _ seconds: Double) -> String {
-    guard let revision = replica.number("revision"), let applied = replica.number("applied")
+    guard let revision = replica.answer?.revision, let applied = replica.answer?.applied
     else {
       seen[replica.id] = nil
       return "-"
@@ -103,10 +105,10 @@ public struct ClusterWatchView: Sendable {
   /// not answer yet.
   private func snapshot(to id: Int, _ status: ClusterStatus) -> (Int64, Int64)? {
     for sender in status.replicas {
-      for peer in sender.answer?["peers"]?.arrayValue ?? [] where peer["id"]?.intValue == Int64(id)
+      for peer in sender.answer?.peers ?? [] where peer.id == Int64(id)
       {
-        guard let state = peer["snapshot"], let bytes = state["bytes"]?.intValue,
-          let total = state["totalBytes"]?.intValue
+        guard let state = peer.snapshot, let bytes = state.bytes,
+          let total = state.totalBytes
         else { continue }
         return (bytes, total)
       }

@@ -1,3 +1,4 @@
+import ClusterMessages
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -132,10 +133,10 @@ extension FailoverDrill {
       for server in survivors {
         let (id, replica) = (server.id, await server.status())
         let now = ContinuousClock.now
-        guard let leader = replica.number("leader") else { continue }
+        guard let leader = replica.answer?.leader else { continue }
         if leader != oldLeader, observation.noticed == nil { observation.noticed = (id, now) }
         if replica.role == "leader" {
-          observation.elected = (id, replica.number("term") ?? 0, now)
+          observation.elected = (id, replica.answer?.term ?? 0, now)
         }
       }
       try? await Task.sleep(for: .milliseconds(2))

@@ -17,14 +17,14 @@ enum LeaderFault: Sendable {
       let process = leader.localProcess(home: home)
     {
       self = .process(process)
-    } else if leader.answer?["drills"]?.boolValue == true,
+    } else if leader.answer?.drills == true,
       let server = clients.servers.first(where: { $0.id == leader.id })
     {
       self = .route(server)
     } else {
       let place = clients.source == .file ? "is not a process of this host" : "was left running"
       let reason =
-        leader.answer?["drills"] == nil
+        leader.answer?.drills == nil
         ? "its build has no drill route; upgrade it" : DrillRequest.disabledMessage
       throw FailoverDrill.Failure(
         description: "the leader, replica \(leader.id) at \(leader.address), \(place): \(reason)")

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ClusterMessages
 import EventStore
 import Foundation
 import Keyspace
@@ -26,7 +27,7 @@ public enum QuorumRecovery {
     let others = status.replicas.filter { $0.id != id }
     for replica in others {
       var state = "does not respond, so its revision is unknown"
-      if let revision = replica.number("revision") {
+      if let revision = replica.answer?.revision {
         let ahead = revision - Int64(clamping: newest?.newestRevision ?? 0)
         state =
           ahead > 0
@@ -68,11 +69,11 @@ extension ClusterStatus {
   /// Throws if the voters that respond, with the survivor, are a quorum.
   func requireNoQuorum(survivor: Int?) throws {
     let responding = replicas.filter { $0.answer != nil }
-    guard let newest = responding.max(by: { $0.number("applied") ?? 0 < $1.number("applied") ?? 0 })
+    guard let newest = responding.max(by: { $0.answer?.applied ?? 0 < $1.answer?.applied ?? 0 })
     else { return }
-    let voters = ((leader ?? newest).answer?["members"]?.arrayValue ?? [])
-      .filter { $0["member"]?.stringValue == "voter" }
-      .compactMap { $0["id"]?.intValue.map { Int($0) } }
+    let voters = ((leader ?? newest).answer?.members ?? [])
+      .filter { $0.member == "voter" }
+      .compactMap { $0.id.map { Int($0) } }
     let present = voters.filter { id in responding.contains { $0.id == id } }
     if present.count > voters.count / 2 {
       throw BackupError(

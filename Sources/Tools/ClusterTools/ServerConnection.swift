@@ -80,8 +80,8 @@ public final class ServerConnection: Sendable {
 
   private func status(_ client: HTTPSClient, path: String) async -> ClusterStatus.Replica {
     do {
-      let response = try await client.read(path: path)
-      if let other = response["id"]?.intValue, other != Int64(id) {
+      let response = ServerStatus(try await client.read(path: path))
+      if let other = response.id, other != Int64(id) {
         return failure("server \(other) responds at its address")
       }
       return .init(id: id, address: address?.description ?? "-", answer: response, failure: nil)

@@ -83,7 +83,7 @@ final class ClusterConnection: Sendable {
   private func monitor() async throws -> ReplicaMonitor? {
     if let monitor = state.withLock({ $0.monitor }) { return monitor }
     let status = try await session().client.read(path: ServerRoute.status.path)
-    guard status["term"] != nil else { return nil }
+    guard ServerStatus(status).term != nil else { return nil }
     let monitor = await ReplicaMonitor(
       try await ClusterClients(kubeconfig: kubeconfig, userAgent: Self.userAgent))
     return state.withLock { state in

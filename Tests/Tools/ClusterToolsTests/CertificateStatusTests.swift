@@ -1,3 +1,4 @@
+import ClusterMessages
 import JSONDocument
 import KubernetesClient
 import Testing
@@ -15,8 +16,10 @@ import Testing
       certificate("admin", "leaf", year: 1980), certificate("admin", "leaf", year: 1981)
     )
     let status = ClusterStatus(replicas: [
-      .init(id: 1, address: "a", answer: ["certificates": [authority, late]]),
-      .init(id: 2, address: "b", answer: ["certificates": [early], "certificateErrors": ["full"]]),
+      .init(id: 1, address: "a", answer: ServerStatus(["certificates": [authority, late]])),
+      .init(
+        id: 2, address: "b",
+        answer: ServerStatus(["certificates": [early], "certificateErrors": ["full"]])),
     ])
     #expect(status.json["certificates"] == [early, authority])
     #expect(
@@ -33,7 +36,7 @@ import Testing
     #expect(status.certificateSummary == nil)
     status.localCertificates = [
       certificate("admin", "leaf", year: 1980), certificate("ca", "ca", year: 9000),
-    ]
+    ].map { ServerStatus.Certificate($0) }
     #expect(status.notes.contains { $0.hasPrefix("expired certificates: admin; ") })
   }
 }

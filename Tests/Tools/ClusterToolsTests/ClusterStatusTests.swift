@@ -1,3 +1,4 @@
+import ClusterMessages
 import JSONDocument
 import Testing
 
@@ -7,7 +8,7 @@ import Testing
   private func replica(_ id: Int, _ answer: String?) throws -> ClusterStatus.Replica {
     ClusterStatus.Replica(
       id: id, address: "127.0.0.1:\(id)",
-      answer: try answer.map { try JSONValue(parsing: Array($0.utf8)) },
+      answer: try answer.map { ServerStatus(try JSONValue(parsing: Array($0.utf8))) },
       failure: answer == nil ? "connection refused" : nil)
   }
 

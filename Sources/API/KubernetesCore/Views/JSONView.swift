@@ -47,7 +47,7 @@ extension JSONValue {
     set { self[key] = newValue.map { .string($0.rfc3339Micro()) } }
   }
 
-  subscript<Value: FieldValue>(optional key: String) -> Value? {
+  package subscript<Value: FieldValue>(optional key: String) -> Value? {
     @inline(never) get { self[key].flatMap(Value.init(jsonField:)) }
     @inline(never) set { self[key] = newValue?.jsonField }
   }

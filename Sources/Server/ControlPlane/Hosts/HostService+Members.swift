@@ -1,7 +1,5 @@
 import ClusterConfiguration
 import ClusterMessages
-import EtcdStore
-import EventStore
 import HostEnrollment
 import JSONDocument
 import Raft
@@ -20,39 +18,25 @@ struct HostMembers {
 
   /// Returns the `member` of a server's status.
   func state(of id: Int) -> String {
-    membership.map { ServerStatus.member(UInt64(id), $0) }
+    membership?.state(of: ReplicaID(id))
       ?? (staying.contains(id) ? ServerStatus.statelessMember : "none")
   }
 }
 
 extension HostService {
   func members() async throws(EnrollmentError) -> HostMembers {
-    switch store {
-    case .builtIn(let replica):
-      guard let status = await replica.status() else {
-        throw EnrollmentError(503, "server \(host.name) is stopping")
-      }
-      let peers = status.peers.filter { $0.isResponsive && $0.match > 0 && $0.snapshot == nil }
-      return HostMembers(
-        staying: status.membership.staying, leader: Int(status.leader),
-        isLeader: status.role == .leader,
-        responsive: Set((peers.map(\.id) + [status.id]).map { Int($0) }),
-        membership: status.membership)
-    case .etcd(let etcd, _):
-      let running = etcd.members.map { Int(clamping: $0.id) }
-      return HostMembers(
-        staying: Set(directory.servers.map(\.id)), leader: running.first ?? 0,
-        isLeader: etcd.isCoordinator, responsive: Set(running), membership: nil)
+    guard let members = await store.hostMembers(registered: Set(directory.servers.map(\.id))) else {
+      throw EnrollmentError(503, "server \(host.name) is stopping")
     }
+    return members
   }
 
   /// Makes the membership follow a server whose address changed. Only the leader can.
   func updatePeerAddress(of server: ClusterView.Server, _ members: HostMembers) async throws {
-    guard case .builtIn(let replica) = store, members.isLeader,
-      let member = members.membership?.server(ReplicaID(server.id)),
+    guard members.isLeader, let member = members.membership?.server(ReplicaID(server.id)),
       (member.host, member.port) != (server.address, server.peerPort)
     else { return }
-    _ = try await replica.changeMembership(
+    try await store.changeMembership(
       .move(server: member.id, host: server.address, port: server.peerPort))
   }
 
@@ -60,14 +44,14 @@ extension HostService {
   ///
   /// - Returns: `nil` for any other request.
   func removeStoppedServer(_ body: [UInt8]) async -> (status: Int, body: JSONValue)? {
-    guard case .etcd(let etcd, _) = store,
-      case .change(.remove(let id))? = (try? JSONValue(parsing: body)).flatMap(
-        MemberRequest.init(json:)),
-      directory[Int(id)] != nil, !etcd.members.contains(where: { $0.id == id })
+    let request = (try? JSONValue(parsing: body)).flatMap(MemberRequest.init(json:))
+    guard case .change(.remove(let id))? = request, directory[Int(id)] != nil,
+      let members = try? await members(), members.membership == nil,
+      !members.responsive.contains(Int(id))
     else { return nil }
     do {
       try await objects().modifyDirectory { $0.remove(id: Int(id)) }
-      return (200, await store.status())
+      return (200, await store.status().json)
     } catch {
       return (503, ["message": .string("\(error)")])
     }

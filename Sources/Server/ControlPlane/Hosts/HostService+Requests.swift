@@ -126,9 +126,9 @@ extension HostService {
     if let server = record.host.server {
       guard directory.serverID(of: record.host) != nil else { return }
       let members = try await members()
-      if case .builtIn(let replica) = store, !members.staying.contains(server.id) {
+      if members.membership != nil, !members.staying.contains(server.id) {
         try requireLeader(members)
-        _ = try await replica.changeMembership(
+        try await store.changeMembership(
           .add(
             server: ReplicaID(server.id), host: server.address, port: server.peerPort, votes: true))
       }
@@ -141,14 +141,13 @@ extension HostService {
 
   /// Returns only when another server leads and no quorum depends on the host's server any more.
   private func removeServer(of record: HostRecord) async throws {
-    guard let id = directory.serverID(of: record.host), case .builtIn(let replica) = store else {
-      return
-    }
+    guard let id = directory.serverID(of: record.host) else { return }
     let members = try await members()
+    guard let membership = members.membership else { return }
     try requireLeader(members)
     if members.staying.contains(id) {
-      _ = try await replica.changeMembership(.remove(server: ReplicaID(id)))
-    } else if members.membership?.isJoint == false, store.memberID != ReplicaID(id) {
+      try await store.changeMembership(.remove(server: ReplicaID(id)))
+    } else if !membership.isJoint, store.memberID != ReplicaID(id) {
       return
     }
     throw EnrollmentError(503, "server \(id) is being removed")

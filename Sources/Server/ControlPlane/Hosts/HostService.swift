@@ -1,6 +1,7 @@
 import APIServer
 import ChildProcesses
 import ClusterConfiguration
+import ClusterMessages
 import EventStore
 import Foundation
 import HostEnrollment
@@ -23,7 +24,7 @@ final class HostService: Sendable {
   let configuration: ClusterConfiguration
   let host: HostConfiguration
   let home: TaffrailHome
-  let store: ServerStore
+  let store: any ServerStore
   let logger: Logger
   /// Set while a join is in flight, because its checks and writes are not one transaction.
   let isAdmitting: Atomic<Bool> = Atomic(false)
@@ -34,7 +35,7 @@ final class HostService: Sendable {
   private let settings: Mutex<Settings>
 
   /// Returns nil unless the server runs on a host.
-  init?(configuration: ClusterConfiguration, home: TaffrailHome, store: ServerStore, logger: Logger)
+  init?(configuration: ClusterConfiguration, home: TaffrailHome, store: any ServerStore, logger: Logger)
     throws
   {
     guard let host = configuration.host else { return nil }
@@ -88,20 +89,15 @@ final class HostService: Sendable {
   }
 
   /// Adds each member's `name` and `apiAddress` to a `/taffrail/status` response.
-  func adding(to status: JSONValue) -> JSONValue {
+  func adding(to status: ServerStatus) -> ServerStatus {
     let directory = directory
     var status = status
-    status["members"] = status["members"]?.arrayValue.map { members in
-      .array(
-        members.map { member in
-          guard let server = member["id"]?.intValue.flatMap({ directory[Int($0)] }) else {
-            return member
-          }
-          var member = member
-          member["name"] = .string(server.name)
-          member["apiAddress"] = .string("\(server.apiAddress)")
-          return member
-        })
+    status.members = status.members?.map { member in
+      guard let server = member.id.flatMap({ directory[Int($0)] }) else { return member }
+      var member = member
+      member.name = server.name
+      member.apiAddress = server.apiAddress.description
+      return member
     }
     return status
   }

@@ -28,9 +28,8 @@ final class BackupRoute: Sendable {
 
   private func respond(to request: NonResourceRequest) async throws -> NonResourceResponse {
     let base = try Self.base(of: request.query)
-    if case .etcd = source.store, base != nil {
-      throw APIStatus(
-        code: 400, reason: "BadRequest", message: "\(ClusterBackup.incrementalOnEtcd)")
+    if base != nil, let error = source.store.incrementalBackupError {
+      throw APIStatus(code: 400, reason: "BadRequest", message: "\(error)")
     }
     let seat = try Seat(self)
     logger.notice("preparing a backup for download", metadata: ["user": "\(request.user.name)"])

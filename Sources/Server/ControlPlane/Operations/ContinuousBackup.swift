@@ -1,8 +1,7 @@
 import ClusterBackups
 import ClusterConfiguration
-import EtcdStore
+import ClusterMessages
 import EventStore
-import JSONDocument
 import Logging
 import MetricFamilies
 
@@ -19,12 +18,7 @@ struct ContinuousBackup: Sendable {
     shipper = BackupShipper(
       source: BackupShipper.Source(
         store: store.base, clusterID: store.clusterID,
-        isLeader: {
-          switch store {
-          case .builtIn(let replica): await replica.status()?.role == .leader
-          case .etcd(let etcd, _): etcd.isCoordinator
-          }
-        },
+        isLeader: { await store.isLeader() },
         fullBackup: {
           try await source.requireUpToDate()
           return try await source.open(base: nil, retaining: ())
@@ -37,15 +31,16 @@ struct ContinuousBackup: Sendable {
   func run() async { await shipper.run() }
 
   /// The `continuousBackup` object of `/taffrail/status`.
-  var json: JSONValue {
-    let status = shipper.status
-    var json: JSONValue = ["url": .string(location.description)]
-    if let stream = status.stream { json["stream"] = .string(stream.description) }
-    if status.revision > 0 { json["revision"] = .int(Int64(clamping: status.revision)) }
-    if let lag = status.lagSeconds { json["lagSeconds"] = .int(lag) }
-    if let full = status.newestFull { json["lastFullBackup"] = .string(full.time) }
-    if let error = status.error { json["error"] = .string(error) }
-    return json
+  var status: ServerStatus.ContinuousBackup {
+    let shipping = shipper.status
+    var status = ServerStatus.ContinuousBackup()
+    status.url = location.description
+    status.stream = shipping.stream?.description
+    status.revision = shipping.revision > 0 ? Int64(clamping: shipping.revision) : nil
+    status.lagSeconds = shipping.lagSeconds
+    status.lastFullBackup = shipping.newestFull?.time
+    status.error = shipping.error
+    return status
   }
 
   var metrics: [MetricFamily] {

@@ -1,23 +1,17 @@
 import ChildProcesses
 import ClusterBackups
 import ClusterConfiguration
-import EtcdStore
 import EventStore
 import Foundation
-import Keyspace
 
 /// Backs up the replica of a running server without endangering its disk.
 ///
 /// The database is copied below the data directory, because `TMPDIR` is often memory. Servers that
 /// share a data directory take turns.
 struct ReplicaBackup: Sendable {
-  var store: ServerStore
+  var store: any ServerStore
   var home: TaffrailHome
 
-  /// The time that the projection gets to catch up with the log.
-  private static let catchUpTimeout: Duration = .seconds(10)
-
-  private var database: String { "\(store.dataDirectory)/projection.sqlite" }
   private var scratch: String { "\(home.runFolder)/backup" }
   private var lockFile: String { "\(home.runFolder)/backup.lock" }
 
@@ -32,15 +26,7 @@ struct ReplicaBackup: Sendable {
   /// - Returns: False if the server has no quorum or its projection does not catch up.
   func catchUp() async -> Bool {
     guard let revision = try? await store.base.barrier() else { return false }
-    guard case .builtIn = store else { return true }
-    return await OwnThread.value { [database] in
-      let deadline = ContinuousClock.now + Self.catchUpTimeout
-      while ((try? HistoryReader(path: database))?.newestRevision ?? 0) < revision {
-        guard ContinuousClock.now < deadline else { return false }
-        usleep(50_000)
-      }
-      return true
-    }
+    return await store.waitForBackup(toContain: revision)
   }
 
   /// Like `catchUp`, but throws.
@@ -80,17 +66,12 @@ struct ReplicaBackup: Sendable {
   }
 
   private func make(_ file: String, base: Backup.Base?, passphrase: [UInt8]?) throws {
-    var cachedBytes: UInt64 = 0
-    if case .etcd(let etcd, _) = store { cachedBytes = UInt64(etcd.status.stateBytes) }
-    let databaseBytes = [database, database + "-wal"].reduce(cachedBytes) { sum, path in
-      var status = stat()
-      return stat(path, &status) == 0 ? sum + UInt64(status.st_size) : sum
-    }
     var disk = statvfs()
     if statvfs(scratch, &disk) == 0 {
       let free = UInt64(disk.f_bavail) * UInt64(disk.f_frsize)
       let required = Self.requiredBytes(
-        databaseBytes: databaseBytes, diskBytes: UInt64(disk.f_blocks) * UInt64(disk.f_frsize))
+        databaseBytes: store.backupBytes,
+        diskBytes: UInt64(disk.f_blocks) * UInt64(disk.f_frsize))
       guard free >= required else {
         throw BackupError(
           "a backup requires \(required >> 20) MiB of free space in \(home.path), which has "
@@ -98,11 +79,7 @@ struct ReplicaBackup: Sendable {
       }
     }
     let backup = ClusterBackup(dataDirectory: store.dataDirectory, passphrase: passphrase)
-    switch store {
-    case .builtIn: _ = try backup.make(to: file, base: base, scratch: scratch)
-    case .etcd(let etcd, _):
-      _ = try backup.make(to: file, of: StoredCluster.State(of: etcd), scratch: scratch)
-    }
+    try store.write(backup, to: file, base: base, scratch: scratch)
   }
 
   /// Runs `body` on its own thread, with the lock and an empty scratch directory. A cancelled

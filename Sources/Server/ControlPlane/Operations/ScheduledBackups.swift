@@ -1,8 +1,8 @@
 import ChildProcesses
 import ClusterConfiguration
+import ClusterMessages
 import EventStore
 import Foundation
-import JSONDocument
 import KubernetesClient
 import Logging
 import MetricFamilies
@@ -93,18 +93,16 @@ final class ScheduledBackups: Sendable {
   }
 
   /// The `backups` object of `/taffrail/status`.
-  var json: JSONValue {
+  var status: ServerStatus.ScheduledBackups {
     let state = state.withLock { $0 }
-    var json: JSONValue = [
-      "intervalSeconds": .int(schedule.intervalSeconds), "directory": .string(directory),
-      "count": JSONValue(state.backups.count),
-    ]
-    if let newest = state.backups.last {
-      json["lastSuccess"] = .string(WallClock(seconds: newest.time).time)
-      json["lastFile"] = .string(newest.name)
-    }
-    if let error = state.error { json["error"] = .string(error) }
-    return json
+    var status = ServerStatus.ScheduledBackups()
+    status.intervalSeconds = schedule.intervalSeconds
+    status.directory = directory
+    status.count = Int64(state.backups.count)
+    status.lastSuccess = state.backups.last.map { WallClock(seconds: $0.time).time }
+    status.lastFile = state.backups.last?.name
+    status.error = state.error
+    return status
   }
 
   var metrics: [MetricFamily] {

@@ -2,7 +2,6 @@ import APIServer
 import ClusterConfiguration
 import ClusterMessages
 import ConnectionSupport
-import JSONDocument
 import Logging
 import MetricFamilies
 
@@ -18,7 +17,7 @@ struct ServerOperations: Sendable {
 
   /// - Parameter configuration: Nil for a standalone server, which has no other members.
   init(
-    store: ServerStore, settings: ServerSettings, home: TaffrailHome,
+    store: any ServerStore, settings: ServerSettings, home: TaffrailHome,
     configuration: ClusterConfiguration?, logger: Logger
   ) {
     let apiAddresses =
@@ -49,23 +48,17 @@ struct ServerOperations: Sendable {
 
   /// Adds `drills`, `backups`, `continuousBackup` and each member's `apiAddress` to a
   /// `/taffrail/status` response.
-  func adding(to status: JSONValue) -> JSONValue {
+  func adding(to status: ServerStatus) -> ServerStatus {
     var status = status
-    status["drills"] = .bool(allowsDrills)
-    if let scheduled { status["backups"] = scheduled.json }
-    if let continuous { status["continuousBackup"] = continuous.json }
-    guard let members = status["members"]?.arrayValue else { return status }
+    status.drills = allowsDrills
+    status.backups = scheduled?.status
+    status.continuousBackup = continuous?.status
     let addresses = apiAddresses()
-    status["members"] = .array(
-      members.map { member in
-        var member = member
-        if member["apiAddress"] == nil, let id = member["id"]?.intValue,
-          let address = addresses[Int(id)]
-        {
-          member["apiAddress"] = .string(address.description)
-        }
-        return member
-      })
+    status.members = status.members?.map { member in
+      var member = member
+      member.apiAddress = member.apiAddress ?? member.id.flatMap { addresses[Int($0)]?.description }
+      return member
+    }
     return status
   }
 

@@ -1,3 +1,4 @@
+import ClusterMessages
 import ClusterTools
 import JSONDocument
 import Keyspace
@@ -46,7 +47,7 @@ struct PageQueries: Sendable {
       [
         "id": JSONValue(replica.id), "role": .string(replica.role),
         "member": .string(status.part(of: replica)), "address": .string(replica.address),
-        "term": .int(replica.number("term") ?? 0), "lag": .int(status.lag(of: replica) ?? 0),
+        "term": .int(replica.answer?.term ?? 0), "lag": .int(status.lag(of: replica) ?? 0),
         "failure": .string(replica.failure ?? ""),
       ]
     }

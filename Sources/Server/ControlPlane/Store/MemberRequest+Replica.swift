@@ -32,7 +32,7 @@ extension MemberRequest {
           to: revision, timeMilliseconds: UInt64(Date().timeIntervalSince1970 * 1_000))
         return (200, .object(["oldestRevision": .int(Int64(clamping: oldest))]))
       }
-      return (200, await ServerStatus.json(of: replica))
+      return (200, await ServerStatus(of: replica).json)
     } catch .future(let current) {
       return failure(422, "the latest revision is \(current)")
     } catch .invalid(let reason) {
