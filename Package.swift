@@ -225,8 +225,9 @@ let modules: [Target] = [
   module(
     "Launch/LocalCluster",
     [
-      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "JSONDocument",
-      "KubernetesClient", "KubernetesCore", "PodNetwork", "Supervision", nio, nioPosix,
+      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", "ContainerRuntime",
+      "JSONDocument", "KubernetesClient", "KubernetesCore", "PodNetwork", "Supervision", nio,
+      nioPosix,
     ]),
 
   module(
@@ -366,10 +367,7 @@ let testTargets: [Target] = [
     ["ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment"]),
   tests(
     "Launch/LocalClusterTests",
-    [
-      "ChildProcesses", "ClusterConfiguration", "JSONDocument", "KubernetesCore", "LocalCluster",
-      "Supervision",
-    ]),
+    ["ChildProcesses", "ClusterConfiguration", "KubernetesCore", "LocalCluster", "Supervision"]),
   tests(
     "Launch/SupervisionTests",
     [

@@ -62,8 +62,7 @@ struct HostStart: Sendable {
           configuration: KubeConfiguration.load(path: home.kubeconfig),
           options: .init(requestTimeoutSeconds: 5, retryBudgetMilliseconds: 0))
         defer { api.shutDown() }
-        let status = try await api.raw(method: "GET", path: "/readyz").status
-        return status == 200 ? nil : "/readyz returned \(status)"
+        return try await api.notReadyReason()
       }
     }
     guard host.host.runsNode else { return }
@@ -76,29 +75,14 @@ struct HostStart: Sendable {
   private func wait(_ title: String, log: String, pending: () async throws -> String?) async throws
   {
     try await progress.step(title) {
-      let start = ContinuousClock.now
-      while true {
-        let reason: String
-        do {
-          guard let current = try await pending() else { return }
-          reason = current
-        } catch {
-          reason = "\(error)"
-        }
-        let elapsed = ContinuousClock.now - start
+      try await ReadinessWait(for: log, in: home).run(pending: pending) { reason, elapsed in
+        let journal = "`journalctl -u \(SystemService.name)`"
         if elapsed > .seconds(Self.launchSeconds), home.supervisor == nil {
-          throw OperationError(
-            "\(SystemService.name) is not running; see `journalctl -u \(SystemService.name)`")
+          throw OperationError("\(SystemService.name) is not running; see \(journal)")
         }
-        guard elapsed < .seconds(Self.timeoutSeconds) else {
-          let path = home.logFile(log)
-          throw OperationError(
-            "not ready after \(Self.timeoutSeconds) s: \(reason). The service keeps trying: repeat "
-              + "this command to wait again. See `journalctl "
-              + "-u \(SystemService.name)`"
-              + (LogRotation.tail(path, lines: 8).map { " and \(path):\n\($0)" } ?? ""))
-        }
-        try await Task.sleep(for: .milliseconds(200))
+        guard elapsed >= .seconds(Self.timeoutSeconds) else { return nil }
+        return "not ready after \(Self.timeoutSeconds) s: \(reason). The service keeps trying: "
+          + "repeat this command to wait again. See \(journal)"
       }
     }
   }

@@ -1,8 +1,10 @@
 import ChildProcesses
 import ClusterConfiguration
+import ClusterMessages
 import Foundation
 import JSONDocument
 import KubernetesClient
+import KubernetesCore
 import PodNetwork
 import Supervision
 
@@ -118,28 +120,24 @@ public struct ClusterStart: Sendable {
   private func nameMissingServers(_ kubeConfiguration: KubeConfiguration) async {
     let deadline = ContinuousClock.now + .seconds(Self.lateSeconds)
     for server in configuration.servers {
-      var direct = kubeConfiguration
-      direct.server = "https://\(server.apiAddress)"
-      direct.host = server.apiAddress.host
-      direct.port = server.apiAddress.port
       let client = try? HTTPSClient(
-        configuration: direct,
+        configuration: kubeConfiguration.connecting(to: server.apiAddress),
         options: .init(
           userAgent: "taffrail-up", maximumConnections: 1, requestTimeoutSeconds: 2,
           retryBudgetMilliseconds: 0))
       guard let client else { continue }
       defer { client.shutDown() }
-      while (try? await client.raw(method: "GET", path: "/livez")) == nil {
-        guard ContinuousClock.now < deadline else {
-          let name = "server-\(server.id)"
-          let isStarted = FileManager.default.fileExists(atPath: home.logFile(name))
-          progress.note(
-            isStarted
-              ? failure("Server \(server.id) is not serving yet", log: name)
-              : "Server \(server.id) was not started.")
-          break
+      let name = "server-\(server.id)"
+      do {
+        try await ReadinessWait(for: name, in: home).run {
+          _ = try await client.raw(method: "GET", path: "/livez")
+          return nil
+        } failure: { _, _ in
+          .now < deadline ? nil : "Server \(server.id) is not serving yet"
         }
-        try? await Task.sleep(for: .milliseconds(50))
+      } catch {
+        let isStarted = FileManager.default.fileExists(atPath: home.logFile(name))
+        progress.note(isStarted ? "\(error)" : "Server \(server.id) was not started.")
       }
     }
   }
@@ -178,50 +176,32 @@ public struct ClusterStart: Sendable {
       [executable, "supervise", "--config", path], logFile: logFile,
       environment: ["TAFFRAIL_HOME": home.path]
     ).identity
-    let deadline = ContinuousClock.now + .seconds(30)
-    while ProcessIdentity.running(pidFile: home.pidFile("supervisor")) != process {
-      guard process.isRunning, ContinuousClock.now < deadline else {
-        throw OperationError(failure("the supervisor did not start", log: "supervisor"))
-      }
-      try await Task.sleep(for: .milliseconds(20))
+    try await ReadinessWait(for: "supervisor", in: home).run {
+      ProcessIdentity.running(pidFile: home.pidFile("supervisor")) == process ? nil : "no pid file"
+    } failure: { _, elapsed in
+      process.isRunning && elapsed < .seconds(30) ? nil : "the supervisor did not start"
     }
   }
 
   private func waitForAPI(_ client: HTTPSClient) async throws {
-    let start = ContinuousClock.now
-    let deadline = start + .seconds(Self.readySeconds)
-    var firstSeen: [ProcessIdentity: ContinuousClock.Instant] = [:]
-    var last = "no response"
-    while true {
-      do {
-        let answer = try await client.raw(method: "GET", path: "/readyz")
-        if answer.status == 200 { return }
-        last = "status \(answer.status)"
-      } catch {
-        last = "\(error)"
-      }
-      let now = ContinuousClock.now
+    var firstSeen: [ProcessIdentity: Duration] = [:]
+    try await ReadinessWait(for: "server-\(configuration.servers.first?.id ?? 1)", in: home).run {
+      try await client.notReadyReason()
+    } failure: { reason, elapsed in
       for server in configuration.servers {
         let file = home.pidFile("server-\(server.id)")
         guard let process = ProcessIdentity.running(pidFile: file) else { continue }
-        if firstSeen[process] == nil { firstSeen[process] = now }
+        if firstSeen[process] == nil { firstSeen[process] = elapsed }
       }
       let isAnyStable = firstSeen.contains { process, seen in
-        process.isRunning && now - seen > .seconds(Self.stableSeconds)
+        process.isRunning && elapsed - seen > .seconds(Self.stableSeconds)
       }
-      let id = configuration.servers.first?.id ?? 1
-      if !isAnyStable, now - start > .seconds(Self.crashSeconds) {
-        throw OperationError(
-          failure("the servers keep exiting at startup", log: "server-\(id)"))
+      if !isAnyStable, elapsed > .seconds(Self.crashSeconds) {
+        return "the servers keep exiting at startup"
       }
-      guard now < deadline else {
-        throw OperationError(
-          failure(
-            "the API did not become ready in \(Self.readySeconds) s (\(last)); "
-              + "run `taffrail cluster status` to check the replicas", log: "server-\(id)")
-        )
-      }
-      try await Task.sleep(for: .milliseconds(100))
+      guard elapsed >= .seconds(Self.readySeconds) else { return nil }
+      return "the API did not become ready in \(Self.readySeconds) s (\(reason)); "
+        + "run `taffrail cluster status` to check the replicas"
     }
   }
 
@@ -230,18 +210,15 @@ public struct ClusterStart: Sendable {
     let running = try? ClusterConfiguration.load(path: home.runningConfiguration)
     let deadline = ContinuousClock.now + .seconds(Self.nodeSeconds)
     for name in (running ?? configuration).nodes.map(\.name) {
-      var failingSince: ContinuousClock.Instant?
-      while true {
-        let node = try? await client.get(.nodes, namespace: nil, name: name)
-        let readiness = NodeReadiness(node, reportedSince: started)
-        guard case .notReady(let reason) = readiness else { break }
-        let now = ContinuousClock.now
-        failingSince = readiness.cannotStartPods ? failingSince ?? now : nil
-        if now >= deadline || now - (failingSince ?? now) > .seconds(Self.crashSeconds) {
-          throw OperationError(
-            failure("node \(name) cannot run pods: \(reason)", log: "kubelet-\(name)"))
-        }
-        try await Task.sleep(for: .milliseconds(100))
+      var failingSince: Duration?
+      try await ReadinessWait(for: "kubelet-\(name)", in: home).run {
+        CoreV1.Node((try? await client.get(.nodes, namespace: nil, name: name)) ?? .null)
+          .notReadyReason(reportedSince: started.map { Int64($0.timeIntervalSince1970) })
+      } failure: { reason, elapsed in
+        // Waiting rarely fixes a failed test sandbox.
+        failingSince = reason.contains("cannot start a pod sandbox") ? failingSince ?? elapsed : nil
+        let isStuck = elapsed - (failingSince ?? elapsed) > .seconds(Self.crashSeconds)
+        return isStuck || .now >= deadline ? "node \(name) cannot run pods: \(reason)" : nil
       }
     }
   }
@@ -251,33 +228,18 @@ public struct ClusterStart: Sendable {
     _ client: HTTPSClient, expected: Int, isHollow: Bool
   ) async throws -> Int {
     let deadline = ContinuousClock.now + .seconds(Self.nodeSeconds)
+    let kubelet = isHollow ? nil : configuration.nodes.first.map { "kubelet-\($0.name)" }
     var ready = 0
-    while true {
+    var isLate = false
+    try await ReadinessWait(for: kubelet ?? "hollow-nodes", in: home).run {
       if let list = try? await client.list(.nodes, namespace: nil, options: ListOptions()) {
-        ready = list.items.filter(Self.isReady).count
+        ready = list.items.count { CoreV1.Node($0).isReady }
       }
-      if ready >= expected { return ready }
-      guard ContinuousClock.now < deadline else {
-        if ready > 0 { return ready }
-        let log = configuration.nodes.first.map { isHollow ? "hollow-nodes" : "kubelet-\($0.name)" }
-        throw OperationError(
-          failure("no node became Ready in \(Self.nodeSeconds) s", log: log ?? "hollow-nodes"))
-      }
-      try await Task.sleep(for: .milliseconds(200))
+      isLate = .now >= deadline
+      return ready >= expected || (isLate && ready > 0) ? nil : "\(ready) nodes are Ready"
+    } failure: { _, _ in
+      isLate ? "no node became Ready in \(Self.nodeSeconds) s" : nil
     }
-  }
-
-  static func isReady(_ node: JSONValue) -> Bool {
-    (node["status"]?["conditions"]?.arrayValue ?? []).contains { condition in
-      condition["type"]?.stringValue == "Ready" && condition["status"]?.stringValue == "True"
-    }
-  }
-
-  private func failure(_ what: String, log: String) -> String {
-    let path = home.logFile(log)
-    guard let tail = LogRotation.tail(path, lines: 8) else {
-      return "\(what); see \(home.logFile("supervisor"))"
-    }
-    return "\(what). Last lines of \(path):\n\(tail)"
+    return ready
   }
 }

@@ -77,6 +77,12 @@ struct ClusterPlanTests {
     #expect(NodeRequirements.capabilities(status: "") == 0)
   }
 
+  @Test func adviceNamesEachPackageOnce() {
+    let missing = ["the program containerd", "the program ctr", "the program nft"]
+    #expect(NodeRequirements.advice(missing).hasSuffix("apt-get install containerd nftables"))
+    #expect(NodeRequirements.advice(["root privileges"]).contains("as root"))
+  }
+
   @Test func listeningSocketsAreRead() throws {
     let table = """
         sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode

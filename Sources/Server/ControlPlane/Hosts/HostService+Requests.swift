@@ -4,6 +4,7 @@ import EventStore
 import Foundation
 import HostEnrollment
 import JSONDocument
+import KubernetesCore
 import Raft
 
 extension HostService {
@@ -110,7 +111,8 @@ extension HostService {
         directory.serverID(of: record.host).map(members.state) ?? "none"
       })
     if request.action == .status, record.host.runsNode {
-      response.nodeNotReady = Self.notReadyReason(try await objects.node(name: request.name))
+      let node = CoreV1.Node(try await objects.node(name: request.name) ?? .null)
+      response.nodeNotReady = node.notReadyReason()
     }
     if request.action == .sync, let keys = request.keys {
       guard keys.isValid else { throw EnrollmentError(400, "the public keys are not P-256 keys") }
@@ -168,12 +170,5 @@ extension HostService {
       files[name] = text
     }
     return files
-  }
-
-  private static func notReadyReason(_ node: JSONValue?) -> String? {
-    guard let node else { return "the kubelet has not registered the node" }
-    let ready = node.at("status", "conditions")?.arrayValue?.first { $0["type"] == "Ready" }
-    guard ready?["status"] != "True" else { return nil }
-    return ready?["message"]?.stringValue ?? "the kubelet has not reported the node's status"
   }
 }

@@ -18,7 +18,7 @@ enum DNSEndpointsPlanner {
       })?["address"]
     else { return nil }
     let isReady =
-      Conditions.isTrue("Ready", in: node["status"]) && !node.meta.isBeingDeleted
+      CoreV1.Node(node).isReady && !node.meta.isBeingDeleted
     return [
       "addresses": [address],
       "conditions": [

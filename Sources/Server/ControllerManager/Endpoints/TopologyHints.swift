@@ -87,7 +87,7 @@ extension TopologyHints.NodeCapacity {
   init?(_ node: CoreV1.Node) {
     let isExcluded = ["node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"]
       .contains { node.metadata.label($0) != nil }
-    guard !isExcluded, Conditions.isTrue("Ready", in: node.status.json) else { return nil }
+    guard !isExcluded, node.isReady else { return nil }
     zone = node.metadata.label(EndpointPlaces.zoneLabel) ?? ""
     milliCPU = node.status.allocatable["cpu"]?.milliValue ?? 0
   }

@@ -34,7 +34,7 @@ struct LoadBalancerNode: Sendable, Hashable {
     let address = node.status.addresses.first {
       $0.type == "InternalIP" && IPAddress(ipv4: $0.address)?.isGlobalUnicast == true
     }
-    guard let address, Conditions.isTrue("Ready", in: node.status.json), !metadata.isBeingDeleted,
+    guard let address, node.isReady, !metadata.isBeingDeleted,
       metadata.label("node.kubernetes.io/exclude-from-external-load-balancers") == nil,
       metadata.label("taffrail.dev/hollow") == nil
     else { return nil }

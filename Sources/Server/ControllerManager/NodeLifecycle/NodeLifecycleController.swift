@@ -93,7 +93,7 @@ struct NodeLifecycleController: Sendable {
     clock.withLockedValue {
       $0.tick(monotonicMilliseconds: MonotonicClock.nowNanoseconds / 1_000_000)
     }
-    return nodes.list().filter { isSilent($0) || !Conditions.isTrue("Ready", in: $0["status"]) }
+    return nodes.list().filter { isSilent($0) || !CoreV1.Node($0).isReady }
   }
 
   /// - Parameter lease: Used instead of the informer's.
@@ -152,7 +152,7 @@ struct NodeLifecycleController: Sendable {
       node = try await context.client.patch(
         .nodes, namespace: nil, name: name, patch: patch, type: .merge, subresource: nil)
     }
-    let ready = Conditions.find("Ready", in: node["status"])?["status"]?.stringValue
+    let ready = CoreV1.Node(node).readyCondition?.status
     let mine = pods.list(index: SharedIndex.node, value: name)
     if ready == "Unknown" { try await markNotReady(mine, now: now) }
     return try await evict(mine, from: node, now: now)

@@ -25,7 +25,7 @@ struct NodeLifecyclePlanner {
   /// been heard of.
   mutating func isSilent(_ node: JSONValue, lease: JSONValue?, now: Int64) -> Bool {
     let isSilent = hasFallenSilent(node, lease: lease, now: now)
-    zones.set(node, isWorking: !isSilent && Conditions.isTrue("Ready", in: node["status"]))
+    zones.set(node, isWorking: !isSilent && CoreV1.Node(node).isReady)
     return isSilent
   }
 
@@ -130,7 +130,7 @@ struct NodeLifecyclePlanner {
         && [notReady, unreachable].contains { $0 == taint["key"]?.stringValue }
     }
     var wanted: [(key: String, effect: String)] = []
-    let ready = Conditions.find("Ready", in: node["status"])?["status"]?.stringValue
+    let ready = CoreV1.Node(node).readyCondition?.status
     if ready != "True" {
       let key = ready == "Unknown" ? unreachable : notReady
       wanted.append((key, "NoSchedule"))

@@ -49,7 +49,7 @@ struct PodGarbagePlanner {
   /// The names of the nodes that are not ready and are said to be out of service.
   static func outOfService(_ nodes: [JSONValue]) -> Set<String> {
     let found = nodes.filter { node in
-      !Conditions.isTrue("Ready", in: node["status"])
+      !CoreV1.Node(node).isReady
         && (node.at("spec", "taints")?.arrayValue ?? []).contains {
           $0["key"]?.stringValue == outOfService
         }

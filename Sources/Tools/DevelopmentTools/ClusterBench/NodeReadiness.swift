@@ -30,10 +30,10 @@ final class NodeReadiness: Sendable {
   }
 
   private func observe(_ delta: InformerDelta) {
-    let isReady = Conditions.isTrue("Ready", in: delta.new?["status"])
+    let isReady = CoreV1.Node(delta.new ?? .null).isReady
     state.withLock { state in
       state.lastEvent = .now
-      if !isReady, Conditions.isTrue("Ready", in: delta.old?["status"]) {
+      if !isReady, CoreV1.Node(delta.old ?? .null).isReady {
         state.turnedNotReady.insert(delta.key.name)
       }
       if isReady, delta.object.at("spec", "taints")?.arrayValue?.isEmpty ?? true {

@@ -83,7 +83,7 @@ enum ObjectTab: String, Sendable {
   }
 
   private static func node(_ node: CoreV1.Node) -> Summary {
-    let isReady = node.status.conditions.contains { $0.type == "Ready" && $0.status == "True" }
+    let isReady = node.isReady
     let isCordoned = node.spec.unschedulable == true
     return Summary(
       status: (isReady ? "Ready" : "NotReady") + (isCordoned ? ",SchedulingDisabled" : ""),
