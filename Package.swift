@@ -192,8 +192,8 @@ let modules: [Target] = [
   module(
     "Node/ContainerRuntime",
     [
-      "ChildProcesses", "ConnectionSupport", "KubernetesCore", "PodNetwork", grpc, grpcProtobuf,
-      grpcTransport, nio, protobuf,
+      "ChildProcesses", "ConnectionSupport", "PodNetwork", grpc, grpcProtobuf, grpcTransport, nio,
+      protobuf,
     ]),
   module(
     "Node/ServiceProxy",
@@ -219,15 +219,15 @@ let modules: [Target] = [
   module(
     "Launch/HostAgent",
     [
-      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "HostEnrollment",
+      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "HostEnrollment", "Kubelet",
       "KubernetesClient", "KubernetesCore", "PodNetwork", "Supervision",
     ]),
   module(
     "Launch/LocalCluster",
     [
-      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", "ContainerRuntime",
-      "JSONDocument", "KubernetesClient", "KubernetesCore", "PodNetwork", "Supervision", nio,
-      nioPosix,
+      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", "ContainerRuntime", "HostAgent",
+      "JSONDocument", "Kubelet", "KubernetesClient", "KubernetesCore", "PodNetwork", "Supervision",
+      nio, nioPosix,
     ]),
 
   module(
@@ -271,7 +271,7 @@ let modules: [Target] = [
       "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages", "ClusterTools",
       "ConnectionSupport", "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore",
       "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient",
-      "KubernetesCore", "LocalCluster", "LogRevert", "LogTools", "Raft", "S3Client",
+      "KubernetesCore", "LocalCluster", "LogRevert", "LogTools", "PodNetwork", "Raft", "S3Client",
       "SecretEncryption", "StoreSimulation", "Supervision", "TimelineUI", argumentParser, logging,
     ]),
 ]
@@ -367,7 +367,10 @@ let testTargets: [Target] = [
     ["ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment"]),
   tests(
     "Launch/LocalClusterTests",
-    ["ChildProcesses", "ClusterConfiguration", "KubernetesCore", "LocalCluster", "Supervision"]),
+    [
+      "ChildProcesses", "ClusterConfiguration", "HostAgent", "KubernetesCore", "LocalCluster",
+      "Supervision",
+    ]),
   tests(
     "Launch/SupervisionTests",
     [

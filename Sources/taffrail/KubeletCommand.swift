@@ -79,10 +79,7 @@ struct KubeletCommand: AsyncParsableCommand {
       throw ValidationError("--resolv-conf: cannot read \(resolvConf); check the path")
     }
     _ = try labels()
-    guard podRange == nil || network.cniDir == nil else {
-      throw ValidationError("--cni-dir takes the pod range from the API; remove --pod-cidr")
-    }
-    _ = try network.settings(address: address, clusterRange: clusterPodRange)
+    _ = try network.settings(address: address, clusterRange: clusterPodRange, podRange: podRange)
   }
 
   private func labels() throws -> [String: String] {
@@ -121,11 +118,10 @@ struct KubeletCommand: AsyncParsableCommand {
     configuration.systemReserved = systemReserved ?? configuration.systemReserved
     configuration.kubeReserved = kubeReserved ?? configuration.kubeReserved
     configuration.evictionThresholds = evictionHard ?? configuration.evictionThresholds
-    let settings = try network.settings(address: address, clusterRange: clusterPodRange)
+    configuration.network = try network.settings(
+      address: address, clusterRange: clusterPodRange, podRange: podRange)
     try await Signals.untilStopped { [configuration] in
-      var configuration = configuration
-      if let settings { configuration = try await configuration.requestingPodRange(settings) }
-      try await Kubelet(configuration: configuration).run()
+      try await Kubelet(configuration: configuration.requestingPodRange()).run()
     }
   }
 }

@@ -46,13 +46,6 @@ struct ConfiguredHost: Sendable {
   /// The name of the supervised server process; nil on a worker.
   var serverProcessName: String? { host.serverID.map { "server-\($0)" } }
 
-  func serverProcess(executable: String) -> ProcessSpecification? {
-    guard let id = host.serverID, let name = serverProcessName else { return nil }
-    return ProcessSpecification(
-      name: name, stage: .server,
-      command: [executable, "server", "--config", home.hostFile, "--id", String(id)])
-  }
-
   /// Returns a client that tries the host's own server first, and the others in random order.
   func client(timeoutSeconds: Int64 = 10) -> EnrollmentClient {
     let own = host.server.map { [$0.apiAddress] } ?? []

@@ -45,7 +45,8 @@ public struct HostInit: Sendable {
     guard restore == nil else {
       throw OperationError(
         "this host is already part of a cluster, so nothing was restored. To restore here, first "
-          + "run `taffrail reset --force`, which keeps the replica and the volumes")
+          + "run `taffrail reset --force`. It keeps the volumes, and the replica unless a working "
+          + "quorum removes this server")
     }
     let directory = try HostDirectory(locking: home)
     let repair = HostRepair(home: home, log: progress.note)

@@ -87,10 +87,13 @@ public struct HostReset: Sendable {
   }
 
   private func tearDownNode(_ host: HostConfiguration?) async throws {
-    var unknown = HostConfiguration(name: "unknown", address: "")
-    unknown.runsNode = FileManager.default.fileExists(atPath: "\(home.path)/node/containerd.toml")
+    let runtime = NodeRuntime.host(node: host?.name ?? "unknown", home: home.path)
+    let hadNode =
+      host?.runsNode ?? FileManager.default.fileExists(atPath: runtime.configurationPath)
     try await progress.step("Removing containers and network configuration") {
-      let failures = await HostNode(host: host ?? unknown, home: home).tearDown()
+      var failures: [String] = []
+      do { try await runtime.destroy(removingState: true) } catch { failures.append("\(error)") }
+      if hadNode { failures += await OverlayHost().remove() }
       guard failures.isEmpty else {
         throw OperationError(
           "cleanup is incomplete; run `taffrail reset` again after resolving:\n"
@@ -146,7 +149,7 @@ public struct HostReset: Sendable {
   private func leave(_ configured: ConfiguredHost, _ client: EnrollmentClient) async throws {
     var temporary: Supervisor?
     if home.supervisor == nil,
-      let server = configured.serverProcess(executable: Supervisor.ownExecutable())
+      let server = configured.serverPlan(executable: Supervisor.ownExecutable()).serverProcess
     {
       temporary = Supervisor(home: home) { _ in }
       temporary?.add(server)

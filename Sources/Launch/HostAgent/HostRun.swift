@@ -17,7 +17,7 @@ public enum HostRun {
     let repair = HostRepair(home: home, storedView: storedView, log: log)
     if !HostPause.isRequested(home) { _ = try repair.load() }
     try home.prepare()
-    guard let lock = try FileLock.attempt(path: "\(home.runFolder)/supervisor.lock") else {
+    guard let lock = try HostRunner.lock(home) else {
       throw HomeError(
         path: home.path, message: "is in use by another `taffrail run`; stop it first")
     }

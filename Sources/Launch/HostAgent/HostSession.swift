@@ -1,14 +1,9 @@
-import ChildProcesses
 import ClusterConfiguration
-import Foundation
 import HostEnrollment
-import KubernetesClient
 import Supervision
 
 /// Supervises a host's processes and serves its local API proxy, for one configuration.
 struct HostSession: Sendable {
-  private static let rotationSeconds: Int = 5
-  private static let importWaitMilliseconds: Int = 5_000
   private static let pausePollMilliseconds: Int = 250
 
   let configured: ConfiguredHost
@@ -32,7 +27,6 @@ struct HostSession: Sendable {
       preferred: host.server?.apiAddress, inspection: observations.inspection(for: configured),
       log: log)
     let closeListener = try await listen(proxy)
-    writePidFile()
     log("starting \(host.name) at \(host.address); process logs are in \(home.logsFolder)")
     if !Machine.current.hasAddress(host.address) {
       log(
@@ -40,21 +34,30 @@ struct HostSession: Sendable {
           + "\(configured.isOnlyServer ? "init" : "join")` with --address")
     }
 
-    let executable = Supervisor.ownExecutable()
-    let supervisor = Supervisor(home: home, log: log)
-    if let server = configured.serverProcess(executable: executable) { supervisor.add(server) }
-    let node = Task {
-      await HostNode(host: host, home: home).start(
-        configuration: configured.configuration, executable: executable, supervisor: supervisor)
+    var plan = configured.serverPlan(executable: Supervisor.ownExecutable())
+    do { plan.node = try configured.nodePlan() } catch {
+      // The server still starts: the cluster's quorum may depend on it.
+      log("the node does not start: \(error); correct \(home.hostFile) and restart the service")
     }
+    let response = await HostRunner(home: home, plans: [plan], log: log).run {
+      await waitForEnd(stop) {
+        await HostSync(configured, proxy: proxy, observations: observations, log: log).run()
+      }
+    }
+    await closeListener()
+    proxy.closeConnections()
+    return response
+  }
+
+  /// Synchronizes with the cluster until the session ends.
+  private func waitForEnd(_ stop: StopSignal, sync: @escaping @Sendable () async -> HostResponse?)
+    async -> HostResponse?
+  {
+    let home = configured.home
     let (ends, end) = AsyncStream.makeStream(
       of: HostResponse?.self, bufferingPolicy: .bufferingOldest(1))
-    let sync = Task {
-      _ = end.yield(
-        await HostSync(configured, proxy: proxy, observations: observations, log: log).run())
-    }
     let tasks: [Task<Void, Never>] = [
-      node, sync,
+      Task { _ = end.yield(await sync()) },
       Task {
         await stop.wait()
         end.yield(nil)
@@ -67,23 +70,9 @@ struct HostSession: Sendable {
         log("pausing while a command changes the host")
         end.yield(nil)
       },
-      Task.detached {
-        repeat {
-          LogRotation.rotate(folder: home.logsFolder)
-          writePidFile()
-        } while (try? await Task.sleep(for: .seconds(Self.rotationSeconds))) != nil
-      },
     ]
-
-    let response = await ends.first { _ in true } ?? nil
-    for task in tasks { task.cancel() }
-    // An image import hangs if containerd stops under it, so it gets time to finish first.
-    await node.ended(withinMilliseconds: Self.importWaitMilliseconds)
-    supervisor.stop()
-    await supervisor.waitUntilFinished()
-    await closeListener()
-    proxy.closeConnections()
-    return response
+    defer { for task in tasks { task.cancel() } }
+    return await ends.first { _ in true } ?? nil
   }
 
   /// - Returns: The function that closes the listener.
@@ -98,13 +87,5 @@ struct HostSession: Sendable {
         "the API proxy cannot listen on \(address): \(cause ?? "\(error)"); free the port, or "
           + "change ports.proxy in \(configured.home.hostFile)")
     }
-  }
-
-  /// Retried periodically, because a full disk must not keep the host from starting.
-  private func writePidFile() {
-    guard let own = ProcessIdentity.running(pid: getpid()), configured.home.supervisor != own else {
-      return
-    }
-    try? AtomicFile.write(own.text, to: configured.home.pidFile("supervisor"), mode: 0o644)
   }
 }

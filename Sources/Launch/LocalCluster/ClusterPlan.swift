@@ -1,6 +1,8 @@
 import ClusterConfiguration
 import ContainerRuntime
 import Foundation
+import HostAgent
+import Kubelet
 import PodNetwork
 import Supervision
 
@@ -31,19 +33,21 @@ public struct ClusterPlan: Sendable {
     URL(fileURLWithPath: configuration.path).standardizedFileURL.path
   }
 
-  /// Servers and endpoint.
-  public var controlPlane: [ProcessSpecification] {
-    configuration.servers.map { server in
-      ProcessSpecification(
-        name: "server-\(server.id)", stage: .server,
-        command: [
-          executable, "server", "--config", configurationPath, "--id", String(server.id),
-        ])
-    } + [
-      ProcessSpecification(
-        name: "endpoint", stage: .endpoint,
-        command: [executable, "endpoint", "--config", configurationPath])
-    ]
+  /// One plan for each server, and one for each node in its network namespace.
+  var hosts: [HostPlan] {
+    let servers = configuration.servers.map { server in
+      HostPlan(
+        executable: executable,
+        server: HostPlan.Server(id: server.id, configurationFile: configurationPath))
+    }
+    let nodes = runsContainers ? configuration.nodes.compactMap(plan(of:)) : []
+    return servers + nodes.map { HostPlan(executable: executable, node: $0) }
+  }
+
+  var endpoint: ProcessSpecification {
+    ProcessSpecification(
+      name: "endpoint", stage: .endpoint,
+      command: [executable, "endpoint", "--config", configurationPath])
   }
 
   /// How many nodes are played: those asked for, and all others where containers can't run.
@@ -89,31 +93,43 @@ public struct ClusterPlan: Sendable {
   {
     NodeRuntime(
       cluster: ClusterIdentifier.make(home: home.path), node: node.name,
-      directory: home.nodeFolder(node.name), podRange: node.podRange,
+      directory: home.nodeFolder(node.name),
       registryFolders: [home.registriesFolder, "/etc/containerd/certs.d"])
   }
 
-  public func containerRuntime(of node: ClusterConfiguration.Node) -> ProcessSpecification {
-    ProcessSpecification(
-      name: "containerd-\(node.name)", stage: .containerRuntime,
-      command: Self.runtime(of: node, home: home).containerdCommand)
-  }
-
-  public func nodeAgent(of node: ClusterConfiguration.Node) -> ProcessSpecification? {
+  private func plan(of node: ClusterConfiguration.Node) -> NodePlan? {
     guard let keys = pki.node(named: node.name) else { return nil }
     let runtime = Self.runtime(of: node, home: home)
-    return ProcessSpecification(
-      name: "kubelet-\(node.name)", stage: .nodeAgent,
-      command: runtime.entering + [
-        executable, "kubelet", "--name", node.name, "--address", node.address.description,
-        "--kubeconfig", keys.kubeconfig, "--root", runtime.kubeletDirectory,
-        "--runtime", runtime.endpoint, "--pod-cidr", node.podRange.description,
-        "--serving-cert", keys.serving.certificate, "--serving-key", keys.serving.key,
-        "--client-ca", pki.authority, "--cluster-cidr", configuration.podRange.description,
-        "--cluster-dns", configuration.dnsServiceAddress.description, "--serve-dns",
-        "--cgroup-root", runtime.cgroupParent, "--node-labels",
-        node.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-          .joined(separator: ","),
-      ] + (resolver.path == ResolverConfiguration.path ? [] : ["--resolv-conf", resolver.path]))
+    var plan = NodePlan(
+      runtime: runtime, address: node.address, cluster: configuration, kubeconfig: keys.kubeconfig,
+      serving: (keys.serving.certificate, keys.serving.key), authority: pki.authority)
+    // `ClusterStart` writes them once for all nodes.
+    plan.generatesBuiltInImages = false
+    plan.kubelet.labels = node.labels
+    plan.kubelet.resolverPath = resolver.path
+    // The machine routes this range to the node before the kubelet starts.
+    plan.kubelet.podRange = node.podRange.description
+    plan.kubelet.network?.fixedPodRange = node.podRange
+    plan.kubelet.network?.kernelSettingsFile = "\(runtime.runDirectory)/kernel-settings"
+    return plan
+  }
+
+  /// Removes the nodes' containers, mounts and network; harmless when there are none.
+  ///
+  /// - Parameter removingState: Also deletes the nodes' directories and their pods' logs.
+  /// - Returns: One message for each part that could not be removed.
+  static func tearDownNodes(
+    configuration: ClusterConfiguration, home: TaffrailHome, removingState: Bool = false
+  ) async -> [String] {
+    var failures: [String] = []
+    for node in configuration.nodes {
+      do {
+        try await runtime(of: node, home: home).destroy(removingState: removingState)
+      } catch {
+        failures.append("\(node.name): \(error)")
+      }
+    }
+    let network = network(configuration: configuration, home: home)
+    return await failures + HostNetwork(plan: network).down()
   }
 }

@@ -32,7 +32,7 @@ public struct ClusterStop: Sendable {
     if wipe { progress.note("Deleting \(dataSummary).") }
     try await ProcessStop(home: home, progress: progress).run(of: "cluster")
     if !configuration.nodes.isEmpty, NodeRequirements.missing().isEmpty {
-      let failures = await NodeSetup.tearDown(
+      let failures = await ClusterPlan.tearDownNodes(
         configuration: configuration, home: home, removingState: wipe)
       guard failures.isEmpty else {
         throw OperationError(

@@ -1,11 +1,13 @@
 import ChildProcesses
 import ClusterConfiguration
 import Foundation
+import HostAgent
+import PodNetwork
 import Supervision
 
 /// The whole life of the process `taffrail supervise`.
 public enum SupervisorRun {
-  static let rotationSeconds = 5
+  private static let reconcileSeconds: Int = 10
 
   /// Starts the cluster, keeps it running until `waitForStop` returns, and stops it.
   ///
@@ -15,45 +17,43 @@ public enum SupervisorRun {
     waitForStop: @escaping @Sendable () async -> Void
   ) async throws {
     let home = plan.home
-    guard let lock = try FileLock.attempt(path: "\(home.runFolder)/supervisor.lock") else {
+    guard let lock = try HostRunner.lock(home) else {
       throw HomeError(path: home.path, message: "another supervisor is already running this cluster")
     }
     defer { withExtendedLifetime(lock) {} }
-    if let own = ProcessIdentity.running(pid: getpid()) {
-      try AtomicFile.write(own.text, to: home.pidFile("supervisor"), mode: 0o644)
-    }
     // What `taffrail down` takes apart is what was started, also if the file changes meanwhile.
     if let text = try AtomicFile.read(plan.configuration.path) {
       try AtomicFile.write(text, to: home.runningConfiguration, mode: 0o644)
     }
 
-    let supervisor = Supervisor(home: home, log: log)
-    for specification in plan.controlPlane { supervisor.add(specification) }
-    if let hollow = plan.hollowNodes { supervisor.add(hollow) }
     let hasNodes = plan.runsContainers && !plan.configuration.nodes.isEmpty
-    let nodes = Task {
-      if hasNodes { await NodeSetup(plan: plan, supervisor: supervisor).run() }
-    }
-    let rotation = Task.detached {
-      while !Task.isCancelled {
-        LogRotation.rotate(folder: home.logsFolder)
-        try? await Task.sleep(for: .seconds(rotationSeconds))
-      }
-    }
-
-    await waitForStop()
-    supervisor.stop()
-    nodes.cancel()
-    rotation.cancel()
-    await nodes.value
-    await supervisor.waitUntilFinished()
+    let network = HostNetwork(plan: plan.network)
+    var runner = HostRunner(home: home, plans: plan.hosts, log: log)
+    runner.sharedProcesses = [plan.endpoint] + (plan.hollowNodes.map { [$0] } ?? [])
+    if hasNodes { runner.prepareNodes = { try await network.up() } }
+    let reconciling = Task { if hasNodes { await reconcile(network, log: log) } }
+    await runner.run(while: waitForStop)
+    reconciling.cancel()
+    await reconciling.value
     if hasNodes {
-      for failure in await NodeSetup.tearDown(configuration: plan.configuration, home: home) {
-        supervisor.log(failure)
-      }
+      let failures = await ClusterPlan.tearDownNodes(configuration: plan.configuration, home: home)
+      for failure in failures { log(failure) }
     }
-    supervisor.log("stopped")
+    log("stopped")
     unlink(home.runningConfiguration)
     unlink(home.pidFile("supervisor"))
+  }
+
+  /// Follows firewall reloads and route changes until cancelled. Logs each warning once.
+  private static func reconcile(_ network: HostNetwork, log: (String) -> Void) async {
+    var reported: [String] = []
+    while (try? await Task.sleep(for: .seconds(reconcileSeconds))) != nil {
+      var warnings: [String]
+      do { warnings = try await network.reconcile() } catch {
+        warnings = ["cannot update the host's forwarding rules: \(error)"]
+      }
+      for warning in warnings where !reported.contains(warning) { log(warning) }
+      reported = warnings
+    }
   }
 }

@@ -17,8 +17,8 @@ public struct KubeletConfiguration: Sendable {
   public var podRange: String
   /// The cluster's pods: the proxy keeps their addresses as they are.
   public var clusterPodRange: String
-  /// Set on a real host, where the API allocates `podRange` and the kubelet writes the routes.
-  var network: NodeNetworkSettings?
+  /// Makes the kubelet write the node's routes and CNI configuration. Every launcher sets it.
+  public var network: NodeNetworkSettings?
   public var servingCertificate: String
   public var servingKey: String
   public var clientAuthority: String
@@ -73,14 +73,14 @@ public struct KubeletConfiguration: Sendable {
   /// Holds the folders that are persistent volumes.
   var volumesDirectory: String { "\(rootDirectory)/volumes" }
 
-  /// Nil unless the node is a real host; elsewhere the kubelet does not control pod addresses.
+  /// Nil without `network`, when the kubelet does not control pod addresses.
   var sandboxAddresses: SandboxAddresses? {
     guard network != nil, let range = IPRange(ipv4: podRange) else { return nil }
     return SandboxAddresses(nodeAddress: address, podRange: range)
   }
 
-  /// The end of a message about a runtime error that corrupt files may cause; empty unless the node
-  /// is a real host.
+  /// The end of a message about a runtime error that corrupt files may cause; empty without
+  /// `network`.
   var runtimeRemedy: String {
     network == nil ? "" : "; " + NodeRuntime.stateRemedy(kubeletDirectory: rootDirectory)
   }

@@ -2,11 +2,10 @@ import KubernetesCore
 
 /// The network of a cluster whose nodes are network namespaces of this machine, as commands.
 ///
-/// Each node is joined to one bridge by a veth pair. Every node, and the host, routes each pod range
-/// through the node that owns it; the host routes the service range through the first node, whose
-/// proxy translates it. What is not routed to a node falls into a blackhole, so no packet to a pod
-/// or service range ever leaves the machine. All else goes out through the host
-/// (`HostNetwork`).
+/// Each node is joined to one bridge by a veth pair. Inside a node, the kubelet sets up the pod
+/// network, as on a host. The machine routes each pod range through the node that owns it, and the
+/// service range through the first node, whose proxy translates it. Everything else in those ranges
+/// is dropped, so it never leaves the machine. Other traffic goes out through `HostNetwork`.
 ///
 /// The names carry the cluster's id, so that clusters side by side do not meet. All commands may
 /// be run again.
@@ -113,16 +112,9 @@ public struct NodeNetworkPlan: Sendable, Hashable {
       .making("\(inside) address replace \(node.address)/\(nodeNetwork.prefixLength) dev eth0"),
       .making("\(inside) link set eth0 up"),
       .making("\(inside) route replace default via \(hostAddress)"),
-      // The output hook, where a node's own connection to a service is translated, comes after
-      // routing: without a route the connection would fail before.
-      .making("\(inside) route replace \(serviceRange) dev lo src \(node.address)"),
     ]
-    for other in nodes where other != node {
-      commands.append(.making("\(inside) route replace \(other.podRange) via \(other.address)"))
-    }
-    var settings = ["net.ipv4.ip_forward=1"]
     // Answers of services come back on another interface than the one that routing would choose.
-    settings += ["net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.default.rp_filter=0"]
+    var settings = ["net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.default.rp_filter=0"]
     settings += ["net.ipv4.conf.eth0.rp_filter=0"]
     commands.append(
       Command(
@@ -131,7 +123,7 @@ public struct NodeNetworkPlan: Sendable, Hashable {
     commands.append(
       Command(
         ["ip", "netns", "exec", namespace, "nft", "-f", "-"],
-        input: guardRules + resolverRules(node)))
+        input: resolverRules(node)))
     return commands
   }
 
@@ -148,27 +140,6 @@ public struct NodeNetworkPlan: Sendable, Hashable {
       }
 
       """
-  }
-
-  /// What no service claimed would go round in circles: out through lo and in again.
-  var guardRules: String {
-    """
-    table ip taffrail-guard
-    delete table ip taffrail-guard
-    table ip taffrail-guard {
-      chain forward {
-        type filter hook forward priority 10; policy accept;
-        ip daddr \(serviceRange) meta l4proto tcp reject with tcp reset
-        ip daddr \(serviceRange) reject
-      }
-      chain output {
-        type filter hook output priority 10; policy accept;
-        ip daddr \(serviceRange) meta l4proto tcp reject with tcp reset
-        ip daddr \(serviceRange) reject
-      }
-    }
-
-    """
   }
 
   /// Commands that remove one node from the network.

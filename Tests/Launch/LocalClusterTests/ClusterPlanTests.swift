@@ -3,6 +3,7 @@ import KubernetesCore
 import Testing
 
 @testable import ClusterConfiguration
+@testable import HostAgent
 @testable import LocalCluster
 @testable import Supervision
 
@@ -38,9 +39,11 @@ struct ClusterPlanTests {
   @Test func controlPlaneIsServersAndEndpoint() throws {
     let folder = try TemporaryHome()
     let plan = try plan(folder.home, runsContainers: true)
-    #expect(plan.controlPlane.map(\.name) == ["server-1", "server-2", "server-3", "endpoint"])
+    let servers = plan.hosts.compactMap(\.serverProcess)
+    #expect(servers.map(\.name) == ["server-1", "server-2", "server-3"])
+    #expect(plan.endpoint.command.dropFirst() == ["endpoint", "--config", "/etc/t/cluster.conf"])
     #expect(
-      plan.controlPlane[1].command == [
+      servers[1].command == [
         "/bin/taffrail", "server", "--config", "/etc/t/cluster.conf", "--id", "2",
       ])
     #expect(plan.hollowNodeCount == 2)
@@ -50,9 +53,14 @@ struct ClusterPlanTests {
   @Test func agentsAndRuntimesRunInsideTheirNode() throws {
     let folder = try TemporaryHome()
     let plan = try plan(folder.home, runsContainers: true)
-    let node = try #require(plan.configuration.nodes.first)
-    let agent = try #require(plan.nodeAgent(of: node))
-    let runtime = plan.containerRuntime(of: node)
+    let node = try #require(plan.hosts.last?.node)
+    let agent = node.kubeletProcess(executable: plan.executable)
+    let runtime = node.containerdProcess
+    // The kubelet sets up the pod network as on a host, and must not touch the machine's record.
+    let network = try #require(node.kubelet.network)
+    #expect(network.fixedPodRange == plan.network.nodes.first?.podRange)
+    #expect(network.kernelSettingsFile.hasPrefix(node.runtime.runDirectory))
+    #expect(try self.plan(folder.home, runsContainers: false).hosts.allSatisfy { $0.node == nil })
     #expect(agent.command.first == "nsenter")
     #expect(runtime.command.first == "nsenter")
     #expect(agent.command[1] == runtime.command[1])

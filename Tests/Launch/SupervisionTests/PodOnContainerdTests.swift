@@ -40,7 +40,7 @@ struct TestNode {
       cluster: cluster, hostAddress: "198.18.\(number).1", nodeNetwork: node, podRange: pods,
       serviceRange: services,
       nodes: [.init(name: "w", address: "198.18.\(number).11", podRange: pods)])
-    runtime = NodeRuntime(cluster: cluster, node: "w", directory: directory, podRange: pods)
+    runtime = NodeRuntime(cluster: cluster, node: "w", directory: directory)
   }
 
   /// Runs `body` while a containerd with our images serves in the node's namespace.
@@ -53,6 +53,11 @@ struct TestNode {
     }
     do {
       try runtime.prepare()
+      // The kubelet's part. The plugin turns forwarding on in the node's namespace.
+      try CNIConfiguration(
+        name: runtime.networkName, ipamDirectory: runtime.ipamDirectory, podRange: plan.podRange,
+        mtu: 1_500
+      ).write(to: runtime.cniDirectory)
       try await CommandRunner.check(plan.up)
       try await CommandRunner.check(plan.up)  // Again: nothing to do.
       try await BuiltInImages.write(to: "\(directory)/images")

@@ -9,7 +9,6 @@ import Testing
   @Test func runsInTheHostNamespacesWithItsOwnState() {
     #expect(standard.socketPath == "/run/taffrail-containerd/containerd.sock")
     #expect(Set(standard.containerdCommand).isDisjoint(with: ["nsenter", "unshare"]))
-    #expect(standard.networkConfiguration == nil)
     // Resetting another home must not reach this runtime's processes.
     let other = NodeRuntime.host(node: "host-a", home: "/srv/other")
     #expect(other.socketPath != standard.socketPath && other.cgroupParent != standard.cgroupParent)

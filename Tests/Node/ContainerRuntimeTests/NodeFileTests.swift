@@ -29,12 +29,16 @@ import Testing
   func configurationIsRewritten(file: String, fault: String?) throws {
     try withDirectory { directory in
       let runtime = NodeRuntime(
-        cluster: "c", node: "n", directory: directory,
-        podRange: try #require(IPRange("10.1.1.0/24")))
+        cluster: "c", node: "n", directory: directory)
+      let network = CNIConfiguration(
+        name: "n", ipamDirectory: directory, podRange: try #require(IPRange("10.1.1.0/24")),
+        mtu: 1_450)
       try runtime.prepare()
+      try network.write(to: runtime.cniDirectory)
       let intact = try #require(text("\(directory)/\(file)"))
       try replace("\(directory)/\(file)", by: fault)
       try runtime.prepare()
+      try network.write(to: runtime.cniDirectory)
       #expect(text("\(directory)/\(file)") == intact)
     }
   }

@@ -11,10 +11,12 @@ private func network(_ text: String) throws -> IPRange { try #require(IPRange(ip
 @Suite struct NodeRuntimeTests {
   @Test func configurationNamesItsOwnFolders() throws {
     let runtime = NodeRuntime(
-      cluster: "a1b2c3", node: "worker-1", directory: "/x/\"y", podRange: try network("10.1.0.0/24")
-    )
+      cluster: "a1b2c3", node: "worker-1", directory: "/x/\"y")
     #expect(runtime.containerdConfiguration.contains("root = \"/x/\\\"y/containerd\""))
-    let text = try #require(runtime.networkConfiguration).text
+    let text = CNIConfiguration(
+      name: runtime.networkName, ipamDirectory: runtime.ipamDirectory,
+      podRange: try network("10.1.0.0/24"), mtu: 1_450
+    ).text
     let network = try JSONValue(parsing: Array(text.utf8))
     #expect(network["name"] == "taffrail-a1b2c3-worker-1")
     let ipam = network["plugins"]?[0]?["ipam"]
@@ -28,7 +30,7 @@ private func network(_ text: String) throws -> IPRange { try #require(IPRange(ip
   @Test(arguments: ["enable_unprivileged_ports", "enable_unprivileged_icmp"])
   func podsNeedNoRootFor(_ setting: String) throws {
     let runtime = NodeRuntime(
-      cluster: "a1b2c3", node: "worker-1", directory: "/x", podRange: try network("10.1.0.0/24"))
+      cluster: "a1b2c3", node: "worker-1", directory: "/x")
     let lines = runtime.containerdConfiguration.split(separator: "\n").map(String.init)
     let interface = lines.drop { $0 != "[plugins.\"io.containerd.grpc.v1.cri\"]" }.dropFirst()
       .prefix { !$0.hasPrefix("[") }
@@ -61,7 +63,7 @@ private func network(_ text: String) throws -> IPRange { try #require(IPRange(ip
 
   @Test func runtimeHasTheNodesHostname() throws {
     let runtime = NodeRuntime(
-      cluster: "a1b2c3", node: "worker-1", directory: "/x", podRange: try network("10.1.0.0/24"))
+      cluster: "a1b2c3", node: "worker-1", directory: "/x")
     let command = runtime.containerdCommand
     #expect(command.prefix(2) == ["nsenter", "--net=\(runtime.namespacePath)"])
     let renaming = try #require(command.firstIndex(of: "unshare"))
@@ -73,7 +75,7 @@ private func network(_ text: String) throws -> IPRange { try #require(IPRange(ip
   @Test func socketOfADeepFolderIsShort() throws {
     let deep = "/" + String(repeating: "deep/", count: 30) + "node"
     let runtime = NodeRuntime(
-      cluster: "a1b2c3", node: "w", directory: deep, podRange: try network("10.1.0.0/24"))
+      cluster: "a1b2c3", node: "w", directory: deep)
     #expect(runtime.socketPath == "/run/taffrail-a1b2c3/w/containerd.sock")
   }
 

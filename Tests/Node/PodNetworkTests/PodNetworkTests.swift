@@ -35,10 +35,8 @@ private func plan() throws -> NodeNetworkPlan {
         "ip -n taffrail-a1b2c3-worker-1 address replace 172.29.0.11/24 dev eth0",
         "ip -n taffrail-a1b2c3-worker-1 link set eth0 up",
         "ip -n taffrail-a1b2c3-worker-1 route replace default via 172.29.0.1",
-        "ip -n taffrail-a1b2c3-worker-1 route replace 10.96.0.0/16 dev lo src 172.29.0.11",
-        "ip -n taffrail-a1b2c3-worker-1 route replace 10.244.2.0/24 via 172.29.0.12",
         "nsenter --net=/var/run/netns/taffrail-a1b2c3-worker-1 sysctl -q -w"
-          + " net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=0"
+          + " net.ipv4.conf.all.rp_filter=0"
           + " net.ipv4.conf.default.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0",
         "ip netns exec taffrail-a1b2c3-worker-1 nft -f -",
         "ip netns add taffrail-a1b2c3-worker-2",
@@ -48,10 +46,8 @@ private func plan() throws -> NodeNetworkPlan {
         "ip -n taffrail-a1b2c3-worker-2 address replace 172.29.0.12/24 dev eth0",
         "ip -n taffrail-a1b2c3-worker-2 link set eth0 up",
         "ip -n taffrail-a1b2c3-worker-2 route replace default via 172.29.0.1",
-        "ip -n taffrail-a1b2c3-worker-2 route replace 10.96.0.0/16 dev lo src 172.29.0.12",
-        "ip -n taffrail-a1b2c3-worker-2 route replace 10.244.1.0/24 via 172.29.0.11",
         "nsenter --net=/var/run/netns/taffrail-a1b2c3-worker-2 sysctl -q -w"
-          + " net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=0"
+          + " net.ipv4.conf.all.rp_filter=0"
           + " net.ipv4.conf.default.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0",
         "ip netns exec taffrail-a1b2c3-worker-2 nft -f -",
         "ip route replace 10.244.1.0/24 via 172.29.0.11 dev tfa1b2c3 metric 100",

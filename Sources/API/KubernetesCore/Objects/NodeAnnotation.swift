@@ -8,6 +8,8 @@ package enum NodeAnnotation {
   package static let listeningPorts: String = "taffrail.dev/listening-ports"
   /// The pod range that a node had before its Node object was deleted.
   package static let previousPodRange: String = "taffrail.dev/previous-pod-cidr"
+  /// The pod range that a launcher gave the node. Unlike `spec.podCIDR`, it follows `cluster.conf`.
+  package static let fixedPodRange: String = "taffrail.dev/fixed-pod-cidr"
   /// Set to `true` by an administrator to use VXLAN also within the node's subnet.
   package static let forcesVXLAN: String = "taffrail.dev/force-vxlan"
 }

@@ -66,12 +66,4 @@ extension NodeRuntime {
 
   /// The name under which the plugins keep what they gave out.
   public var networkName: String { "taffrail-\(cluster)-\(node)" }
-
-  /// The CNI configuration of a node in a namespace. Nil on a host, where the kubelet writes it
-  /// once the Node has a pod CIDR.
-  public var networkConfiguration: CNIConfiguration? {
-    guard case .namespace(let podRange, let mtu) = placement else { return nil }
-    return CNIConfiguration(
-      name: networkName, ipamDirectory: ipamDirectory, podRange: podRange, mtu: mtu)
-  }
 }

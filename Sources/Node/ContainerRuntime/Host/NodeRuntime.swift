@@ -1,6 +1,5 @@
 import ChildProcesses
 import Foundation
-import KubernetesCore
 import PodNetwork
 
 /// The container runtime of one node: a containerd with its own socket, root and state, which
@@ -12,7 +11,7 @@ public struct NodeRuntime: Sendable, Hashable {
   /// Where the node runs.
   public enum Placement: Sendable, Hashable {
     /// In its own network namespace, as one of several nodes on this machine.
-    case namespace(podRange: IPRange, mtu: Int)
+    case namespace
     /// The node is the host itself.
     case host
   }
@@ -32,12 +31,12 @@ public struct NodeRuntime: Sendable, Hashable {
   public static let sandboxImage = "docker.io/taffrail/pause:1"
 
   public init(
-    cluster: String, node: String, directory: String, podRange: IPRange, mtu: Int = 1500,
+    cluster: String, node: String, directory: String,
     registryFolders: [String] = ["/etc/containerd/certs.d"]
   ) {
     self.init(
       cluster: cluster, node: node, directory: directory,
-      placement: .namespace(podRange: podRange, mtu: mtu), registryFolders: registryFolders)
+      placement: .namespace, registryFolders: registryFolders)
   }
 
   /// Returns the runtime of a node that is the host itself.
@@ -98,11 +97,6 @@ public struct NodeRuntime: Sendable, Hashable {
     placement == .host ? [] : ["nsenter", "--net=\(namespacePath)", "--"]
   }
 
-  /// The flags that connect `taffrail kubelet` to this runtime.
-  public var kubeletArguments: [String] {
-    ["--root", kubeletDirectory, "--runtime", endpoint, "--cgroup-root", cgroupParent]
-  }
-
   /// Gives what follows the node's name as its hostname, which pods in the node's network have as well.
   /// The root of containers is open to all users, however careful the one is who starts the cluster.
   private var named: [String] {
@@ -123,7 +117,6 @@ public struct NodeRuntime: Sendable, Hashable {
       try files.createDirectory(atPath: folder, withIntermediateDirectories: true)
     }
     try ConfigurationFile.write(containerdConfiguration, to: configurationPath)
-    try networkConfiguration?.write(to: cniDirectory)
   }
 
   /// Waits until containerd serves its API.

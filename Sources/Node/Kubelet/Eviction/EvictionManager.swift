@@ -22,7 +22,7 @@ struct EvictionManager: Sendable {
   /// The longest wait for the node's pods to be known before the disk reserve may be released.
   private static let startupTimeout: Duration = .seconds(30)
 
-  /// Nil unless the node is a real host.
+  /// Nil unless the kubelet sets up its node, as it does under every launcher.
   private var reserve: DiskReserve? {
     node.configuration.network.map { _ in
       DiskReserve(kubeletDirectory: node.configuration.rootDirectory)

@@ -5,7 +5,7 @@ import Logging
 import PodNetwork
 import ServiceProxy
 
-/// Keeps the routes, rules and CNI configuration of a real host in line with the Node objects.
+/// Keeps the routes, rules and CNI configuration of a node in line with the Node objects.
 struct NodeNetworkAgent: Sendable {
   /// Restores what other programs changed, such as the exceptions in a reloaded firewall.
   private static let resyncInterval: Duration = .seconds(10)
@@ -17,7 +17,7 @@ struct NodeNetworkAgent: Sendable {
   private let servesDNS: Bool
   private let client: any KubernetesClient
   private let slices: Informer
-  private let host: OverlayHost = OverlayHost()
+  private let host: OverlayHost
   private let logger: Logger = Logger(label: "taffrail.node-network")
 
   /// Returns nil for a kubelet whose network is set up by others.
@@ -27,6 +27,7 @@ struct NodeNetworkAgent: Sendable {
     guard let settings = configuration.network, let range = IPRange(ipv4: configuration.podRange)
     else { return nil }
     self.settings = settings
+    host = OverlayHost(settingsPath: settings.kernelSettingsFile)
     nodeName = configuration.nodeName
     podRange = range
     servesDNS = configuration.servesDNS
@@ -42,7 +43,7 @@ struct NodeNetworkAgent: Sendable {
       of: Void.self, bufferingPolicy: .bufferingNewest(1))
     let nodes = Informer(client: client, resource: .nodes, transform: Self.trimmed)
     nodes.addHandler { delta in
-      if delta.old.flatMap(Self.overlayNode) != delta.new.flatMap(Self.overlayNode) {
+      if delta.old.flatMap(overlayNode) != delta.new.flatMap(overlayNode) {
         changed.yield()
       }
     }
@@ -60,7 +61,7 @@ struct NodeNetworkAgent: Sendable {
       var reported: [String] = []
       for await _ in changes {
         let allocated = nodes.get(name: nodeName).map { CoreV1.Node($0).spec.podCIDR } ?? ""
-        guard allocated.isEmpty || allocated == podRange.description else {
+        guard settings.fixedPodRange != nil || ["", podRange.description].contains(allocated) else {
           return logger.error("the node's pod range changed to \(allocated); the kubelet stops")
         }
         var warnings: [String]
@@ -87,7 +88,7 @@ struct NodeNetworkAgent: Sendable {
         requiresTunnel: own.map(Self.requiresTunnel) ?? true),
       peers: nodes.filter { $0.meta.name != nodeName }
         .sorted { ($0.meta.creationText, $0.meta.name) < ($1.meta.creationText, $1.meta.name) }
-        .compactMap(Self.overlayNode),
+        .compactMap(overlayNode),
       clusterRange: settings.clusterRange, serviceRange: settings.serviceRange,
       uplinkMTU: uplink.mtu)
     plan.servesDNS = servesDNS
@@ -119,6 +120,7 @@ struct NodeNetworkAgent: Sendable {
       NodeAnnotation.hostNetwork: uplink.network.description,
       NodeAnnotation.listeningPorts: ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
     ]
+    annotations[NodeAnnotation.fixedPodRange] = settings.fixedPodRange?.description
     // Only the default is written: repeating a cached value could undo the user's change.
     if Self.isNew(node), node.meta.annotation(NodeAnnotation.forcesVXLAN) == nil {
       annotations[NodeAnnotation.forcesVXLAN] = "true"
@@ -130,10 +132,21 @@ struct NodeNetworkAgent: Sendable {
       subresource: nil)
   }
 
+  private func overlayNode(_ node: JSONValue) -> OverlayPlan.Node? {
+    Self.overlayNode(node, usesFixedRanges: settings.fixedPodRange != nil)
+  }
+
   /// Returns nil for a node that is not part of the overlay, such as a hollow one.
-  private static func overlayNode(_ node: JSONValue) -> OverlayPlan.Node? {
+  ///
+  /// - Parameter usesFixedRanges: Whether to trust the range that a node reports. Hosts do not,
+  ///   because one node could claim another's range. Nodes with a fixed range ignore all others,
+  ///   such as the hosts in a restored backup.
+  static func overlayNode(_ node: JSONValue, usesFixedRanges: Bool) -> OverlayPlan.Node? {
+    let range =
+      usesFixedRanges
+      ? node.meta.annotation(NodeAnnotation.fixedPodRange) ?? "" : CoreV1.Node(node).spec.podCIDR
     guard let network = node.meta.annotation(NodeAnnotation.hostNetwork).flatMap({ IPRange($0) }),
-      !network.address.isIPv6, let podRange = IPRange(ipv4: CoreV1.Node(node).spec.podCIDR)
+      !network.address.isIPv6, let podRange = IPRange(ipv4: range)
     else { return nil }
     return .init(network: network, podRange: podRange, requiresTunnel: requiresTunnel(node))
   }

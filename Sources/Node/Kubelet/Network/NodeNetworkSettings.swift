@@ -1,6 +1,7 @@
 import KubernetesCore
+import PodNetwork
 
-/// The settings of a kubelet that runs directly on a host and sets up the pod network itself.
+/// The settings of a kubelet that sets up its node's pod network.
 public struct NodeNetworkSettings: Sendable {
   /// The node's address.
   public var address: IPAddress
@@ -14,6 +15,10 @@ public struct NodeNetworkSettings: Sendable {
   public var cniNetwork: String
   /// The directory in which the CNI plugin records pod addresses.
   public var ipamDirectory: String
+  /// The node's pod range if its launcher chooses it; nil if the API allocates it.
+  public var fixedPodRange: IPRange?
+  /// The file that records the kernel settings from before the node started.
+  public var kernelSettingsFile: String = OverlayHost.defaultSettingsPath
 
   /// Creates the settings.
   public init(

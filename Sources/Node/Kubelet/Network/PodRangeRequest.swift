@@ -5,26 +5,26 @@ import Logging
 import PodNetwork
 
 extension KubeletConfiguration {
-  /// Registers the node and waits until the `nodeipam` controller has allocated its pod range.
+  /// Registers the node and waits until the `nodeipam` controller has allocated its pod range,
+  /// unless the range is fixed. Does nothing without `network`.
   ///
-  /// - Returns: The configuration with that range, for a kubelet that manages the host's network.
+  /// - Returns: The configuration with that range.
   /// - Throws: `CancellationError`, or an error for an unusable kubeconfig.
-  public func requestingPodRange(_ settings: NodeNetworkSettings) async throws
-    -> KubeletConfiguration
-  {
+  public func requestingPodRange() async throws -> KubeletConfiguration {
+    guard let settings = network else { return self }
     let client = try HTTPSClient(
       configuration: try KubeConfiguration.load(path: kubeconfig),
       options: HTTPSClient.Options(userAgent: "kubelet/\(nodeName)"))
     defer { client.shutDown() }
-    try await OverlayHost().recordSettings()
+    try await OverlayHost(settingsPath: settings.kernelSettingsFile).recordSettings()
     var result = self
-    result.network = settings
     var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 1_000)
     var nextReport = ContinuousClock.now + .seconds(5)
     while true {
       var cause = "it has no spec.podCIDR; check `kubectl describe node \(nodeName)`"
       do {
-        if let range = IPRange(ipv4: try await result.registeredNode(client).spec.podCIDR) {
+        let node = try await registeredNode(client)
+        if let range = settings.fixedPodRange ?? IPRange(ipv4: node.spec.podCIDR) {
           result.podRange = range.description
           CNIConfiguration.remove(from: settings.cniDirectory, unlessFor: range)
           return result

@@ -98,7 +98,7 @@ struct NodeObject: Sendable {
         "podCIDR": .string(configuration.podRange), "podCIDRs": [.string(configuration.podRange)],
       ],
     ]
-    guard configuration.network != nil else { return object }
+    guard let network = configuration.network, network.fixedPodRange == nil else { return object }
     // The range may have gone to another node since this Node was deleted.
     object["spec"] = [:]
     if !configuration.podRange.isEmpty {

@@ -25,17 +25,25 @@ public struct OverlayHost: Sendable {
   }
 
   /// In /run, because the settings that it describes also end with a reboot.
-  private static let settingsPath: String = "/run/taffrail-kernel-settings"
+  public static let defaultSettingsPath: String = "/run/taffrail-kernel-settings"
   private static let tables: [String] = [
     OverlayPlan.serviceTable, "taffrail-host-ports", "taffrail-policies", OverlayPlan.table,
   ]
 
   private let host: HostInspector
+  private let settingsPath: String
 
   /// Creates a handle for the host that this process runs on.
-  public init() { self.init(launcher: []) }
+  ///
+  /// - Parameter settingsPath: The file that `recordSettings` writes; one per network namespace.
+  public init(settingsPath: String = defaultSettingsPath) {
+    self.init(launcher: [], settingsPath: settingsPath)
+  }
 
-  init(launcher: [String]) { host = HostInspector(launcher: launcher) }
+  init(launcher: [String], settingsPath: String = defaultSettingsPath) {
+    host = HostInspector(launcher: launcher)
+    self.settingsPath = settingsPath
+  }
 
   /// Finds the interface that has `address`.
   ///
@@ -82,7 +90,7 @@ public struct OverlayHost: Sendable {
     let script =
       #"[ -e "$0" ] || { grep -sH . \#(KernelSettings.patterns.joined(separator: " ")) "#
       + #">"$0.new"; mv "$0.new" "$0"; }"#
-    try await host.run(Command(["sh", "-c", script, Self.settingsPath]))
+    try await host.run(Command(["sh", "-c", script, settingsPath]))
   }
 
   /// Brings rules, forwarding and the VXLAN device up to date.
@@ -138,7 +146,7 @@ public struct OverlayHost: Sendable {
       let rest: [Command] = [
         .removing("ip link delete \(OverlayPlan.device)"),
         .removing("ip -4 route flush proto \(OverlayPlan.routeProtocol)"),
-        Command(["rm", "-f", Self.settingsPath]),
+        Command(["rm", "-f", settingsPath]),
       ]
       for command in exceptions + Self.tables.flatMap(ruleset.remove(table:)) + rest {
         do { try await host.run(command) } catch { failures.append("\(error)") }
@@ -151,7 +159,7 @@ public struct OverlayHost: Sendable {
 
   private func settings() async throws -> KernelSettings {
     KernelSettings(
-      try await host.run(Command(["sh", "-c", #"[ ! -e "$0" ] || cat "$0""#, Self.settingsPath])))
+      try await host.run(Command(["sh", "-c", #"[ ! -e "$0" ] || cat "$0""#, settingsPath])))
   }
 
   private func list(_ arguments: String...) async throws -> [JSONValue] {
