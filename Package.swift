@@ -76,6 +76,12 @@ let cTargets: [Target] = [
   .systemLibrary(name: "CChecksum", path: "Sources/Support/CChecksum"),
   .systemLibrary(name: "CMalloc", path: "Sources/Support/CMalloc"),
   .systemLibrary(name: "CProcess", path: "Sources/Support/CProcess"),
+  // `tools/lib.sh` sets the variable.
+  .target(
+    name: "CBuildCommit", path: "Sources/Support/CBuildCommit",
+    cSettings: [
+      .define("TAFFRAIL_COMMIT", to: "\"\(Context.environment["TAFFRAIL_COMMIT"] ?? "unknown")\"")
+    ]),
   // The program of the pause image.
   .target(name: "CPause", path: "Sources/Support/CPause"),
 ]
@@ -268,11 +274,12 @@ let modules: [Target] = [
   executable(
     "taffrail",
     [
-      "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages", "ClusterTools",
-      "ConnectionSupport", "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore",
-      "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient",
-      "KubernetesCore", "LocalCluster", "LogRevert", "LogTools", "PodNetwork", "Raft", "S3Client",
-      "SecretEncryption", "StoreSimulation", "Supervision", "TimelineUI", argumentParser, logging,
+      "CBuildCommit", "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
+      "ClusterTools", "ConnectionSupport", "ControlPlane", "DevelopmentTools", "EtcdStore",
+      "EventStore", "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet",
+      "KubernetesClient", "KubernetesCore", "LocalCluster", "LogRevert", "LogTools", "PodNetwork",
+      "Raft", "S3Client", "SecretEncryption", "StoreSimulation", "Supervision", "TimelineUI",
+      argumentParser, logging,
     ]),
 ]
 
@@ -401,10 +408,10 @@ let testTargets: [Target] = [
   tests(
     "Process",
     [
-      "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ConnectionSupport", "EtcdStore",
-      "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
-      "KubernetesSchema", "Raft", "S3Client", "SecretEncryption", logging, nio, nioLocks, nioPosix,
-      nioSSL,
+      "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
+      "ConnectionSupport", "EtcdStore", "EventStore", "JSONDocument", "Keyspace",
+      "KubernetesClient", "KubernetesCore", "KubernetesSchema", "Raft", "S3Client",
+      "SecretEncryption", logging, nio, nioLocks, nioPosix, nioSSL,
     ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
   tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Host", "Registry"]),
 ]

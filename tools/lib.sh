@@ -139,10 +139,21 @@ release_flags=(
   -c release -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -gline-tables-only -Xcc -g0 -Xcxx -g0
 )
 
+# source_commit: prints the commit for `taffrail --version`. Set TAFFRAIL_COMMIT to build from an
+# archive without git history.
+source_commit() {
+  local commit=${TAFFRAIL_COMMIT:-}
+  if [ -z "$commit" ] && [ -e "$root/.git" ] && commit=$(git -C "$root" rev-parse HEAD 2>/dev/null); then
+    commit=${commit:0:12}
+    [ -z "$(git -C "$root" status --porcelain -- Package.swift Sources)" ] || commit+=-dirty
+  fi
+  printf '%s' "${commit:-unknown}"
+}
+
 # build_product NAME FLAG...: builds one product. SwiftPM passes a package's traits to the compiler in
 # hash order, so with random hash seeds it recompiles an unchanged SwiftProtobuf.
 build_product() {
-  SWIFT_DETERMINISTIC_HASHING=1 swift build --product "$@"
+  TAFFRAIL_COMMIT=$(source_commit) SWIFT_DETERMINISTIC_HASHING=1 swift build --product "$@"
 }
 
 # build_program [release|debug]: builds taffrail. The release build contains the Swift runtime, so it

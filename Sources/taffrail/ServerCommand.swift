@@ -38,8 +38,8 @@ struct ServerCommand: AsyncParsableCommand {
     for flag in standalone.ignoredFlags {
       logger.warning("\(flag) has no effect without --standalone; remove it")
     }
-    try await Server(configuration: configuration, home: home, id: id, logger: logger).run {
-      await Signals.waitForStop()
-    }
+    var server = Server(configuration: configuration, home: home, id: id, logger: logger)
+    server.build = Taffrail.build
+    try await server.run { await Signals.waitForStop() }
   }
 }

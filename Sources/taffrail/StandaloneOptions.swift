@@ -55,6 +55,7 @@ struct StandaloneOptions: ParsableArguments {
       dataDirectory: data, host: host, port: port, anonymousAuth: anonymousAuth ?? true,
       logger: logger)
     server.settings = settings
+    server.build = Taffrail.build
     let running = try await server.start()
     // Not `print`, which would keep the line back where the output is a pipe.
     FileHandle.standardOutput.write(

@@ -1,8 +1,12 @@
 import ArgumentParser
+import CBuildCommit
+import ClusterMessages
 import ConnectionSupport
 
 @main
 struct Taffrail: AsyncParsableCommand {
+  static let build: BuildVersion = BuildVersion(commit: String(cString: taffrail_build_commit()))
+
   static let configuration = CommandConfiguration(
     commandName: "taffrail",
     abstract: "A Kubernetes control plane and node agent on a replicated event log.",
@@ -11,7 +15,7 @@ struct Taffrail: AsyncParsableCommand {
       kubeconfig path for kubectl. `taffrail log` queries the event history, and `taffrail \
       cluster` inspects and manages the replicas.
       """,
-    version: "taffrail 0.1.0 (Kubernetes 1.36)",
+    version: "taffrail \(BuildVersion.release) (Kubernetes 1.36, commit \(build.commit))",
     subcommands: [
       InitCommand.self, TokenCommand.self, JoinCommand.self, RunCommand.self, ResetCommand.self,
       UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, UICommand.self,

@@ -1,6 +1,7 @@
 import APIServer
 import ChildProcesses
 import ClusterConfiguration
+import ClusterMessages
 import ControllerManager
 import EventStore
 import Foundation
@@ -18,6 +19,7 @@ public struct Server: Sendable {
   public var home: TaffrailHome
   public var id: Int
   public var logger: Logger
+  public var build: BuildVersion = BuildVersion()
 
   public init(
     configuration: ClusterConfiguration, home: TaffrailHome, id: Int, logger: Logger
@@ -129,7 +131,7 @@ public struct Server: Sendable {
       let api = try await APIServer.start(
         configuration: apiConfiguration, store: encryption.store,
         clusterStatus: {
-          let status = renewer.adding(to: await encryption.status(of: store))
+          let status = build.adding(to: renewer.adding(to: await encryption.status(of: store)))
           return operations.adding(to: hosts?.adding(to: status) ?? status).json
         },
         serverMetrics: {

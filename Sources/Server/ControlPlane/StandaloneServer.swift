@@ -2,6 +2,7 @@ import APIServer
 import ChildProcesses
 import ClusterBackups
 import ClusterConfiguration
+import ClusterMessages
 import ControllerManager
 import EventStore
 import Foundation
@@ -20,6 +21,7 @@ public struct StandaloneServer: Sendable {
   public var anonymousAuth: Bool
   public var serviceRange: String
   public var logger: Logger
+  public var build: BuildVersion = BuildVersion()
 
   public init(
     dataDirectory: String, host: String = "127.0.0.1", port: Int = 0,
@@ -111,7 +113,8 @@ public struct StandaloneServer: Sendable {
       let api = try await APIServer.start(
         configuration: configuration, store: encryption.store,
         clusterStatus: {
-          operations.adding(to: renewer.adding(to: await encryption.status(of: store))).json
+          let status = build.adding(to: renewer.adding(to: await encryption.status(of: store)))
+          return operations.adding(to: status).json
         },
         serverMetrics: { await store.metrics() + renewer.metrics + operations.metrics },
         clusterChange: { await encryption.respond(to: $0, on: store) },

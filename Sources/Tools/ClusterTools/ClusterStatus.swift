@@ -135,7 +135,7 @@ public struct ClusterStatus: Sendable {
   }
 
   public static let header = [
-    "ID", "PID", "ROLE", "MEMBER", "TERM", "REVISION", "APPLIED", "LAG", "LOG", "ADDRESS",
+    "ID", "PID", "ROLE", "MEMBER", "TERM", "REVISION", "APPLIED", "LAG", "LOG", "ADDRESS", "VERSION",
   ]
 
   public var rows: [[String]] {
@@ -146,6 +146,7 @@ public struct ClusterStatus: Sendable {
         text(replica.answer?.term),
         text(replica.answer?.revision), text(replica.answer?.applied), text(lag(of: replica)),
         replica.answer?.logBytes.map(Self.size) ?? "-", replica.address,
+        replica.answer?.build ?? "-",
       ]
     }
   }

@@ -1,0 +1,20 @@
+import ClusterMessages
+import Foundation
+import JSONDocument
+import Testing
+
+struct VersionTests {
+  @Test func theExecutableAndClusterStatusNameTheSameBuild() async throws {
+    let line = try await runTaffrail(["--version"]).output
+    let pattern = #/^taffrail (\S+) \(Kubernetes [0-9.]+, commit ([0-9a-z-]+)\)\n$/#
+    let (_, version, commit) = try #require(line.wholeMatch(of: pattern), "\(line)").output
+    #expect(version == BuildVersion.release)
+    let home = try ServerHome(ids: [1])
+    try await home.whileRunning { client in
+      let status = try await client.get("/taffrail/status").json
+      #expect(status["version"] == .string(String(version)))
+      #expect(status["buildCommit"] == .string(String(commit)))
+      try await home.run("cluster", "status").expect("VERSION", "\(version)+\(commit)", status: 0)
+    }
+  }
+}
