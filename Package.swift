@@ -53,6 +53,13 @@ func executable(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
     linkerSettings: [staticRuntime])
 }
 
+/// A library for the tests of all groups.
+func testSupport(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+  .target(
+    name: name, dependencies: dependencies, path: "Tests/\(name)",
+    swiftSettings: [.unsafeFlags(["-Onone"])])
+}
+
 /// A test target in `Tests`. Test code gains nothing from being optimized.
 func tests(_ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [])
   -> Target
@@ -284,6 +291,8 @@ let modules: [Target] = [
 ]
 
 let testTargets: [Target] = [
+  testSupport("TestSupport", ["Raft"]),
+
   tests("Support/ChildProcessesTests", ["ChildProcesses"]),
   tests("Support/ConnectionSupportTests", ["ConnectionSupport"]),
   tests("Support/HTTPRelayTests", ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
@@ -292,15 +301,15 @@ let testTargets: [Target] = [
 
   tests(
     "Store/EtcdStoreTests",
-    ["ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", logging]),
-  tests("Store/EventLogTests", ["EventLog", "Raft"]),
+    ["ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", "TestSupport", logging]),
+  tests("Store/EventLogTests", ["EventLog", "TestSupport"]),
   tests(
     "Store/EventStoreTests",
     [
-      "CSQLite", "EventLog", "EventStore", "Keyspace", "Raft", asn1, crypto, logging, nio,
-      nioEmbedded, nioLocks, nioPosix, nioSSL, x509,
+      "CSQLite", "EventLog", "EventStore", "Keyspace", "Raft", "TestSupport", asn1, crypto, logging,
+      nio, nioEmbedded, nioLocks, nioPosix, nioSSL, x509,
     ]),
-  tests("Store/KeyspaceTests", ["Keyspace", "Raft"]),
+  tests("Store/KeyspaceTests", ["Keyspace", "TestSupport"]),
   tests("Store/RaftTests", ["Raft"]),
   tests(
     "Store/SecretEncryptionTests", ["EventStore", "Keyspace", "SecretEncryption", crypto, logging]),
@@ -308,15 +317,15 @@ let testTargets: [Target] = [
   tests(
     "API/ClusterConfigurationTests",
     [
-      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", asn1, crypto, cryptoExtras, x509,
-      yams,
+      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", "TestSupport", asn1, crypto,
+      cryptoExtras, x509, yams,
     ]),
   tests("API/ClusterMessagesTests", ["ClusterMessages", "JSONDocument", "Raft"]),
   tests(
     "API/KubernetesAPITests",
     [
       "CEL", "ChildProcesses", "JSONDocument", "KubernetesCore", "KubernetesRules",
-      "KubernetesSchema", "Raft",
+      "KubernetesSchema", "TestSupport",
     ]),
   tests(
     "API/KubernetesClientTests",
@@ -330,24 +339,26 @@ let testTargets: [Target] = [
     [
       "APIRegistry", "APIServer", "Admission", "CZlib", "ChildProcesses", "ClusterConfiguration",
       "EventStore", "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "Raft", asn1, crypto, cryptoExtras, logging, nio,
-      nioEmbedded, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
+      "KubernetesRules", "KubernetesSchema", "TestSupport", asn1, crypto, cryptoExtras, logging,
+      nio, nioEmbedded, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
     ]),
   tests(
-    "Server/ClusterBackupsTests", ["ClusterBackups", "EventStore", "Keyspace", "Raft", "S3Client"]),
+    "Server/ClusterBackupsTests",
+    ["ClusterBackups", "EventStore", "Keyspace", "S3Client", "TestSupport"]),
   tests("Server/ControlPlaneTests", ["ControlPlane"]),
   tests(
     "Server/ControllerManagerTests",
     [
       "ControlPlane", "ControllerManager", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "Raft", "Scheduler", crypto, logging, nioLocks, x509,
+      "KubernetesCore", "Scheduler", "TestSupport", crypto, logging, nioLocks, x509,
     ]),
   tests(
     "Server/SchedulerTests",
-    ["JSONDocument", "KubernetesClient", "KubernetesCore", "Raft", "Scheduler"]),
+    ["JSONDocument", "KubernetesClient", "KubernetesCore", "Scheduler", "TestSupport"]),
 
   tests(
-    "Node/ClusterDNSTests", ["ClusterDNS", "JSONDocument", "PodNetwork", "Raft", nio, nioPosix]),
+    "Node/ClusterDNSTests",
+    ["ClusterDNS", "JSONDocument", "PodNetwork", "TestSupport", nio, nioPosix]),
   tests(
     "Node/ContainerRuntimeTests",
     [
@@ -365,33 +376,33 @@ let testTargets: [Target] = [
   tests(
     "Node/ServiceProxyTests",
     [
-      "ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork", "Raft", "ServiceProxy",
-      logging,
+      "ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork", "ServiceProxy",
+      "TestSupport", logging,
     ]),
 
   tests(
     "Launch/HostAgentTests",
-    ["ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment"]),
+    ["ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment", "TestSupport"]),
   tests(
     "Launch/LocalClusterTests",
     [
       "ChildProcesses", "ClusterConfiguration", "HostAgent", "KubernetesCore", "LocalCluster",
-      "Supervision",
+      "Supervision", "TestSupport", nio, nioPosix,
     ]),
   tests(
     "Launch/SupervisionTests",
     [
       "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "KubernetesCore", "PodNetwork",
-      "Supervision", nio, nioHTTP1, nioLocks, nioPosix, nioSSL,
+      "Supervision", "TestSupport", nio, nioHTTP1, nioLocks, nioPosix, nioSSL,
     ]),
 
   tests(
     "Tools/ClusterToolsTests",
     [
       "ClusterConfiguration", "ClusterMessages", "ClusterTools", "EventStore", "JSONDocument",
-      "Keyspace", "KubernetesClient", logging,
+      "Keyspace", "KubernetesClient", "TestSupport", logging,
     ]),
-  tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "Raft", nio]),
+  tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "TestSupport", nio]),
   tests("Tools/LinearizabilityTests", ["Linearizability"]),
   tests("Tools/LogRevertTests", ["JSONDocument", "KubernetesCore", "LogHistory", "LogRevert"]),
   tests(
@@ -410,8 +421,8 @@ let testTargets: [Target] = [
     [
       "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
       "ConnectionSupport", "EtcdStore", "EventStore", "JSONDocument", "Keyspace",
-      "KubernetesClient", "KubernetesCore", "KubernetesSchema", "Raft", "S3Client",
-      "SecretEncryption", logging, nio, nioLocks, nioPosix, nioSSL,
+      "KubernetesClient", "KubernetesCore", "KubernetesSchema", "S3Client", "SecretEncryption",
+      "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
     ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
   tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Host", "Registry"]),
 ]

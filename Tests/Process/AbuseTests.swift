@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// What can be done wrong to a server over HTTP/2 and with bytes that are no requests: it ends the
@@ -64,7 +65,7 @@ struct AbuseTests {
   ]
 
   @Test func abuseOfHTTP2EndsTheConnectionAndHarmsNobody() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(folder.path + "/data")
     let before = try Self.residentKilobytes(server.process.pid)
     for (name, bytes) in Self.abuses {
@@ -88,7 +89,7 @@ struct AbuseTests {
   }
 
   @Test func malformedRequestsAreRefusedAndLeaveNothingBehind() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let process = try ServerProcess(
       ["fuzz-api", "--count", "1500", "--seed", "20261124"],
       environment: ["TMPDIR": folder.path])

@@ -1,7 +1,7 @@
 import ClusterConfiguration
 import Foundation
 import Keyspace
-import Raft
+import TestSupport
 import Testing
 
 @testable import ClusterBackups
@@ -16,7 +16,7 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
   func provideScope(
     for test: Test, testCase: Test.Case?, performing body: @Sendable () async throws -> Void
   ) async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let keys = try StandalonePKI.ensure(
       directory: folder.path + "/pki", hosts: ["127.0.0.1"], lifetimeSeconds: 3_600)
     let port = try FreePorts.find(1)[0]
@@ -221,7 +221,7 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
   }
 
   @Test func errorsNameTheirCause() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     var (badKey, badBucket, badCA) = (settings(), settings(), settings(SharedS3Server.secure))
     badKey.credentialsFile = folder.path + "/credentials"
     try "AWS_ACCESS_KEY_ID=taffrail\nAWS_SECRET_ACCESS_KEY=wrong"

@@ -1,6 +1,7 @@
 import Foundation
 import JSONDocument
 import KubernetesClient
+import TestSupport
 import Testing
 
 /// Real processes whose certificates last seconds. Renewal at half the lifetime leaves about seven
@@ -33,14 +34,6 @@ import Testing
     let body = Array(#"{"metadata":{"generateName":"renewal-"}}"#.utf8)
     try await require(201) {
       try await client.raw(method: "POST", path: Self.configMaps, body: body).status
-    }
-  }
-
-  private func eventually(_ what: Comment, _ condition: () async throws -> Bool) async throws {
-    let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-    while try await !condition() {
-      try #require(ContinuousClock.now < deadline, what)
-      try await Task.sleep(for: .milliseconds(100))
     }
   }
 
@@ -128,7 +121,7 @@ import Testing
   }
 
   @Test func standaloneServerRetriesAFailedRenewalAndRejectsTheExpiredCertificate() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let data = folder.path + "/data"
     let server = try await Standalone.start(
       data,
@@ -160,7 +153,7 @@ import Testing
   }
 
   @Test func invalidLifetimeFlagIsRejected() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     try await ServerProcess(Standalone.arguments(folder.path, ["--certificate-lifetime", "1s"]))
       .ended().expect("--certificate-lifetime must be a duration from 10s", status: 64)
   }

@@ -1,10 +1,11 @@
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 @Suite struct ClusterScaleTests {
   @Test func theClusterBenchmarkRunsAndRemovesItsFiles() async throws {
-    let directory = try TestFolder()
+    let directory = try TemporaryDirectory()
     let end = try await runTaffrail(
       [
         "bench", "cluster", "--scenarios", "anti-affinity,envelope", "--nodes", "1,3,3",
@@ -17,7 +18,7 @@ import Testing
 
   /// Each watch gets its own pods, and then a bookmark at the revision of the last other write.
   @Test func selectiveWatchesGetTheirEventsAndTheLatestBookmark() async throws {
-    let directory = try TestFolder()
+    let directory = try TemporaryDirectory()
     let server = try await Standalone.start(
       directory.path + "/data",
       options: ["--controllers", "none", "--disable-admission-plugins", "ServiceAccount"])

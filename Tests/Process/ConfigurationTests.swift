@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A wrong cluster.conf: the server says line, key and what is allowed, and touches nothing.
@@ -55,7 +56,7 @@ struct ConfigurationTests {
   @Test(arguments: mistakes.map(\.name))
   func aWrongFileIsNamedWithLineKeyAndWhatIsAllowed(_ name: String) async throws {
     let mistake = try #require(Self.mistakes.first { $0.name == name })
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let path = folder.path + "/cluster.conf"
     let right = ServerHome.text(
       (1...3).map { .init(id: $0, peerPort: 2699 + 2 * $0, apiPort: 2400 + $0) },
@@ -78,7 +79,7 @@ struct ConfigurationTests {
   }
 
   @Test func aMissingFileIsNamed() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let end = try await ServerProcess(
       ["server", "--config", folder.path + "/none.conf", "--id", "1"],
       environment: ["TAFFRAIL_HOME": folder.path + "/home"]
@@ -94,7 +95,7 @@ struct ConfigurationTests {
   }
 
   @Test func controllersThatAreUnknownAreRefusedWithThoseThatAre() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let end = try await ServerProcess(
       Standalone.arguments(folder.path + "/data", ["--controllers", "deployment,replicasets"])
     ).ended()
@@ -105,7 +106,7 @@ struct ConfigurationTests {
   }
 
   @Test func onlyTheControllersThatAreAskedForRun() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let leases = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
     let none = try await Standalone.start(folder.path + "/none")
     #expect(try await none.client.get(leases).json["items"]?.arrayValue?.isEmpty == true)

@@ -1,6 +1,7 @@
 import EtcdStore
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 /// Servers that ship to a real S3 server, and the commands that read from it.
@@ -85,9 +86,9 @@ import Testing
     let accessKey = try String(contentsOfFile: s3.credentialsFile, encoding: .utf8)
       .suffix(41).prefix(40)
     #expect(!servers.contains { $0.output.contains(accessKey) })
-    #expect(TestFolder.files(in: home.home, containing: [String(accessKey)]) == [])
+    #expect(TemporaryDirectory.files(in: home.home, containing: [String(accessKey)]) == [])
     let plaintext = Array(written.values.keys) + ["PRIVATE KEY", "configmaps/"]
-    #expect(TestFolder.files(in: s3.folder.path, containing: plaintext) == [])
+    #expect(TemporaryDirectory.files(in: s3.folder.path, containing: plaintext) == [])
 
     let (host, ports) = (home.folder.path + "/host", try FreePorts.find(3))
     let environment = ["TAFFRAIL_HOME": host]
@@ -135,7 +136,7 @@ import Testing
   }
 
   @Test func aBucketRequiresAPassphrase() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     try await runTaffrail(
       ["init", "--no-node", "--no-start", "--set", "backups.s3.url=\(Self.url)"],
       environment: ["TAFFRAIL_HOME": folder.path + "/host"]

@@ -1,12 +1,13 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A server without peers whose files were damaged while it was stopped: it starts with all that
 /// was acknowledged, or refuses, names what is wrong, and touches nothing.
 struct DamageAloneTests {
   /// A stopped server's folder with what was written to it.
-  private func stopped() async throws -> (folder: TestFolder, data: String, Acknowledged) {
-    let folder = try TestFolder()
+  private func stopped() async throws -> (folder: TemporaryDirectory, data: String, Acknowledged) {
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(folder.path + "/data")
     var written = Acknowledged()
     try await written.write(8, to: server.client, bytes: 20_000)
@@ -32,7 +33,7 @@ struct DamageAloneTests {
   /// Starts it, and sees that it refuses for `reasons` and leaves the log as it is.
   private func expectRefusal(_ data: String, _ reasons: String...) async throws {
     let log = data + "/store/log"
-    let before = TestFolder.contents(log, except: ["lock"])
+    let before = TemporaryDirectory.contents(log, except: ["lock"])
     let end = try await ServerProcess(Standalone.arguments(data)).ended()
     end.expect(
       "the log in \(log) has lost entries", "Nothing was changed",
@@ -41,7 +42,7 @@ struct DamageAloneTests {
       #expect(end.output.contains(reason), "no “\(reason)” from what \(end)")
     }
     #expect(!end.output.contains("Usage:"))
-    #expect(TestFolder.contents(log, except: ["lock"]) == before)
+    #expect(TemporaryDirectory.contents(log, except: ["lock"]) == before)
   }
 
   @Test func aTornLastRecordIsCutOff() async throws {
@@ -119,7 +120,7 @@ struct DamageAloneTests {
 
   /// Killed in the middle of writes, it has what it acknowledged.
   @Test func aKilledServerHasWhatItAcknowledged() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(folder.path + "/data")
     var written = Acknowledged()
     for _ in 0..<20 { try await written.write(1, to: server.client, bytes: 2_000) }

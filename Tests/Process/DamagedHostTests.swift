@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Damages each file of a host in turn, and follows the remedy that `run`, `join` or `init` names.
@@ -109,7 +110,7 @@ private struct Subject {
 
   /// Resets a damaged copy of the host that knows no running server.
   func expectResetKeepsData(
-    after damage: DamagedHostTests.Damage, to file: String, in folder: TestFolder
+    after damage: DamagedHostTests.Damage, to file: String, in folder: TemporaryDirectory
   ) async throws {
     guard role != .oneOfThreeServers else { return }
     let copy = folder.path + "/copy"

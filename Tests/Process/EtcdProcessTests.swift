@@ -1,6 +1,7 @@
 import EtcdStore
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 extension Trait where Self == ConditionTrait {
@@ -12,7 +13,7 @@ extension Trait where Self == ConditionTrait {
 extension EtcdCluster {
   /// Runs `body` with the URL of a single member.
   static func withMember(_ body: (String) async throws -> Void) async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let etcd = try EtcdCluster(binary: binary(), folder: folder.path, servers: 1)
     ProcessWatchdog.shared.started(etcd.processes[0])
     defer {
@@ -28,7 +29,7 @@ extension EtcdCluster {
   private static let secret: String = "/api/v1/namespaces/default/secrets/kept"
 
   @Test func killingTheEtcdLeaderAndAServerLosesNothing() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let history = folder.path + "/history.jsonl"
     let end = try await ServerProcess(
       ["torture", "--etcd", "--seconds", "9", "--history", history],

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A disk of a few megabytes in a mount namespace of its own, which ends with its process, so that
@@ -36,7 +37,7 @@ struct FullDiskTests {
 
   @Test(.enabled(if: canMount, "mounting a small disk needs root: run the tests as root"))
   func aFullDiskRefusesWritesUntilThereIsSpace() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let disk = try await SmallDisk(folder.path + "/disk", megabytes: 24)
     let data = disk.path + "/data"
     func start() async throws -> Standalone {

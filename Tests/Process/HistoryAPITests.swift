@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 /// The log commands and the history API on a real server, with nothing but a kubeconfig.
@@ -8,12 +9,12 @@ import Testing
   private static let rbac: String = "/apis/rbac.authorization.k8s.io/v1"
 
   private struct Fixture {
-    let folder: TestFolder
+    let folder: TemporaryDirectory
     let server: Standalone
     var admin: String { folder.path + "/kubeconfig" }
 
     init() async throws {
-      folder = try TestFolder()
+      folder = try TemporaryDirectory()
       server = try await Standalone.start(folder.path)
     }
 

@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 /// Recovers, restores, readdresses and resets hosts, and checks that their data survives.
@@ -7,7 +8,7 @@ struct HostRecoveryTests {
   private static let configMaps: String = "/api/v1/namespaces/default/configmaps"
 
   /// Starts three servers and a worker at consecutive addresses; `running` gets them in order.
-  private func form(from number: Int, _ folder: TestFolder, _ running: inout [ServerProcess])
+  private func form(from number: Int, _ folder: TemporaryDirectory, _ running: inout [ServerProcess])
     async throws -> [LoopbackHost]
   {
     let hosts = try ["one", "two", "three", "worker"].enumerated().map {

@@ -1,5 +1,6 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
 
 /// A tour of kubectl's subcommands that need no container, with old and new kubectls, against
@@ -16,7 +17,7 @@ struct KubectlTourTests {
     arguments: ["1.27", "1.30", "1.33"])
   func everythingAnswersAsTheTranscriptSays(version: String) async throws {
     let kubectl = try #require(Self.kubectl(version))
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(
       folder.path + "/data", options: ["--controllers", "serviceaccount"])
     let work = folder.path + "/work"

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The executable on an older or minimal installation.
@@ -24,7 +25,7 @@ struct MinimalSystemTests {
 
   @Test(.enabled(if: FullDiskTests.canMount, "hiding /etc/ssl needs root: run the tests as root"))
   func runsWithoutSystemCAs() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let data = folder.path + "/data"
     let script = """
       for path in /etc/ssl /etc/pki; do [ ! -d $path ] || mount -t tmpfs none $path; done

@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The node agent as a process.
 struct NodeAgentTests {
   @Test func toldToStopItEndsInOrder() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(folder.path + "/data").process
     let agent = try ServerProcess([
       "kubelet", "--hollow", "2", "--kubeconfig", folder.path + "/data/kubeconfig",

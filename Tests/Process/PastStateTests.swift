@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// `log revert` and `log serve` against a real server, as a user with a kubeconfig runs them.
@@ -6,13 +7,13 @@ import Testing
 struct PastStateTests {
   /// A standalone server with the objects of `manifest`, and a shell with its kubeconfig.
   private struct Session {
-    let folder: TestFolder
+    let folder: TemporaryDirectory
     let server: Standalone
     /// The revision after `manifest` was applied.
     private(set) var applied: String = ""
 
     init() async throws {
-      folder = try TestFolder()
+      folder = try TemporaryDirectory()
       server = try await Standalone.start(folder.path + "/data", options: ["--controllers", "all"])
       try manifest.write(toFile: folder.path + "/shop.yaml", atomically: true, encoding: .utf8)
       applied = try await value(

@@ -1,6 +1,7 @@
 import Foundation
 import JSONDocument
 import KubernetesSchema
+import TestSupport
 import Testing
 
 /// Protobuf over the wire, both ways, as client-go speaks it.
@@ -8,7 +9,7 @@ struct ProtobufTests {
   static let type = "application/vnd.kubernetes.protobuf"
 
   @Test func objectsListsAndErrorsComeAndGoAsProtobuf() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(folder.path + "/data")
     let client = server.client
     let path = "/apis/networking.k8s.io/v1/namespaces/default/ingresses"

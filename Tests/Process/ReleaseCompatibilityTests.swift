@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 /// Data and flags of a released build, from `Releases/COMMIT`.
@@ -62,7 +63,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
     #expect(projectionVersion(home.serverFolder(1)) == 4)
     let revision = try release.rows("revision-of-v1")[0][0]
     let plaintext = [ReleaseFixture.secretValue, "example-value"]
-    #expect(TestFolder.files(in: home.home, containing: plaintext) != [])
+    #expect(TemporaryDirectory.files(in: home.home, containing: plaintext) != [])
     let logged = try await home.run("log", "at", revision, "get", "secrets", "-A", "-o", "yaml")
     logged.expect("(redacted)", status: 0)
     #expect(!plaintext.contains { logged.output.contains($0) }, "\(logged)")
@@ -94,7 +95,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
       try FileManager.default.removeItem(atPath: home.serverFolder(id) + ".before-restore-1")
     }
     #expect(projectionVersion(home.serverFolder(2)) == 5)
-    #expect(TestFolder.files(in: home.home, containing: plaintext) == [])
+    #expect(TemporaryDirectory.files(in: home.home, containing: plaintext) == [])
   }
 
   @Test(arguments: ReleaseFixture.all)
@@ -142,7 +143,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
 
   @Test(arguments: ReleaseFixture.all)
   func theConfigurationIsAccepted(release: ReleaseFixture) async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     try await runTaffrail(
       ["log", "stats", "--config", release.path("cluster.conf")],
       environment: ["TAFFRAIL_HOME": folder.path]

@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 /// `cluster`, `secrets` and `backup` with only a kubeconfig, and the settings of `server --id`.
@@ -59,7 +60,7 @@ struct RemoteOperationTests {
     try await secret.write(to: home.client(2))
     try await runTaffrail(["backup", backups + "next", "--since", full] + sealing + direct)
       .expect("changes after revision", status: 0)
-    #expect(!TestFolder.files(in: backups, containing: ["PRIVATE KEY"]).contains("next"))
+    #expect(!TemporaryDirectory.files(in: backups, containing: ["PRIVATE KEY"]).contains("next"))
     let restored = try ServerHome(ids: [7])
     try await restored.run("cluster", "restore", "--from", backups + "next", sealing[0], sealing[1])
       .expect(status: 0)

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// `log revert` against the real controllers, with a hollow node.
@@ -39,7 +40,7 @@ struct RevertDataLossTests {
     """
 
   @Test func keepsTheClaimsOfTheTargetAndAsksForTheOthers() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(
       folder.path + "/data", options: ["--controllers", "all"])
     let kubeconfig = server.data + "/kubeconfig"

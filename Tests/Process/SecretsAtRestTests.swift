@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 @Suite struct SecretsAtRestTests {
@@ -52,13 +53,13 @@ import Testing
 
     try await cluster.stop()
     let traces = ([first, second, meanwhile] + racing.prefix(1)).flatMap(\.traces)
-    #expect(TestFolder.files(in: home.home, containing: traces) == [])
+    #expect(TemporaryDirectory.files(in: home.home, containing: traces) == [])
     let oldKey = try #require(firstKeys.split(whereSeparator: \.isWhitespace).last)
-    #expect(TestFolder.files(in: home.home, containing: [String(oldKey)]) == [])
+    #expect(TemporaryDirectory.files(in: home.home, containing: [String(oldKey)]) == [])
   }
 
   @Test func logCommandsRedactUnlessAskedToShowSecrets() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let server = try await Standalone.start(folder.path)
     defer { server.process.signal(SIGKILL) }
     let (first, second) = (RandomSecret("a"), RandomSecret("a"))
@@ -68,7 +69,7 @@ import Testing
     #expect(deletion.status == 200)
     try await server.process.stop()
     let traces = first.traces + second.traces
-    #expect(TestFolder.files(in: folder.path, containing: traces) == [])
+    #expect(TemporaryDirectory.files(in: folder.path, containing: traces) == [])
     let attributes = try FileManager.default.attributesOfItem(atPath: server.store + "/secret-keys")
     #expect(attributes[.posixPermissions] as? Int == 0o600)
 
@@ -89,7 +90,7 @@ import Testing
   }
 
   @Test func aServerWithoutItsKeySaysSoAndInventsNone() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let before = try await Standalone.start(folder.path)
     defer { before.process.signal(SIGKILL) }
     try await RandomSecret("a").write(to: before.client)
@@ -140,7 +141,7 @@ import Testing
     }
     let activeKey = try keyFile(source.serverFolder(1))
     #expect(
-      TestFolder.files(
+      TemporaryDirectory.files(
         in: source.folder.path, containing: [String(activeKey.suffix(40).dropLast())])
         == ["home/server-1/secret-keys"])
 

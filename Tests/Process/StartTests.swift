@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// What keeps a server from starting: it says so, says what to do, and leaves all as it was.
@@ -26,7 +27,7 @@ struct StartTests {
   }
 
   @Test func aPortInUseIsNamedWithItsHolderAlsoWithoutAFile() async throws {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let port = try #require(FreePorts.find(1).first)
     let held = try HeldPort(port)
     let end = try await ServerProcess(
@@ -100,11 +101,11 @@ struct StartTests {
     try await first.stop().expect(status: 0)
 
     let (other, id) = try move(original)
-    let before = TestFolder.contents(other.serverFolder(id))
+    let before = TemporaryDirectory.contents(other.serverFolder(id))
     let end = try await other.start(id).ended()
     end.expect()
     for text in texts { #expect(end.output.contains(text), "no “\(text)” from what \(end)") }
-    #expect(TestFolder.contents(other.serverFolder(id)) == before)
+    #expect(TemporaryDirectory.contents(other.serverFolder(id)) == before)
 
     let again = try original.start(1)
     try await again.printed("serving")

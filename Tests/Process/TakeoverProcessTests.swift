@@ -4,6 +4,7 @@ import KubernetesClient
 import KubernetesCore
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 
 /// Takeover and fencing of the controllers and the scheduler among three real servers.
@@ -32,16 +33,6 @@ struct TakeoverProcessTests {
           $0.contains(lease) && ($0.contains("on standby") || $0.contains("became the leader"))
         }
       }
-    }
-  }
-
-  private static func eventually(
-    sourceLocation: SourceLocation = #_sourceLocation, _ isMet: () async throws -> Bool
-  ) async throws {
-    let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-    while try await !isMet() {
-      try #require(ContinuousClock.now < deadline, sourceLocation: sourceLocation)
-      try await Task.sleep(for: .milliseconds(20))
     }
   }
 
@@ -88,11 +79,11 @@ struct TakeoverProcessTests {
     func pods() async throws -> [JSONValue] {
       try await client.get("/api/v1/namespaces/default/pods").json["items"]?.arrayValue ?? []
     }
-    try await Self.eventually { try await pods().contains { $0.at("spec", "nodeName") == "n" } }
+    try await eventually { try await pods().contains { $0.at("spec", "nodeName") == "n" } }
     cluster.processes[old - 1].signal(SIGCONT)
     try await cluster.processes[old - 1].printed("is no longer the leader")
     // It returns to standby only after its workers have ended.
-    try await Self.eventually {
+    try await eventually {
       let lines = cluster.processes[old - 1].output.split(separator: "\n")
       return lines.last { $0.contains("leader.\(Self.controllers)") }?.contains("on standby")
         == true
@@ -119,7 +110,7 @@ struct TakeoverProcessTests {
       contentType: "application/merge-patch+json")
     #expect(extended.status == 200)
     try await cluster.processes[old - 1].stop(signal)
-    try await Self.eventually { ![0, old].contains(try await Self.holder(client)) }
+    try await eventually { ![0, old].contains(try await Self.holder(client)) }
   }
 
   @Test func killLeaderScalesADeploymentThroughTheKill() async throws {
@@ -139,7 +130,7 @@ struct TakeoverProcessTests {
     _ = try await cluster.restart(index + 1)
     // The node has no kubelet to confirm the deletion of the drill's pods.
     let client = try home.client(index + 1)
-    try await Self.eventually {
+    try await eventually {
       let namespaces = try await client.get("/api/v1/namespaces").json["items"]?.arrayValue ?? []
       guard let own = namespaces.first(where: { $0.meta.name.hasPrefix("failover-") }) else {
         return true

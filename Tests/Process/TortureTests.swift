@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Real servers under faults: what their clients and watches saw is linearizable and complete.
@@ -15,7 +16,7 @@ import Testing
   }
 
   private func torture(_ options: [String]) async throws -> ProcessEnd {
-    let folder = try TestFolder()
+    let folder = try TemporaryDirectory()
     let history = folder.path + "/history.jsonl"
     let process = try ServerProcess(
       ["torture", "--history", history] + options, environment: ["TMPDIR": folder.path])

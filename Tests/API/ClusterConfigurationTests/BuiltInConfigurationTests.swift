@@ -1,11 +1,12 @@
 import ChildProcesses
 import ClusterConfiguration
 import Foundation
+import TestSupport
 import Testing
 
 struct BuiltInConfigurationTests {
   @Test func equalsTheConfigurationOfTheRepository() throws {
-    let path = URL(fileURLWithPath: #filePath + "/../../../../cluster.conf").standardized.path
+    let path = Repository.path("cluster.conf")
     let builtIn = try ClusterConfiguration.parse(yaml: BuiltInConfiguration.text(), path: path)
     #expect(try builtIn == ClusterConfiguration.load(path: path))
   }

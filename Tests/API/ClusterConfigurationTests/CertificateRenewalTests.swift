@@ -1,6 +1,7 @@
 import ChildProcesses
 import ClusterMessages
 import Foundation
+import TestSupport
 import Testing
 import X509
 import Yams
@@ -10,14 +11,14 @@ import Yams
 struct CertificateRenewalTests {
   private static let day: TimeInterval = 86400
 
-  private let folder: TemporaryFolder
+  private let folder: TemporaryDirectory
   private let configuration: ClusterConfiguration
   private let home: TaffrailHome
   private let pki: ClusterPKI
   private let start: Date = Date()
 
   init() throws {
-    folder = try TemporaryFolder()
+    folder = try TemporaryDirectory()
     configuration = try ClusterConfiguration.parse(
       yaml: validConfiguration, path: folder.path + "/cluster.conf")
     home = TaffrailHome(path: folder.path + "/home")

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ClusterConfiguration
@@ -66,9 +67,7 @@ struct ClusterConfigurationTests {
   }
 
   @Test func theShippedFileIsValid() throws {
-    let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-      .appendingPathComponent("cluster.conf").path
+    let path = Repository.path("cluster.conf")
     let configuration = try ClusterConfiguration.load(path: path)
     #expect(configuration.servers.count == 3)
     #expect(!configuration.leaseReads)

@@ -3,18 +3,19 @@ import Crypto
 import CryptoExtras
 import Foundation
 import SwiftASN1
+import TestSupport
 import Testing
 import X509
 
 @testable import ClusterConfiguration
 
 struct ClusterPKITests {
-  let folder: TemporaryFolder
+  let folder: TemporaryDirectory
   let configuration: ClusterConfiguration
   let home: TaffrailHome
 
   init() throws {
-    folder = try TemporaryFolder()
+    folder = try TemporaryDirectory()
     configuration = try ClusterConfiguration.parse(
       yaml: validConfiguration, path: folder.path + "/cluster.conf")
     home = TaffrailHome(path: folder.path + "/home")

@@ -1,23 +1,9 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
 
 @testable import ClusterConfiguration
-
-/// A folder of its own for a test, removed with it.
-final class TemporaryFolder {
-  let path: String
-
-  init() throws {
-    let name = "taffrail-test-\(UInt64.random(in: 0 ... .max))"
-    path = FileManager.default.temporaryDirectory.appendingPathComponent(name).path
-    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-  }
-
-  deinit {
-    try? FileManager.default.removeItem(atPath: path)
-  }
-}
 
 func fileMode(_ path: String) throws -> Int {
   let attributes = try FileManager.default.attributesOfItem(atPath: path)
@@ -25,10 +11,10 @@ func fileMode(_ path: String) throws -> Int {
 }
 
 struct TaffrailHomeTests {
-  let folder: TemporaryFolder
+  let folder: TemporaryDirectory
 
   init() throws {
-    folder = try TemporaryFolder()
+    folder = try TemporaryDirectory()
   }
 
   @Test func environmentOverridesTheFileAndTheFileTheDefault() throws {

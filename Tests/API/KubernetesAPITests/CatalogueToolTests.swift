@@ -1,12 +1,11 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
 
 /// Runs `tools/catalogue` in a temporary copy of the repository's tables and their inputs.
 @Suite final class CatalogueToolTests {
-  private static let repository: URL = URL(fileURLWithPath: #filePath)
-    .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-    .deletingLastPathComponent()
+  private static let repository: URL = Repository.root
   private static let tablesPath: String = "Sources/API/KubernetesRules/Tables"
   private static let outputPaths: [String] = [
     tablesPath, "Sources/API/KubernetesSchema/Tables", "Sources/API/KubernetesCore/Tables",

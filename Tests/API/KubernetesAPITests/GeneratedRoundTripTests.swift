@@ -1,5 +1,5 @@
 import JSONDocument
-import Raft
+import TestSupport
 import Testing
 
 @testable import KubernetesCore

@@ -2,12 +2,11 @@ import Foundation
 import JSONDocument
 import KubernetesCore
 import KubernetesSchema
+import TestSupport
 import Testing
 
 @Suite struct TypedViewTests {
-  private static let generated: URL = URL(fileURLWithPath: #filePath)
-    .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-    .deletingLastPathComponent()
+  private static let generated: URL = Repository.root
     .appendingPathComponent("Sources/API/KubernetesCore/Views/Generated")
 
   /// Returns the type that a view must give to a field, without optionality or namespace.

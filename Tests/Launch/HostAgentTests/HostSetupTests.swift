@@ -3,17 +3,13 @@ import ClusterConfiguration
 import Foundation
 import HostEnrollment
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import HostAgent
 
-/// A directory that is removed with the instance.
-final class TemporaryDirectory: Sendable {
-  let path: String = NSTemporaryDirectory() + "/taffrail-host-" + UUID().uuidString
+extension TemporaryDirectory {
   var home: TaffrailHome { TaffrailHome(path: path + "/home") }
-
-  init() throws { try AtomicFile.createFolder(path) }
-  deinit { try? FileManager.default.removeItem(atPath: path) }
 }
 
 struct HostSetupTests {

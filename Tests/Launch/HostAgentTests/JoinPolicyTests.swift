@@ -2,6 +2,7 @@ import ChildProcesses
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
+import TestSupport
 import Testing
 
 struct JoinPolicyTests {

@@ -1,5 +1,9 @@
+import ChildProcesses
 import Foundation
 import KubernetesCore
+import NIOCore
+import NIOPosix
+import TestSupport
 import Testing
 
 @testable import ClusterConfiguration
@@ -28,7 +32,9 @@ func testConfiguration(path: String, nodes: Bool = false, endpointPort: Int = 64
 }
 
 struct ClusterPlanTests {
-  func plan(_ home: TaffrailHome, runsContainers: Bool) throws -> ClusterPlan {
+  func plan(_ folder: TemporaryDirectory, runsContainers: Bool) throws -> ClusterPlan {
+    let home = TaffrailHome(path: folder.path)
+    try home.prepare()
     let configuration = try testConfiguration(path: "/etc/t/cluster.conf", nodes: true)
     return ClusterPlan(
       configuration: configuration, home: home,
@@ -37,8 +43,8 @@ struct ClusterPlanTests {
   }
 
   @Test func controlPlaneIsServersAndEndpoint() throws {
-    let folder = try TemporaryHome()
-    let plan = try plan(folder.home, runsContainers: true)
+    let folder = try TemporaryDirectory()
+    let plan = try plan(folder, runsContainers: true)
     let servers = plan.hosts.compactMap(\.serverProcess)
     #expect(servers.map(\.name) == ["server-1", "server-2", "server-3"])
     #expect(plan.endpoint.command.dropFirst() == ["endpoint", "--config", "/etc/t/cluster.conf"])
@@ -47,12 +53,12 @@ struct ClusterPlanTests {
         "/bin/taffrail", "server", "--config", "/etc/t/cluster.conf", "--id", "2",
       ])
     #expect(plan.hollowNodeCount == 2)
-    #expect(try self.plan(folder.home, runsContainers: false).hollowNodeCount == 3)
+    #expect(try self.plan(folder, runsContainers: false).hollowNodeCount == 3)
   }
 
   @Test func agentsAndRuntimesRunInsideTheirNode() throws {
-    let folder = try TemporaryHome()
-    let plan = try plan(folder.home, runsContainers: true)
+    let folder = try TemporaryDirectory()
+    let plan = try plan(folder, runsContainers: true)
     let node = try #require(plan.hosts.last?.node)
     let agent = node.kubeletProcess(executable: plan.executable)
     let runtime = node.containerdProcess
@@ -60,7 +66,7 @@ struct ClusterPlanTests {
     let network = try #require(node.kubelet.network)
     #expect(network.fixedPodRange == plan.network.nodes.first?.podRange)
     #expect(network.kernelSettingsFile.hasPrefix(node.runtime.runDirectory))
-    #expect(try self.plan(folder.home, runsContainers: false).hosts.allSatisfy { $0.node == nil })
+    #expect(try self.plan(folder, runsContainers: false).hosts.allSatisfy { $0.node == nil })
     #expect(agent.command.first == "nsenter")
     #expect(runtime.command.first == "nsenter")
     #expect(agent.command[1] == runtime.command[1])
@@ -115,8 +121,10 @@ struct ClusterPlanTests {
   }
 
   @Test func aTakenPortIsNamedWithItsHolder() async throws {
-    let server = try await TestServer(reply: "x")
-    let configuration = try testConfiguration(path: "c", endpointPort: server.port)
+    let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+      .bind(host: "127.0.0.1", port: 0).get()
+    let port = try #require(server.localAddress?.port)
+    let configuration = try testConfiguration(path: "c", endpointPort: port)
     let conflicts = PortCheck.conflicts(configuration, own: [])
       .filter { $0.contains("endpointAddress") }
     #expect(conflicts.count == 1)
@@ -124,7 +132,7 @@ struct ClusterPlanTests {
     #expect(
       PortCheck.conflicts(configuration, own: [getpid()])
         .filter { $0.contains("endpointAddress") }.isEmpty)
-    await server.stop()
+    try await server.close()
   }
 
   @Test func aChangedConfigurationIsToldFromACopy() throws {
@@ -132,6 +140,26 @@ struct ClusterPlanTests {
     #expect(!ClusterStart.differs(present, from: try testConfiguration(path: "run/cluster.conf")))
     #expect(ClusterStart.differs(present, from: try testConfiguration(path: "c", endpointPort: 1)))
     #expect(ClusterStart.differs(present, from: try testConfiguration(path: "c", nodes: true)))
+  }
+
+  @Test func downEndsWhatASupervisorLeftBehind() async throws {
+    let folder = try TemporaryDirectory()
+    let home = TaffrailHome(path: folder.path)
+    try home.prepare()
+    let configuration = try testConfiguration(path: home.path + "/cluster.conf")
+    // One that ignores SIGTERM would take the stage's whole timeout; this one doesn't.
+    let started = try SupervisedProcess(["/bin/sleep", "1000"], logFile: home.logFile("server-1"))
+    let process = started.identity
+    started.whenEnded { _ in }
+    try AtomicFile.write(process.text, to: home.pidFile("server-1"), mode: 0o644)
+    let stop = ClusterStop(
+      configuration: configuration, home: home, progress: ProgressReport(isTerminal: false))
+    try await stop.run(wipe: false)
+    #expect(!process.isRunning)
+    #expect(home.exists)
+    try await stop.run(wipe: true)
+    #expect(!FileManager.default.fileExists(atPath: home.path))
+    try await stop.run(wipe: true)
   }
 
   @Test func durationsReadWell() {

@@ -1,12 +1,12 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
 
 /// Runs `install_packages` of tools/lib.sh with a PATH of mock programs. The mock apt-get records
 /// its calls and changes nothing.
 @Suite struct InstallPackagesTests {
-  private static let library = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-    .appendingPathComponent("../../../tools/lib.sh").standardized.path
+  private static let library = Repository.path("tools/lib.sh")
 
   /// A host with Docker CE: containerd.io provides containerd and runc.
   private static let dockerHost = [

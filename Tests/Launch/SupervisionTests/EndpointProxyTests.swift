@@ -3,6 +3,7 @@ import Glibc
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 
 @testable import Supervision
@@ -173,13 +174,13 @@ struct EndpointProxyTests {
     var clients: [TestClient] = []
     for _ in 0..<6 {
       let client = try await TestClient(port: port)
-      #expect(await eventually { !client.text.isEmpty })
+      try await eventually { !client.text.isEmpty }
       clients.append(client)
     }
     #expect(clients.map(\.text).sorted() == ["a", "a", "b", "b", "c", "c"])
     #expect(proxy.connections == [2, 2, 2])
     for client in clients { try await client.channel.close() }
-    #expect(await eventually { proxy.connections == [0, 0, 0] })
+    try await eventually { proxy.connections == [0, 0, 0] }
     try await listener.close()
     for server in servers { await server.stop() }
   }
@@ -190,7 +191,7 @@ struct EndpointProxyTests {
     let (_, listener, port) = try await listen([refusing.address, living.address])
     for _ in 0..<4 {
       let client = try await TestClient(port: port)
-      #expect(await eventually { client.text == "alive" })
+      try await eventually { client.text == "alive" }
       try await client.channel.close()
     }
     try await listener.close()
@@ -203,14 +204,14 @@ struct EndpointProxyTests {
     let (_, listener, port) = try await listen([first.address, second.address])
     let one = try await TestClient(port: port)
     let other = try await TestClient(port: port)
-    #expect(await eventually { !one.text.isEmpty && !other.text.isEmpty })
+    try await eventually { !one.text.isEmpty && !other.text.isEmpty }
     #expect(Set([one.text, other.text]) == ["first", "second"])
     await first.stop()
     let (dead, alive) = one.text == "first" ? (one, other) : (other, one)
-    #expect(await eventually { dead.isEnded })
+    try await eventually { dead.isEnded }
     #expect(!alive.isEnded)
     let again = try await TestClient(port: port)
-    #expect(await eventually { again.text == "second" })
+    try await eventually { again.text == "second" }
     for client in [one, other, again] { try? await client.channel.close() }
     try await listener.close()
     await second.stop()
@@ -220,7 +221,7 @@ struct EndpointProxyTests {
     let refusing = [try RefusingPort(), try RefusingPort()]
     let (_, listener, port) = try await listen(refusing.map(\.address))
     let client = try await TestClient(port: port)
-    #expect(await eventually { client.isEnded })
+    try await eventually { client.isEnded }
     #expect(client.text.isEmpty)
     try? await client.channel.close()
     try await listener.close()
@@ -232,10 +233,10 @@ struct EndpointProxyTests {
     let client = try await TestClient(port: port)
     try await client.channel.writeAndFlush(ByteBuffer(string: "question"))
     try await client.channel.close(mode: .output)
-    #expect(await eventually { client.text == "answer" })
+    try await eventually { client.text == "answer" }
     #expect(server.received.withLockedValue { String(decoding: $0, as: UTF8.self) } == "question")
     #expect(server.clientEnds == 1)
-    #expect(await eventually { client.isEnded })
+    try await eventually { client.isEnded }
     try? await client.channel.close()
     try await listener.close()
     await server.stop()
@@ -258,18 +259,17 @@ struct EndpointProxyTests {
     }
     // Writing comes to rest while the server doesn't read: nobody buffers without bound.
     var last = -1
-    #expect(
-      await eventually {
-        let now = sent.withLockedValue { $0 }
-        defer { last = now }
-        try? await Task.sleep(for: .milliseconds(200))
-        return now > 0 && now == last
-      })
+    try await eventually {
+      let now = sent.withLockedValue { $0 }
+      defer { last = now }
+      try? await Task.sleep(for: .milliseconds(200))
+      return now > 0 && now == last
+    }
     #expect(sent.withLockedValue { $0 } < size)
     server.resume()
     try await writing.value
-    #expect(await eventually { server.received.withLockedValue { $0.count } == size })
-    #expect(await eventually { server.clientEnds == 1 })
+    try await eventually { server.received.withLockedValue { $0.count } == size }
+    try await eventually { server.clientEnds == 1 }
     try? await client.channel.close()
     try await listener.close()
     await server.stop()

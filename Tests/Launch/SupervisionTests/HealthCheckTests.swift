@@ -5,6 +5,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import TestSupport
 import Testing
 
 @testable import Supervision
@@ -81,11 +82,11 @@ final class PretendedAPIServer: Sendable {
 
 struct HealthCheckTests {
   let keys: StandalonePKI
-  private let folder: TemporaryHome
+  private let folder: TemporaryDirectory
 
   init() throws {
-    folder = try TemporaryHome()
-    keys = try StandalonePKI.ensure(directory: folder.home.path + "/keys", hosts: [])
+    folder = try TemporaryDirectory()
+    keys = try StandalonePKI.ensure(directory: folder.path + "/keys", hosts: [])
   }
 
   /// Runs `body` with a proxy that checks `backends`, and gives them long to answer: where many tests
@@ -108,11 +109,11 @@ struct HealthCheckTests {
     let total = before.reduce(0, +)
     for number in 1...count {
       clients.append(try await TestClient(port: port))
-      #expect(await eventually { proxy.connections.reduce(0, +) == total + number })
+      try await eventually { proxy.connections.reduce(0, +) == total + number }
     }
     let after = proxy.connections
     for client in clients { try? await client.channel.close() }
-    #expect(await eventually { proxy.connections.reduce(0, +) == total })
+    try await eventually { proxy.connections.reduce(0, +) == total }
     return zip(after, before).map { $0 - $1 }
   }
 
@@ -120,7 +121,7 @@ struct HealthCheckTests {
     let ready = try await PretendedAPIServer(.answers(200), keys: keys)
     let silent = try await TestServer(reply: "", reads: false)
     try await withProxy([silent.address, ready.address]) { proxy, port in
-      #expect(await eventually { proxy.checks == [.silent, .ready] })
+      try await eventually { proxy.checks == [.silent, .ready] }
       let spread = try await distribution(proxy, port: port, clients: 4)
       #expect(spread == [0, 4])
     }
@@ -143,13 +144,13 @@ struct HealthCheckTests {
     let port = try #require(listener.localAddress?.port)
     let checks = Task { try await proxy.checkServers() }
     defer { checks.cancel() }
-    #expect(await eventually { proxy.checks == [.ready, .ready, .ready] })
+    try await eventually { proxy.checks == [.ready, .ready, .ready] }
     #expect(try await distribution(proxy, port: port, clients: 4) == [4, 0, 0])
     // A server that turns into another cluster's loses its connections.
     let client = try await TestClient(port: port)
-    #expect(await eventually { proxy.connections == [1, 0, 0] })
+    try await eventually { proxy.connections == [1, 0, 0] }
     servers[0].become(.answers(200, bytes: 3))
-    #expect(await eventually { !client.channel.isActive || proxy.connections == [0, 0, 0] })
+    try await eventually { !client.channel.isActive || proxy.connections == [0, 0, 0] }
     #expect(try await distribution(proxy, port: port, clients: 2) == [0, 2, 0])
     try await listener.close()
     for server in servers { await server.stop() }
@@ -159,11 +160,11 @@ struct HealthCheckTests {
     let first = try await PretendedAPIServer(.answers(500), keys: keys)
     let second = try await PretendedAPIServer(.answers(200), keys: keys)
     try await withProxy([first.address, second.address]) { proxy, port in
-      #expect(await eventually { proxy.checks == [.notReady, .ready] })
+      try await eventually { proxy.checks == [.notReady, .ready] }
       let spread = try await distribution(proxy, port: port, clients: 3)
       #expect(spread == [0, 3])
       first.become(.answers(200))
-      #expect(await eventually { proxy.checks == [.ready, .ready] })
+      try await eventually { proxy.checks == [.ready, .ready] }
       let evenly = try await distribution(proxy, port: port, clients: 4)
       #expect(evenly == [2, 2])
     }
@@ -175,16 +176,16 @@ struct HealthCheckTests {
     let first = try await PretendedAPIServer(.answers(200), keys: keys)
     let second = try await PretendedAPIServer(.answers(200), keys: keys)
     try await withProxy([first.address, second.address]) { proxy, port in
-      #expect(await eventually { proxy.checks == [.ready, .ready] })
+      try await eventually { proxy.checks == [.ready, .ready] }
       let clients = [try await TestClient(port: port), try await TestClient(port: port)]
-      #expect(await eventually { proxy.connections == [1, 1] })
+      try await eventually { proxy.connections == [1, 1] }
       first.become(.isSilent)
-      #expect(await eventually { proxy.checks[0] == .silent })
+      try await eventually { proxy.checks[0] == .silent }
       // New connections avoid it, and the one that it had is closed; the other's stays.
-      #expect(await eventually { proxy.connections == [0, 1] })
-      #expect(await eventually { clients.filter(\.isEnded).count == 1 })
+      try await eventually { proxy.connections == [0, 1] }
+      try await eventually { clients.filter(\.isEnded).count == 1 }
       first.become(.answers(200))
-      #expect(await eventually { proxy.checks == [.ready, .ready] })
+      try await eventually { proxy.checks == [.ready, .ready] }
       for client in clients { try? await client.channel.close() }
     }
     await first.stop()
@@ -196,7 +197,7 @@ struct HealthCheckTests {
     let endless = try await PretendedAPIServer(.answers(200, bytes: 1 << 20), keys: keys)
     let refusing = try RefusingPort()
     try await withProxy([garbage.address, endless.address, refusing.address]) { proxy, _ in
-      #expect(await eventually { proxy.checks == [.notReady, .notReady, .refused] })
+      try await eventually { proxy.checks == [.notReady, .notReady, .refused] }
     }
     await garbage.stop()
     await endless.stop()
@@ -206,7 +207,7 @@ struct HealthCheckTests {
     let first = try await PretendedAPIServer(.answers(500), keys: keys)
     let silent = try await TestServer(reply: "", reads: false)
     try await withProxy([silent.address, first.address]) { proxy, port in
-      #expect(await eventually { proxy.checks == [.silent, .notReady] })
+      try await eventually { proxy.checks == [.silent, .notReady] }
       let spread = try await distribution(proxy, port: port, clients: 2)
       #expect(spread == [0, 2])
     }

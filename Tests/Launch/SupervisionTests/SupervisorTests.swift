@@ -1,47 +1,18 @@
 import ChildProcesses
 import ClusterConfiguration
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Supervision
 
-/// A home folder of its own for a test, removed with it.
-final class TemporaryHome {
-  let home: TaffrailHome
-
-  init() throws {
-    let name = "taffrail-test-\(UInt64.random(in: 0 ... .max))"
-    home = TaffrailHome(path: FileManager.default.temporaryDirectory.path + "/" + name)
-    try home.prepare()
-  }
-
-  deinit {
-    try? home.wipe()
-  }
-}
-
-/// Waits for something that another process brings about; the limit only ends a failing test.
-func eventually(
-  isolation: isolated (any Actor)? = #isolation, _ condition: () async -> Bool
-) async -> Bool {
-  let deadline = ContinuousClock.now + .seconds(30)
-  // Where many tests share the threads one sleep may last for seconds, as do those of what is waited
-  // for: it gets so many turns, however long they take.
-  var turns = 0
-  while turns < 1_000 || ContinuousClock.now < deadline {
-    if await condition() { return true }
-    try? await Task.sleep(for: .milliseconds(10))
-    turns += 1
-  }
-  return await condition()
-}
-
 struct SupervisorTests {
-  let folder: TemporaryHome
-  var home: TaffrailHome { folder.home }
+  let folder: TemporaryDirectory
+  var home: TaffrailHome { TaffrailHome(path: folder.path) }
 
   init() throws {
-    folder = try TemporaryHome()
+    folder = try TemporaryDirectory()
+    try home.prepare()
   }
 
   func shell(_ name: String, _ script: String) -> ProcessSpecification {
@@ -54,18 +25,16 @@ struct SupervisorTests {
     let first = try #require(supervisor.process(named: "server-1"))
     #expect(ProcessIdentity.running(pidFile: home.pidFile("server-1")) == first)
     // It must have written its line before it dies.
-    #expect(await eventually { (try? AtomicFile.read(home.logFile("server-1"))) == "up\n" })
+    try await eventually { (try? AtomicFile.read(home.logFile("server-1"))) == "up\n" }
     first.signal(SIGKILL)
-    #expect(
-      await eventually {
-        let next = supervisor.process(named: "server-1")
-        return next != nil && next != first
-      })
+    try await eventually {
+      let next = supervisor.process(named: "server-1")
+      return next != nil && next != first
+    }
     let second = try #require(supervisor.process(named: "server-1"))
-    #expect(
-      await eventually {
-        (try? AtomicFile.read(home.logFile("server-1"))) == "up\nup\n"
-      })
+    try await eventually {
+      (try? AtomicFile.read(home.logFile("server-1"))) == "up\nup\n"
+    }
     supervisor.stop()
     await supervisor.waitUntilFinished()
     #expect(!second.isRunning)
@@ -104,23 +73,6 @@ struct SupervisorTests {
     }
     #expect(reason == "killed by signal 9")
     #expect(!process.isRunning)
-  }
-
-  @Test func downEndsWhatASupervisorLeftBehind() async throws {
-    let configuration = try testConfiguration(path: home.path + "/cluster.conf")
-    // One that ignores SIGTERM would take the stage's whole timeout; this one doesn't.
-    let started = try SupervisedProcess(["/bin/sleep", "1000"], logFile: home.logFile("server-1"))
-    let process = started.identity
-    started.whenEnded { _ in }
-    try AtomicFile.write(process.text, to: home.pidFile("server-1"), mode: 0o644)
-    let stop = ClusterStop(
-      configuration: configuration, home: home, progress: ProgressReport(isTerminal: false))
-    try await stop.run(wipe: false)
-    #expect(!process.isRunning)
-    #expect(home.exists)
-    try await stop.run(wipe: true)
-    #expect(!FileManager.default.fileExists(atPath: home.path))
-    try await stop.run(wipe: true)
   }
 
   @Test func largeLogsAreRotated() throws {

@@ -1,5 +1,5 @@
 import PodNetwork
-import Raft
+import TestSupport
 import Testing
 
 @testable import ClusterDNS

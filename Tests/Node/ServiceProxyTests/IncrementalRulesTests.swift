@@ -1,6 +1,6 @@
 import JSONDocument
 import KubernetesCore
-import Raft
+import TestSupport
 import Testing
 
 @testable import ServiceProxy

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A host without a node on a loopback address of its own.
@@ -8,7 +9,7 @@ struct LoopbackHost {
   let home: String
   private let ports: [Int]
 
-  init(_ name: String, _ number: Int, in folder: TestFolder, directory: String? = nil) throws {
+  init(_ name: String, _ number: Int, in folder: TemporaryDirectory, directory: String? = nil) throws {
     self.name = name
     address = "127.0.0.\(number)"
     home = "\(folder.path)/\(directory ?? name)"
@@ -83,10 +84,10 @@ struct LoopbackHost {
 }
 
 /// Runs `body`, then stops the hosts that it started, whose servers would outlive a SIGKILL.
-func withHosts(_ body: (TestFolder, inout [ServerProcess]) async throws -> Void)
+func withHosts(_ body: (TemporaryDirectory, inout [ServerProcess]) async throws -> Void)
   async throws
 {
-  let folder = try TestFolder()
+  let folder = try TemporaryDirectory()
   var running: [ServerProcess] = []
   var failure: (any Error)?
   do { try await body(folder, &running) } catch { failure = error }

@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 extension Trait where Self == ConditionTrait {
@@ -10,10 +11,9 @@ extension Trait where Self == ConditionTrait {
 
 /// SeaweedFS on loopback, with authentication and the bucket `backups`.
 final class S3Server: Sendable {
-  private static let script: String = URL(fileURLWithPath: #filePath)
-    .appendingPathComponent("../../../../tools/s3-server").standardized.path
+  private static let script: String = Repository.path("tools/s3-server")
 
-  let folder: TestFolder
+  let folder: TemporaryDirectory
   private let arguments: [String]
   private let process: Mutex<ServerProcess?> = Mutex(nil)
 
@@ -22,7 +22,7 @@ final class S3Server: Sendable {
 
   /// - Parameter arguments: Further arguments of `weed server`.
   init(arguments: [String] = []) async throws {
-    folder = try TestFolder()
+    folder = try TemporaryDirectory()
     self.arguments = arguments
     try await start()
   }
@@ -57,18 +57,5 @@ final class S3Server: Sendable {
   private func read(_ name: String) -> String {
     ((try? String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8)) ?? "")
       .trimmingCharacters(in: .newlines)
-  }
-}
-
-/// Polls a state that announces no change.
-func eventually(_ expectation: @autoclosure () -> String, _ isMet: () async throws -> Bool)
-  async throws
-{
-  let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-  while try await !isMet() {
-    guard ContinuousClock.now < deadline else {
-      throw ServerProcess.Failure(description: "timed out waiting until \(expectation())")
-    }
-    try await Task.sleep(for: .milliseconds(50))
   }
 }

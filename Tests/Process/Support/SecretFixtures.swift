@@ -43,19 +43,6 @@ struct RandomSecret: Sendable {
   }
 }
 
-extension TestFolder {
-  /// Returns the files under `directory` that contain one of `texts`.
-  static func files(in directory: String, containing texts: [String]) -> [String] {
-    let names = FileManager.default.enumerator(atPath: directory)?.compactMap { $0 as? String }
-    return (names ?? []).filter { name in
-      guard let data = FileManager.default.contents(atPath: "\(directory)/\(name)") else {
-        return false
-      }
-      return texts.contains { data.range(of: Data($0.utf8)) != nil }
-    }
-  }
-}
-
 /// Runs `taffrail` to its end.
 func runTaffrail(_ arguments: [String], environment: [String: String] = [:]) async throws
   -> ProcessEnd

@@ -1,6 +1,7 @@
 import ChildProcesses
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 /// A cluster.conf with as many servers as wanted, on free ports, and a home of its own.
@@ -11,14 +12,14 @@ struct ServerHome: Sendable {
     var apiPort: Int
   }
 
-  let folder: TestFolder
+  let folder: TemporaryDirectory
   var servers: [Server]
   var home: String { folder.path + "/home" }
   var configuration: String { folder.path + "/cluster.conf" }
 
   /// - Parameter ids: of its servers.
   init(ids: [Int]) throws {
-    folder = try TestFolder()
+    folder = try TemporaryDirectory()
     let ports = try FreePorts.find(ids.count * 2 + 1)
     servers = ids.enumerated().map {
       Server(id: $1, peerPort: ports[$0 * 2], apiPort: ports[$0 * 2 + 1])

@@ -6,6 +6,7 @@ import Keyspace
 import Logging
 import S3Client
 import SecretEncryption
+import TestSupport
 import Testing
 
 @testable import ClusterBackups
@@ -15,7 +16,7 @@ final class ShippedReplica {
   private static let cost: UInt8 = 10
   private static let logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-  let folder: TestFolder
+  let folder: TemporaryDirectory
   let replica: Replica
   let bucket: S3Bucket
   var configuration: BackupShipper.Configuration
@@ -27,7 +28,7 @@ final class ShippedReplica {
   var revision: Revision { replica.current().revision }
 
   init(_ s3: S3Settings) async throws {
-    folder = try TestFolder()
+    folder = try TemporaryDirectory()
     replica = try await Replica.start(
       configuration: ReplicaConfiguration(
         clusterID: 7, id: 1, dataDirectory: folder.path + "/store",

@@ -1,6 +1,7 @@
 import Foundation
 import JSONDocument
 import KubernetesSchema
+import TestSupport
 import Testing
 
 @testable import APIRegistry
@@ -12,8 +13,7 @@ import Testing
   private static let configMaps: String = "/api/v1/namespaces/default/configmaps"
 
   @Test func genericOperationsNameNoKind() throws {
-    let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .appendingPathComponent("../../../Sources/Server/APIRegistry/Operations").standardized
+    let directory = Repository.root.appendingPathComponent("Sources/Server/APIRegistry/Operations")
     var names: Set<String> = []
     for info in Catalogue.shared.resources {
       let plural = info.kind + info.resource.dropFirst(info.kind.count)

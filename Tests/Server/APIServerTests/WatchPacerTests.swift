@@ -2,6 +2,7 @@ import Keyspace
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import APIRegistry
@@ -27,11 +28,6 @@ import Testing
       timeMilliseconds: 0, requestID: 0)
   }
 
-  /// Waits for the loop to have delivered what was posted before.
-  private static func until(_ isDone: () -> Bool) async throws {
-    for _ in 0..<10_000 where !isDone() { try await Task.sleep(nanoseconds: 1_000_000) }
-  }
-
   @Test func everythingComesOnceAndInOrder() async throws {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let pacer = WatchPacer(loop: loop)
@@ -47,7 +43,7 @@ import Testing
         }
       }.get()
     }
-    try await Self.until { received.allSatisfy { $0.revisions.count == 2_000 } }
+    try await eventually { received.allSatisfy { $0.revisions.count == 2_000 } }
     for receiver in received { #expect(receiver.revisions == Array(1...2_000)) }
     // Far fewer deliveries than events: that is what it is for.
     #expect(received.allSatisfy { $0.batches.withLock(\.count) <= 20 })
@@ -64,7 +60,7 @@ import Testing
     #expect(received.revisions == [1])
     // A second one straight behind it waits for its turn.
     pump.receive([Self.event(2)], upTo: 2)
-    try await Self.until { received.revisions.count == 2 }
+    try await eventually { received.revisions.count == 2 }
     #expect(received.revisions == [1, 2])
   }
 
@@ -81,7 +77,7 @@ import Testing
       second.receive([Self.event(1)], upTo: 1)
       pump.cancel()
     }.get()
-    try await Self.until { other.revisions.count == 1 }
+    try await eventually { other.revisions.count == 1 }
     #expect(received.revisions == [])
     #expect(other.revisions == [1])
   }

@@ -1,6 +1,6 @@
 import EventStore
 import Keyspace
-import Raft
+import TestSupport
 import Testing
 
 @testable import ClusterBackups

@@ -1,6 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import ControllerManager
@@ -53,7 +54,7 @@ import Testing
       4, "delete pods web-", "patch replicasets web-", "patch deployments web")
     try await cluster.waitUntilReady("web", 4)
     // A status write would conflict with the rescale, and leave it to the autoscaler's timer.
-    try await WholeClusterTests.eventually("the end of the rollout") {
+    try await eventuallyObserved("the end of the rollout") {
       let web = try await cluster.client.get(.deployments, namespace: "default", name: "web")
       let status = web["status"] ?? [:]
       let isComplete =
@@ -76,7 +77,7 @@ import Testing
     try await cluster.patch(.services, "web", spec: ["selector": .null])
     try await cluster.expect(1, "delete endpointslices web-", "patch services web")
     try await cluster.expect(1, "update endpoints web", "patch services web")
-    try await WholeClusterTests.eventually("no stale endpoints") {
+    try await eventuallyObserved("no stale endpoints") {
       let slices = try await cluster.list(.endpointSlices, "kubernetes.io/service-name=web")
       return (slices.allSatisfy { DiscoveryV1.EndpointSlice($0).endpoints.isEmpty }, "\(slices)")
     }

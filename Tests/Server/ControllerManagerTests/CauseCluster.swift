@@ -6,6 +6,7 @@ import KubernetesClient
 import KubernetesCore
 import Logging
 import NIOConcurrencyHelpers
+import TestSupport
 import Testing
 
 @testable import ControllerManager
@@ -70,7 +71,7 @@ final class CauseCluster: WatchSink {
   @discardableResult
   func expect(_ count: Int = 1, _ links: String...) async throws -> [String] {
     var matches: [[String]] = []
-    try await WholeClusterTests.eventually("\(links)", seconds: 60) {
+    try await eventuallyObserved("\(links)") {
       let all = events.withLockedValue { $0 }
       let chains = all.filter { Self.describe($0).hasPrefix(links[0]) }.map { effect in
         sequence(first: effect) { last in all.first { $0.revision == last.provenance.cause } }
@@ -120,7 +121,7 @@ final class CauseCluster: WatchSink {
   }
 
   func waitUntilReady(_ app: String, _ count: Int) async throws {
-    try await WholeClusterTests.eventually("\(count) pods of \(app)") {
+    try await eventuallyObserved("\(count) pods of \(app)") {
       let pods = try await list(.pods, "app=\(app)").map { CoreV1.Pod($0) }
       return (
         pods.count == count && pods.allSatisfy { $0.isReady && $0.isActive }, "\(pods.count)"

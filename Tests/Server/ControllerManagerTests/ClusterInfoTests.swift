@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import ControllerManager
@@ -80,7 +81,7 @@ extension WholeClusterTests {
             "usage-bootstrap-signing": "true",
           ],
         ])
-      try await Self.eventually("cluster-info is signed") {
+      try await eventuallyObserved("cluster-info is signed") {
         let found = try await client.get(
           .configMaps, namespace: "kube-public", name: "cluster-info")
         return (found.at("data", "jws-kubeconfig-abcdef") != nil, found.text)

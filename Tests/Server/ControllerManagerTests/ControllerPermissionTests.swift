@@ -4,6 +4,7 @@ import KubernetesClient
 import KubernetesCore
 import Logging
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import ControlPlane
@@ -317,7 +318,7 @@ import Testing
       }
       try await Self.withServer(in: directory, reconcilers: ["local-path", "resourcemetrics"]) {
         _, admin in
-        try await WholeClusterTests.eventually("no stored APIService") {
+        try await eventuallyObserved("no stored APIService") {
           let names = try await admin.list(services, namespace: nil, options: .init()).items
           return (!names.contains { $0.meta.name == "v1beta1.metrics.k8s.io" }, "")
         }
@@ -344,7 +345,7 @@ import Testing
           _ resource: GroupVersionResource, _ namespace: String?, _ name: String,
           until holds: (JSONValue?) -> Bool
         ) async throws {
-          try await WholeClusterTests.eventually("\(resource) \(name)") {
+          try await eventuallyObserved("\(resource) \(name)") {
             let object = try await ignoringNotFound {
               try await admin.get(resource, namespace: namespace, name: name)
             }

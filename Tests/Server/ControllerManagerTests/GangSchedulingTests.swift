@@ -4,6 +4,7 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import Logging
+import TestSupport
 import Testing
 
 /// The PodGroup API, the atomic binding and gang scheduling on a real API server.
@@ -24,7 +25,7 @@ import Testing
       options: .init(userAgent: "gang-test"))
     var failure: (any Error)?
     do {
-      try await WholeClusterTests.eventually("the default service account") {
+      try await eventuallyObserved("the default service account") {
         ((try? await admin.get(.serviceAccounts, namespace: namespace, name: "default")) != nil, "")
       }
       try await body(server, admin)
@@ -120,7 +121,7 @@ import Testing
         .init(try await admin.get(.podGroups, namespace: Self.namespace, name: name))
       }
       func waitFor(_ name: String, _ reason: String, _ message: String) async throws {
-        try await WholeClusterTests.eventually("group \(name) is \(reason)") {
+        try await eventuallyObserved("group \(name) is \(reason)") {
           let condition = try await group(name).status.conditions.first
           return (
             condition?.reason == reason && condition?.message.contains(message) == true,
@@ -164,7 +165,7 @@ import Testing
       }
       try await waitFor("b", "Scheduled", "bound")
       try await expectBound(["b0", "b1", "b2"])
-      try await WholeClusterTests.eventually("group a is removed") {
+      try await eventuallyObserved("group a is removed") {
         (await Self.code { _ = try await group("a") } == 404, "")
       }
     }

@@ -1,6 +1,6 @@
 import JSONDocument
 import KubernetesCore
-import Raft
+import TestSupport
 
 /// The pods of one workload, with kubelets that start, break and remove them in a seeded order.
 ///

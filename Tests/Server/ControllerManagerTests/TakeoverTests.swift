@@ -5,7 +5,7 @@ import KubernetesClient
 import KubernetesCore
 import Logging
 import NIOConcurrencyHelpers
-import Raft
+import TestSupport
 import Testing
 
 /// Fencing and warm caches on a real store and API server.

@@ -1,6 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import ControllerManager
@@ -57,7 +58,7 @@ extension WholeClusterTests {
           "apiVersion": "v1", "kind": "Secret", "type": .string(TokenSecret.type),
           "metadata": ["name": "key", "annotations": [TokenSecret.accountName: "robot"]],
         ])
-      try await Self.eventually("the secret has a token") {
+      try await eventuallyObserved("the secret has a token") {
         let secret = try await client.get(.secrets, namespace: "default", name: "key")
         return (TokenSecret(secret)?.hasToken == true, secret.text)
       }
@@ -76,7 +77,7 @@ extension WholeClusterTests {
       // It goes with its account.
       try await client.delete(
         .serviceAccounts, namespace: "default", name: "robot", options: DeleteOptions())
-      try await Self.eventually("the secret is gone") {
+      try await eventuallyObserved("the secret is gone") {
         let left = try await ignoringNotFound {
           try await client.get(.secrets, namespace: "default", name: "key")
         }

@@ -5,6 +5,7 @@ import KubernetesClient
 import KubernetesCore
 import Logging
 import Scheduler
+import TestSupport
 import Testing
 
 @testable import ControllerManager
@@ -102,23 +103,6 @@ import Testing
     }
   }
 
-  struct Timeout: Error, CustomStringConvertible {
-    var description: String
-  }
-
-  /// Looks until `check` holds. The last thing seen tells why it did not.
-  static func eventually(
-    _ what: String, seconds: Int = 120, _ check: () async throws -> (Bool, seen: String)
-  ) async throws {
-    let end = ContinuousClock.now + .seconds(seconds)
-    while true {
-      let (holds, seen) = try await check()
-      if holds { return }
-      if ContinuousClock.now > end { throw Timeout(description: "\(what): \(seen)") }
-      try await Task.sleep(for: .milliseconds(50))
-    }
-  }
-
   static func web(_ namespace: String, replicas: Int64, image: String) -> JSONValue {
     [
       "apiVersion": "apps/v1", "kind": "Deployment",
@@ -152,7 +136,7 @@ import Testing
     try await withCluster { client in
       let namespace = "shop"
       // New nodes are tainted until a controller has seen that they are ready, one after the other.
-      try await Self.eventually("both nodes take pods") {
+      try await eventuallyObserved("both nodes take pods") {
         let taints = try await client.list(.nodes, namespace: nil, options: ListOptions()).items
           .flatMap { $0.at("spec", "taints")?.arrayValue ?? [] }
         return (taints.isEmpty, "\(taints)")
@@ -168,14 +152,14 @@ import Testing
         ])
       _ = try await client.create(
         .deployments, namespace: namespace, object: Self.web(namespace, replicas: 4, image: "v1"))
-      try await Self.eventually("four pods run") {
+      try await eventuallyObserved("four pods run") {
         try await Self.isRolledOut(client, namespace, replicas: 4)
       }
       let placed = try await client.list(.pods, namespace: namespace, options: ListOptions())
       let nodes = placed.items.map { CoreV1.Pod($0).spec.nodeName }
       #expect(nodes.count { $0 == "node-a" } == 2)
       #expect(nodes.count { $0 == "node-b" } == 2)
-      try await Self.eventually("the service has its endpoints") {
+      try await eventuallyObserved("the service has its endpoints") {
         let slices = try await client.list(
           .endpointSlices, namespace: namespace,
           options: ListOptions(labelSelector: "kubernetes.io/service-name=web"))
@@ -202,14 +186,14 @@ import Testing
             "template": ["spec": ["containers": [["name": "c", "image": "v2"]]]],
           ]
         ], type: .strategicMerge, subresource: nil)
-      try await Self.eventually("six new pods run") {
+      try await eventuallyObserved("six new pods run") {
         try await Self.isRolledOut(client, namespace, replicas: 6)
       }
       let sets = try await client.list(.replicaSets, namespace: namespace, options: ListOptions())
       #expect(sets.items.map { $0.at("spec", "replicas")?.intValue ?? -1 }.sorted() == [0, 6])
       try await client.delete(
         .namespaces, namespace: nil, name: namespace, options: DeleteOptions())
-      try await Self.eventually("the namespace is gone") {
+      try await eventuallyObserved("the namespace is gone") {
         do {
           let left = try await client.get(.namespaces, namespace: nil, name: namespace)
           return (false, left.text)
@@ -226,13 +210,13 @@ import Testing
       _ = try await client.create(
         .deployments, namespace: "default",
         object: Self.web("default", replicas: 2, image: "v1"))
-      try await Self.eventually("two pods run") {
+      try await eventuallyObserved("two pods run") {
         try await Self.isRolledOut(client, "default", replicas: 2)
       }
       try await client.delete(
         .deployments, namespace: "default", name: "web",
         options: DeleteOptions(propagationPolicy: policy))
-      try await Self.eventually("the deployment is gone") {
+      try await eventuallyObserved("the deployment is gone") {
         let left = try await client.list(.deployments, namespace: "default", options: .init())
         return (left.items.isEmpty, left.items.map(\.text).joined())
       }
@@ -244,7 +228,7 @@ import Testing
         #expect(pods.items.count { CoreV1.Pod($0).isActive } == 2)
         return
       }
-      try await Self.eventually("replica sets and pods are gone") {
+      try await eventuallyObserved("replica sets and pods are gone") {
         let sets = try await client.list(.replicaSets, namespace: "default", options: .init())
         let pods = try await client.list(.pods, namespace: "default", options: .init())
         return (

@@ -1,6 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import ControllerManager
@@ -42,7 +43,7 @@ import Testing
     _ client: HTTPSClient, _ resource: GroupVersionResource, _ name: String, _ key: String,
     is value: JSONValue
   ) async throws {
-    try await WholeClusterTests.eventually("\(name): \(key) is \(value)") {
+    try await eventuallyObserved("\(name): \(key) is \(value)") {
       let object = try await client.get(resource, namespace: "work", name: name)
       return (object.at("status", key) == value, object["status"]?.text ?? "")
     }
@@ -80,7 +81,7 @@ import Testing
       try await Self.eventually(client, .daemonSets, "ds", "numberAvailable", is: 2)
       try await Self.eventually(client, .statefulSets, "ss", "availableReplicas", is: 2)
       try await Self.eventually(client, .jobs, "job", "succeeded", is: 3)
-      try await WholeClusterTests.eventually("the job is complete, and its pods are free") {
+      try await eventuallyObserved("the job is complete, and its pods are free") {
         let job = try await client.get(.jobs, namespace: "work", name: "job")
         let pods = try await client.list(
           .pods, namespace: "work", options: ListOptions(labelSelector: "app=job"))
@@ -95,7 +96,7 @@ import Testing
         .statefulSets, namespace: "work", name: "ss",
         patch: ["spec": ["template": ["spec": ["containers": [["name": "c", "image": "v2"]]]]]],
         type: .strategicMerge, subresource: nil)
-      try await WholeClusterTests.eventually("the update is complete") {
+      try await eventuallyObserved("the update is complete") {
         let set = try await client.get(.statefulSets, namespace: "work", name: "ss")
         let (current, update) = (
           set.at("status", "currentRevision"), set.at("status", "updateRevision")
@@ -118,7 +119,7 @@ import Testing
       @Sendable func pods() async throws -> [JSONValue] {
         try await client.list(.pods, namespace: "work", options: ListOptions()).items
       }
-      try await WholeClusterTests.eventually("the pods are there") {
+      try await eventuallyObserved("the pods are there") {
         (try await pods().count == 3, "")
       }
       let made = try await pods()
@@ -127,7 +128,7 @@ import Testing
           .pods, namespace: "work", name: pod.meta.name,
           patch: ["metadata": ["ownerReferences": .null]], type: .merge, subresource: nil)
       }
-      try await WholeClusterTests.eventually("the job has them back") {
+      try await eventuallyObserved("the job has them back") {
         let found = try await pods()
         return (
           Set(found.map(\.meta.uid)) == Set(made.map(\.meta.uid))
@@ -156,7 +157,7 @@ import Testing
       try await client.delete(
         .deployments, namespace: "work", name: "first",
         options: DeleteOptions(propagationPolicy: "Orphan"))
-      try await WholeClusterTests.eventually("the replica set is nobody's") {
+      try await eventuallyObserved("the replica set is nobody's") {
         let found = try await replicaSets()
         return (found.allSatisfy { $0.meta.controller == nil }, JSONValue.array(found).text)
       }
@@ -171,7 +172,7 @@ import Testing
   /// `admin` and its like are put together out of others, and say by whom.
   @Test(.timeLimit(.minutes(10))) func unionsOfRolesAreTheirControllers() async throws {
     try await Self.withNamespace { client in
-      try await WholeClusterTests.eventually("admin has its rules") {
+      try await eventuallyObserved("admin has its rules") {
         let role = try await client.get(
           ClusterRoleAggregationController.clusterRoles, namespace: nil, name: "admin")
         let isTheirs = (role.at("metadata", "managedFields")?.arrayValue ?? []).contains {
@@ -185,7 +186,7 @@ import Testing
   /// Pods have what they run on until the last of them is gone.
   @Test(.timeLimit(.minutes(10))) func aNamespaceLosesItsPodsFirst() async throws {
     try await Self.withNamespace { client in
-      try await WholeClusterTests.eventually("pods may come") {
+      try await eventuallyObserved("pods may come") {
         let accounts = try await client.list(
           .serviceAccounts, namespace: "work", options: ListOptions())
         return (!accounts.items.isEmpty, "no service account")
@@ -201,7 +202,7 @@ import Testing
           "spec": ["containers": [["name": "c", "image": "v1"]]],
         ])
       try await client.delete(.namespaces, namespace: nil, name: "work", options: .init())
-      try await WholeClusterTests.eventually("the pod is waited for") {
+      try await eventuallyObserved("the pod is waited for") {
         let namespace = try await client.get(.namespaces, namespace: nil, name: "work")
         return (
           Conditions.isTrue("NamespaceFinalizersRemaining", in: namespace["status"]),
@@ -213,7 +214,7 @@ import Testing
       _ = try await client.patch(
         .pods, namespace: "work", name: "p", patch: ["metadata": ["finalizers": .null]],
         type: .merge, subresource: nil)
-      try await WholeClusterTests.eventually("the namespace is gone") {
+      try await eventuallyObserved("the namespace is gone") {
         let found = try await ignoringNotFound {
           try await client.get(.namespaces, namespace: nil, name: "work")
         }

@@ -1,7 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
-import Raft
+import TestSupport
 import Testing
 
 @testable import Scheduler

@@ -4,6 +4,7 @@ import EventStore
 import Foundation
 import Keyspace
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import EtcdStore

@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import Foundation
 import Keyspace
+import TestSupport
 import Testing
 
 @testable import EtcdStore

@@ -2,6 +2,7 @@ import EtcdStore
 import EventStore
 import Foundation
 import Keyspace
+import TestSupport
 import Testing
 
 /// One three-member etcd for a whole suite.

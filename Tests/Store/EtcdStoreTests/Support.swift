@@ -3,6 +3,7 @@ import Foundation
 import Keyspace
 import Logging
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import EtcdStore
@@ -10,17 +11,6 @@ import Testing
 let quiet: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
 func temporaryPath() -> String { NSTemporaryDirectory() + "/taffrail-etcd-\(UUID().uuidString)" }
-
-/// Polls for a state that announces itself by no event.
-func eventually(
-  sourceLocation: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool
-) async throws {
-  let deadline = ContinuousClock.now + .seconds(60)
-  while try await !condition() {
-    try #require(ContinuousClock.now < deadline, sourceLocation: sourceLocation)
-    try await Task.sleep(for: .milliseconds(10))
-  }
-}
 
 /// Retries while the store is unavailable, as the API server does.
 func patiently<Value>(_ body: () async throws -> Value) async throws -> Value {

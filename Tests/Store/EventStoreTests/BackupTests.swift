@@ -1,5 +1,6 @@
 import Foundation
 import Keyspace
+import TestSupport
 import Testing
 
 @testable import EventStore

@@ -4,6 +4,7 @@ import Keyspace
 import Logging
 import NIOConcurrencyHelpers
 import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

@@ -2,6 +2,7 @@ import Foundation
 import Keyspace
 import NIOConcurrencyHelpers
 import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

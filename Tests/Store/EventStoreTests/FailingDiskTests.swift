@@ -1,6 +1,7 @@
 import Foundation
 import Keyspace
 import NIOConcurrencyHelpers
+import TestSupport
 import Testing
 
 @testable import EventStore

@@ -1,5 +1,5 @@
 import Keyspace
-import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

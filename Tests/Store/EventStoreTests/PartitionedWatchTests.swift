@@ -1,6 +1,6 @@
 import Keyspace
-import Raft
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import EventStore

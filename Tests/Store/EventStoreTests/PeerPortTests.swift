@@ -4,6 +4,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

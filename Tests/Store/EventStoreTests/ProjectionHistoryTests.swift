@@ -1,6 +1,6 @@
 import Foundation
 import Keyspace
-import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

@@ -1,7 +1,7 @@
 import EventLog
 import Foundation
 import Keyspace
-import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

@@ -1,6 +1,6 @@
 import CSQLite
 import Foundation
-import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

@@ -1,5 +1,6 @@
 import Keyspace
 import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore

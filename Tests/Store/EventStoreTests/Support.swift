@@ -1,7 +1,7 @@
 import Foundation
 import Keyspace
 import Logging
-import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore
@@ -11,18 +11,6 @@ func noise(_ count: Int, seed: UInt64) -> [UInt8] {
   var random = SplitMix64(seed: seed)
   return (0..<(count + 7) / 8).flatMap { _ in withUnsafeBytes(of: random.next()) { Array($0) } }
     .prefix(count).map { $0 }
-}
-
-/// A folder of its own for one test, removed with this value.
-final class TemporaryDirectory: Sendable {
-  let path: String
-
-  init() throws {
-    path = NSTemporaryDirectory() + "taffrail-store-" + UUID().uuidString
-    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-  }
-
-  deinit { try? FileManager.default.removeItem(atPath: path) }
 }
 
 /// Collects what a watch delivers and lets a test wait for it.

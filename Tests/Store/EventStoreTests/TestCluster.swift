@@ -1,6 +1,7 @@
 import Foundation
 import Keyspace
 import Raft
+import TestSupport
 import Testing
 
 @testable import EventStore
@@ -77,7 +78,7 @@ actor TestCluster {
   func stopGracefully(_ id: ReplicaID) async throws {
     let replica = replicas.removeValue(forKey: id)
     _ = try await poll("the writes in flight") {
-      await self.inFlight[id, default: 0] == 0 ? true : nil
+      self.inFlight[id, default: 0] == 0 ? true : nil
     }
     await replica?.shutdown()
   }
@@ -111,7 +112,7 @@ actor TestCluster {
   /// Waits until a replica leads.
   func leader() async throws -> Replica {
     try await poll("a leader") {
-      for replica in await self.running {
+      for replica in self.running {
         if let status = await replica.status(), status.role == .leader { return replica }
       }
       return nil
@@ -147,7 +148,7 @@ actor TestCluster {
         try await Task.sleep(for: .milliseconds(5))
       } while ContinuousClock.now < deadline
     }
-    throw PollTimeout(what: "replica \(id) to be elected")
+    throw WaitTimeout("replica \(id) to be elected")
   }
 
   /// Waits until all running replicas have applied what the leader has; returns their statuses.
@@ -155,7 +156,7 @@ actor TestCluster {
   func converged(isQuiet: Bool = true) async throws -> [ReplicaStatus] {
     try await poll("equal replicas") {
       var statuses: [ReplicaStatus] = []
-      for replica in await self.running {
+      for replica in self.running {
         guard let status = await replica.status() else { return nil }
         statuses.append(status)
       }
@@ -171,22 +172,6 @@ actor TestCluster {
         ? statuses : nil
     }
   }
-}
-
-struct PollTimeout: Error { var what: String }
-
-/// Asks until there is an answer; gives up after a minute.
-func poll<Value: Sendable>(
-  _ what: String, _ body: @Sendable () async throws -> Value?
-) async throws -> Value {
-  let deadline = ContinuousClock.now + .seconds(60)
-  while ContinuousClock.now < deadline {
-    if let value = try await body() { return value }
-    try await Task.sleep(for: .milliseconds(5))
-  }
-  // The sleep itself may have outlasted the limit, where many tests share the threads.
-  if let value = try await body() { return value }
-  throw PollTimeout(what: what)
 }
 
 /// Commits, again with the same request id where the outcome is not known.

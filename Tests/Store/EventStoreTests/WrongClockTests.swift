@@ -1,6 +1,7 @@
 import EventLog
 import Foundation
 import Keyspace
+import TestSupport
 import Testing
 
 @testable import EventStore

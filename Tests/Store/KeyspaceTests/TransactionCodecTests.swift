@@ -1,4 +1,4 @@
-import Raft
+import TestSupport
 import Testing
 
 @testable import Keyspace

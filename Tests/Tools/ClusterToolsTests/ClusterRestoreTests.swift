@@ -4,6 +4,7 @@ import EventStore
 import Foundation
 import Keyspace
 import Logging
+import TestSupport
 import Testing
 
 @Suite struct ClusterRestoreTests {
@@ -24,9 +25,7 @@ import Testing
 
   /// Three servers, which are started here one by one, if at all.
   private static func configuration() throws -> ClusterConfiguration {
-    let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-      .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-    return try ClusterConfiguration.load(path: root.appendingPathComponent("cluster.conf").path)
+    return try ClusterConfiguration.load(path: Repository.path("cluster.conf"))
   }
 
   @Test func aNewClusterTakesTheOldOnesPlace() async throws {

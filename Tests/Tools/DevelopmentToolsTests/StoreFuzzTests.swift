@@ -1,5 +1,5 @@
 import Foundation
-import Raft
+import TestSupport
 import Testing
 
 @testable import DevelopmentTools

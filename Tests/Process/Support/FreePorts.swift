@@ -2,31 +2,6 @@ import Foundation
 import Glibc
 import Synchronization
 
-/// A folder of its own, removed at the end.
-final class TestFolder: Sendable {
-  let path: String
-
-  init() throws {
-    path =
-      FileManager.default.temporaryDirectory.path + "/taffrail-process-"
-      + UUID().uuidString.prefix(8).lowercased()
-    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-  }
-
-  deinit { try? FileManager.default.removeItem(atPath: path) }
-
-  /// Every file below `folder` with its bytes, to see that nothing was touched; `except` the files
-  /// that say which process holds the folder.
-  static func contents(_ folder: String, except: Set<String> = []) -> [String: Data] {
-    var found: [String: Data] = [:]
-    for name in FileManager.default.enumerator(atPath: folder)?.compactMap({ $0 as? String }) ?? []
-    where !except.contains(name) {
-      found[name] = FileManager.default.contents(atPath: folder + "/" + name)
-    }
-    return found
-  }
-}
-
 /// Ports of 127.0.0.1 that nobody listens on.
 enum FreePorts {
   struct None: Error {}
