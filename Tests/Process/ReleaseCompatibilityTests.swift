@@ -1,3 +1,4 @@
+import EtcdStore
 import Foundation
 import JSONDocument
 import TestSupport
@@ -5,13 +6,22 @@ import Testing
 
 /// Data and flags of a released build, from `Releases/COMMIT`.
 struct ReleaseFixture: Sendable, CustomTestStringConvertible {
-  static let all: [ReleaseFixture] = [ReleaseFixture(testDescription: "3205779")]
-  /// The first release with hosts.
-  static let hosts: ReleaseFixture = ReleaseFixture(testDescription: "bde7c59b")
+  static let first: ReleaseFixture = ReleaseFixture(testDescription: "3205779", projection: 4)
+  /// The first release with hosts, etcd, encrypted Secrets and keys in backups.
+  static let hosts: ReleaseFixture = ReleaseFixture(testDescription: "bde7c59b", projection: 5)
+  static let all: [ReleaseFixture] = [first, hosts]
   /// The value of Secret `demo/kept`, in base64.
   static let secretValue: String = "ZXhhbXBsZS12YWx1ZQ=="
 
   let testDescription: String
+  /// The schema version of its projections.
+  let projection: UInt8
+
+  /// The flag that opens the keys in `full.backup`, if it has any.
+  var passphrase: [String] {
+    FileManager.default.fileExists(atPath: path("passphrase"))
+      ? ["--passphrase-file", path("passphrase")] : []
+  }
 
   func path(_ name: String) -> String {
     URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
@@ -60,10 +70,11 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
       .write(toFile: home.configuration, atomically: true, encoding: .utf8)
     try FileManager.default.createDirectory(atPath: home.home, withIntermediateDirectories: true)
     try Command.run(["tar", "-xf", release.path("home.tar.xz"), "-C", home.home]).expect(status: 0)
-    #expect(projectionVersion(home.serverFolder(1)) == 4)
+    #expect(projectionVersion(home.serverFolder(1)) == release.projection)
     let revision = try release.rows("revision-of-v1")[0][0]
     let plaintext = [ReleaseFixture.secretValue, "example-value"]
-    #expect(TemporaryDirectory.files(in: home.home, containing: plaintext) != [])
+    let isEncrypted = release.projection >= 5
+    #expect(TemporaryDirectory.files(in: home.home, containing: plaintext).isEmpty == isEncrypted)
     let logged = try await home.run("log", "at", revision, "get", "secrets", "-A", "-o", "yaml")
     logged.expect("(redacted)", status: 0)
     #expect(!plaintext.contains { logged.output.contains($0) }, "\(logged)")
@@ -83,11 +94,13 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
       "/api/v1/namespaces/demo/configmaps?fieldSelector=metadata.name%3Dversions"
         + "&resourceVersionMatch=Exact&resourceVersion=\(revision)", as: home.client(2))
     #expect(past.json["items"]?[0]?.at("data", "v") == "1", "\(past)")
-    try await launch("secrets", "rotate", "--destroy-old").ended().expect("plaintext", status: 0)
+    let rotated = try await launch("secrets", "rotate", "--destroy-old").ended()
+    rotated.expect(status: 0)
+    if !isEncrypted { rotated.expect("plaintext", status: 0) }
     try await release.expectObjects { try await network.get($0, as: home.client(3)) }
     for server in servers { server.signal(SIGTERM) }
     for server in servers { try await server.ended().expect(status: 0) }
-    // The released build rejects this version, and so cannot serve ciphertext.
+    // A build without encryption rejects this version, and so cannot serve ciphertext.
     for id in 1...3 { #expect(projectionVersion(home.serverFolder(id)) == 5) }
 
     try await home.run("cluster", "restore", "--from", home.serverFolder(1)).expect(status: 0)
@@ -101,10 +114,38 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   @Test(arguments: ReleaseFixture.all)
   func theBackupRestores(release: ReleaseFixture) async throws {
     let home = try ServerHome(ids: [1])
-    try await runTaffrail(["backup", "verify", release.path("full.backup")]).expect(status: 0)
-    try await home.run("cluster", "restore", "--from", release.path("full.backup"))
+    let backup = release.path("full.backup")
+    try await runTaffrail(["backup", "verify", backup] + release.passphrase).expect(status: 0)
+    let restore = ["cluster", "restore", "--from", backup, "--config", home.configuration]
+    if !release.passphrase.isEmpty {
+      try await runTaffrail(restore, environment: home.environment).expect("passphrase", status: 1)
+    }
+    try await runTaffrail(restore + release.passphrase, environment: home.environment)
       .expect(status: 0)
     try await home.whileRunning { try await release.expectObjects(get: $0.get) }
+  }
+
+  @Test(.needsEtcd, .enabled(if: Command.exists("etcdctl"), "needs etcdctl; run tools/test"))
+  func anEtcdSnapshotOpens() async throws {
+    let (release, folder) = (ReleaseFixture.hosts, try TemporaryDirectory())
+    defer { withExtendedLifetime(folder) {} }
+    try Command.run(["tar", "-xf", release.path("etcd.tar.xz"), "-C", folder.path])
+      .expect(status: 0)
+    // From etcd 3.6 on, only etcdutl restores a snapshot.
+    try Command.run([
+      Command.exists("etcdutl") ? "etcdutl" : "etcdctl", "snapshot", "restore",
+      folder.path + "/etcd.snapshot", "--data-dir", folder.path + "/etcd",
+    ]).expect(status: 0)
+    let urls = try FreePorts.find(2).map { "http://127.0.0.1:\($0)" }
+    let etcd = try ServerProcess(command: [
+      try EtcdCluster.binary(), "--data-dir", folder.path + "/etcd", "--listen-client-urls",
+      urls[0], "--advertise-client-urls", urls[0], "--listen-peer-urls", urls[1],
+    ])
+    defer { etcd.signal(SIGKILL) }
+    let server = try await Standalone.start(
+      folder.path + "/alone", options: ["--controllers", "none", "--etcd-servers", urls[0]])
+    try await release.expectObjects(listedIn: "etcd-objects.tsv", get: server.client.get)
+    try await server.process.stop().expect(status: 0)
   }
 
   /// The directory has neither spare copies nor a cluster identity in its cache.
@@ -127,7 +168,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
     }
   }
 
-  @Test(arguments: ReleaseFixture.all + [.hosts])
+  @Test(arguments: ReleaseFixture.all)
   func everySubcommandAndFlagIsAccepted(release: ReleaseFixture) async throws {
     for row in try release.rows("flags.tsv") {
       let help = try await runTaffrail(row[0].components(separatedBy: " ") + ["--help-hidden"])
