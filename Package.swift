@@ -22,9 +22,24 @@ let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 let grpc: Target.Dependency = .product(name: "GRPCCore", package: "grpc-swift-2")
 let grpcProtobuf: Target.Dependency = .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf")
 let grpcTransport: Target.Dependency = .product(
-  name: "GRPCNIOTransportHTTP2", package: "grpc-swift-nio-transport")
+  name: "GRPCNIOTransportHTTP2Posix", package: "grpc-swift-nio-transport")
 let argumentParser: Target.Dependency = .product(
   name: "ArgumentParser", package: "swift-argument-parser")
+
+// Indirect dependencies have exact versions too, so that a release can be rebuilt. SwiftPM warns of
+// a package that no target names, so the executable names them for a platform that it never runs on.
+let indirect: [Target.Dependency] = [
+  ("Algorithms", "swift-algorithms"),
+  ("AsyncAlgorithms", "swift-async-algorithms"),
+  ("Atomics", "swift-atomics"),
+  ("StructuredFieldValues", "swift-http-structured-headers"),
+  ("HTTPTypes", "swift-http-types"),
+  ("NIOExtras", "swift-nio-extras"),
+  ("NIOTransportServices", "swift-nio-transport-services"),
+  ("Numerics", "swift-numerics"),
+  ("ServiceLifecycle", "swift-service-lifecycle"),
+  ("SystemPackage", "swift-system"),
+].map { .product(name: $0.0, package: $0.1, condition: .when(platforms: [.wasi])) }
 
 // Links the Swift runtime into the release executable, so that it runs without a toolchain. Unlike
 // `--static-swift-stdlib`, this leaves the compile commands as they are for the tests, and one
@@ -40,16 +55,29 @@ let exclusivity: SwiftSetting = .unsafeFlags(["-Xfrontend", "-enforce-exclusivit
 
 func name(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
-/// A Swift module in `Sources`. The tests import the same optimized code that the executable links.
+/// Modules that do no work per request or per stored object. Without optimization they compile in
+/// about a third of the time. `tools/build/swift-frontend` has the same list for dependencies.
+let unoptimizedModules: Set<String> = [
+  "ClusterConfiguration", "ClusterMessages", "ClusterTools", "ContainerRuntime", "HostAgent",
+  "HostEnrollment", "LocalCluster", "TimelineUI", "taffrail",
+]
+
+func settings(of name: String) -> [SwiftSetting] {
+  let flags = unoptimizedModules.contains(name) ? ["-Onone", "-assert-config", "Release"] : []
+  return [exclusivity, .unsafeFlags(flags, .when(configuration: .release))]
+}
+
+/// A Swift module in `Sources`. The tests import the same code that the executable links.
 func module(_ path: String, _ dependencies: [Target.Dependency] = []) -> Target {
   .target(
     name: name(of: path), dependencies: dependencies, path: "Sources/\(path)",
-    swiftSettings: [exclusivity, .unsafeFlags(["-enable-testing"], .when(configuration: .release))])
+    swiftSettings: settings(of: name(of: path))
+      + [.unsafeFlags(["-enable-testing"], .when(configuration: .release))])
 }
 
 func executable(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
   .executableTarget(
-    name: name, dependencies: dependencies, swiftSettings: [exclusivity],
+    name: name, dependencies: dependencies + indirect, swiftSettings: settings(of: name),
     linkerSettings: [staticRuntime])
 }
 
@@ -109,13 +137,13 @@ let modules: [Target] = [
   module("Support/S3Client", ["HTTPRelay", crypto, nio, nioHTTP1, nioPosix, nioSSL]),
 
   module("Store/Keyspace"),
+  module("Store/EventLog", ["CChecksum", "CLZ4", "Keyspace"]),
   module(
     "Store/EtcdStore",
     [
-      "ChildProcesses", "ConnectionSupport", "JSONDocument", "Keyspace", "MetricFamilies", grpc,
-      grpcProtobuf, grpcTransport, logging, nio, nioPosix, nioSSL, protobuf,
+      "ChildProcesses", "ConnectionSupport", "EventLog", "JSONDocument", "Keyspace",
+      "MetricFamilies", grpc, grpcProtobuf, grpcTransport, logging, nio, nioPosix, nioSSL, protobuf,
     ]),
-  module("Store/EventLog", ["CChecksum", "CLZ4"]),
   module("Store/Raft"),
   module(
     "Store/EventStore",
@@ -301,7 +329,10 @@ let testTargets: [Target] = [
 
   tests(
     "Store/EtcdStoreTests",
-    ["ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace", "TestSupport", logging]),
+    [
+      "ClusterConfiguration", "EtcdStore", "EventLog", "EventStore", "Keyspace", "TestSupport",
+      logging,
+    ]),
   tests("Store/EventLogTests", ["EventLog", "TestSupport"]),
   tests(
     "Store/EventStoreTests",
@@ -431,21 +462,51 @@ let package = Package(
   name: "taffrail",
   products: [.executable(name: "taffrail", targets: ["taffrail"])],
   dependencies: [
-    .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-    .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
-    .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
-    .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
-    .package(url: "https://github.com/apple/swift-asn1.git", from: "1.7.0"),
-    .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
-    .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0"),
-    .package(url: "https://github.com/grpc/grpc-swift-2", from: "2.4.0"),
-    .package(url: "https://github.com/grpc/grpc-swift-nio-transport", from: "2.9.0"),
-    .package(url: "https://github.com/grpc/grpc-swift-protobuf", from: "2.4.0"),
-    .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),
-    .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
-    .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
-    .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
+    .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
+    .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
+    .package(url: "https://github.com/apple/swift-nio-http2", exact: "1.46.0"),
+    .package(url: "https://github.com/apple/swift-certificates", exact: "1.21.1"),
+    .package(url: "https://github.com/apple/swift-asn1.git", exact: "1.7.4"),
+    .package(url: "https://github.com/apple/swift-crypto", exact: "4.5.2"),
+    .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0"),
+    .package(url: "https://github.com/grpc/grpc-swift-2", exact: "2.4.3"),
+    .package(url: "https://github.com/grpc/grpc-swift-nio-transport", exact: "2.9.2"),
+    .package(url: "https://github.com/grpc/grpc-swift-protobuf", exact: "2.4.1"),
+    .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
+    .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
+    .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
+    .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
+    // Dependencies of the packages above; see `indirect`.
+    .package(url: "https://github.com/apple/swift-algorithms.git", exact: "1.2.1"),
+    .package(url: "https://github.com/apple/swift-async-algorithms.git", exact: "1.1.4"),
+    .package(url: "https://github.com/apple/swift-atomics.git", exact: "1.3.0"),
+    .package(url: "https://github.com/apple/swift-http-structured-headers.git", exact: "1.7.0"),
+    .package(url: "https://github.com/apple/swift-http-types.git", exact: "1.8.0"),
+    .package(url: "https://github.com/apple/swift-nio-extras.git", exact: "1.35.2"),
+    .package(url: "https://github.com/apple/swift-nio-transport-services.git", exact: "1.28.0"),
+    .package(url: "https://github.com/apple/swift-numerics.git", exact: "1.1.1"),
+    .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", exact: "2.13.0"),
+    .package(url: "https://github.com/apple/swift-system.git", exact: "1.8.1"),
   ],
   targets: cTargets + modules + testTargets,
   swiftLanguageModes: [.v6]
 )
+
+// `tools/test --only` builds some test targets alone. If they use no package, none is fetched.
+if let selected = Context.environment["TAFFRAIL_TEST_TARGETS"]?.split(separator: ",") {
+  var needed: Set<String> = []
+  var usesPackages = false
+  var pending = selected.map(String.init)
+  while let next = pending.popLast() {
+    guard needed.insert(next).inserted else { continue }
+    for dependency in package.targets.first(where: { $0.name == next })?.dependencies ?? [] {
+      if case .byNameItem(let name, _) = dependency {
+        pending.append(name)
+      } else {
+        usesPackages = true
+      }
+    }
+  }
+  package.targets.removeAll { !needed.contains($0.name) && ($0.isTest || !usesPackages) }
+  if !usesPackages { (package.products, package.dependencies) = ([], []) }
+}

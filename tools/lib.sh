@@ -15,35 +15,49 @@ fail() {
   exit 1
 }
 
+# progress LOG: prints the compiler's latest step in a log, such as ": Compiling Raft".
+progress() {
+  tail -n 20 "$1" | sed -nE 's/^(\[[0-9]+\/[0-9]+\] )?((Compiling|Linking|Fetching|Computing version for) [^ ]+).*/: \2/p' |
+    tail -n 1 | sed 's|https*://.*/||' | cut -c1-50
+}
+
 # step TITLE COMMAND...: runs the command, its output in $root/.build/steps/, and shows how long it
-# took; on a terminal the seconds tick. A failure ends the script with the end of the output.
+# took. Progress is shown in place on a terminal, and elsewhere as a line every 30 seconds. A failure
+# ends the script with the end of the output.
 step() {
-  local title=$1 log began status=0 pid
+  local title=$1 log began status=0 pid seconds reported=0 terminal=false
   shift
   mkdir -p "$root/.build/steps"
   log="$root/.build/steps/$(printf '%s' "$title" | tr -c 'A-Za-z0-9\n' '-').log"
   began=$(date +%s%N)
-  if [ -t 1 ]; then
-    "$@" >"$log" 2>&1 &
-    pid=$!
-    while kill -0 "$pid" 2>/dev/null; do
-      printf '\r\033[K- %s (%s s)' "$title" $((($(date +%s%N) - began) / 1000000000))
-      sleep 0.2
+  if [ -t 1 ]; then terminal=true; else printf '%s ... ' "$title"; fi
+  : >"$log"
+  # A background job ignores Ctrl-C, so the progress runs there and the command does not.
+  (
+    while sleep 1 >/dev/null && kill -0 $$ 2>/dev/null; do
+      seconds=$((($(date +%s%N) - began) / 1000000000))
+      if $terminal; then
+        printf '\r\033[K- %s (%s s)%s' "$title" "$seconds" "$(progress "$log")"
+      elif ((seconds >= reported + 30)); then
+        ((reported > 0)) || echo
+        reported=$seconds
+        printf '  %s s%s\n' "$seconds" "$(progress "$log")"
+      fi
     done
-    wait "$pid" || status=$?
-    printf '\r\033[K'
-  else
-    printf '%s ... ' "$title"
-    "$@" >"$log" 2>&1 || status=$?
-  fi
+  ) 2>/dev/null &
+  pid=$!
+  "$@" >"$log" 2>&1 || status=$?
+  kill "$pid" 2>/dev/null || true
+  wait "$pid" 2>/dev/null || true
+  if $terminal; then printf '\r\033[K'; fi
   local took=$((($(date +%s%N) - began) / 1000000))
   took=$(printf '%d.%d s' $((took / 1000)) $((took % 1000 / 100)))
   if [ "$status" -ne 0 ]; then
-    if [ -t 1 ]; then printf '✗ %s: failed after %s\n' "$title" "$took"; else echo failed; fi
+    if $terminal; then printf '✗ %s: failed after %s\n' "$title" "$took"; else echo failed; fi
     tail -n 25 "$log" >&2
     fail "\"$title\" failed ($status); all of its output is in $log"
   fi
-  if [ -t 1 ]; then printf '✓ %s: %s\n' "$title" "$took"; else printf '%s\n' "$took"; fi
+  if $terminal; then printf '✓ %s: %s\n' "$title" "$took"; else printf '%s\n' "$took"; fi
 }
 
 # has_programs NAME...: succeeds if all are in PATH or in the system directories.
@@ -150,10 +164,28 @@ source_commit() {
   printf '%s' "${commit:-unknown}"
 }
 
-# build_product NAME FLAG...: builds one product. SwiftPM passes a package's traits to the compiler in
-# hash order, so with random hash seeds it recompiles an unchanged SwiftProtobuf.
+# precompile_headers COMPILER FILE: precompiles tools/build/prefix.h, unless FILE is still usable.
+precompile_headers() {
+  local flags=(-std=c++17 -O2 -fPIC -fblocks -w)
+  "$1" "${flags[@]}" -include-pch "$2" -fsyntax-only -x c++ /dev/null 2>/dev/null ||
+    "$1" "${flags[@]}" -fpch-instantiate-templates -x c++-header "$root/tools/build/prefix.h" -o "$2"
+}
+
+# build_product NAME FLAG...: builds one product.
 build_product() {
-  TAFFRAIL_COMMIT=$(source_commit) SWIFT_DETERMINISTIC_HASHING=1 swift build --product "$@"
+  local toolchain wrapped="$root/.build/toolchain" header="$root/.build/prefix.pch"
+  toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
+  # The driver looks for the toolchain's libraries beside the frontend.
+  install -C -D "$root/tools/build/swift-frontend" "$wrapped/bin/swift-frontend" &&
+    ln -sfn "$toolchain/lib" "$wrapped/lib" &&
+    precompile_headers "${CC:-$toolchain/bin/clang}" "$header" || return
+  # SWIFT_DETERMINISTIC_HASHING  SwiftPM passes a package's traits to the compiler in hash order, so
+  #                              with random seeds it recompiles an unchanged SwiftProtobuf.
+  # GLIBC_TUNABLES               Huge pages and a larger malloc cache speed up the compilers.
+  TAFFRAIL_COMMIT=$(source_commit) SWIFT_DETERMINISTIC_HASHING=1 \
+    SWIFT_DRIVER_SWIFT_FRONTEND_EXEC="$wrapped/bin/swift-frontend" \
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000 \
+    swift build --product "$@" -Xcxx -include-pch -Xcxx "$header"
 }
 
 # build_program [release|debug]: builds taffrail. The release build contains the Swift runtime, so it
@@ -206,32 +238,52 @@ install_python_clients() {
   (step "Installing the Python clients" make_python_clients "$1" "$requirements")
 }
 
-# unpack_etcd DIRECTORY: unpacks Debian's etcd-server there. Installing the package would also start
-# a service.
+# unpack_etcd DIRECTORY: unpacks Debian's etcd and etcdctl there. Installing the package would also
+# start a service.
 unpack_etcd() {
-  rm -rf "$1" && mkdir -p "$1" && cd "$1" &&
-    { apt-get download etcd-server || { apt-get update -q && apt-get download etcd-server; }; } &&
-    dpkg-deb --extract etcd-server_*.deb . && rm etcd-server_*.deb
+  local packages=(etcd-server etcd-client) file
+  rm -rf "$1" && mkdir -p "$1" && cd "$1" || return
+  apt-get download "${packages[@]}" || { apt-get update -q && apt-get download "${packages[@]}"; } ||
+    return
+  for file in *.deb; do dpkg-deb --extract "$file" . && rm "$file" || return; done
 }
 
-# install_etcd DIRECTORY: puts Debian's etcd first in PATH. Fails if there is no etcd at all.
+# install_etcd DIRECTORY: puts Debian's etcd first in PATH, if it can be installed.
 install_etcd() {
-  if [ ! -x "$1/usr/bin/etcd" ] && command -v apt-get >/dev/null; then
+  if ! [[ -x $1/usr/bin/etcd && -x $1/usr/bin/etcdctl ]] && command -v apt-get >/dev/null; then
     (step "Installing etcd" unpack_etcd "$1") || true
   fi
   PATH="$1/usr/bin:$PATH"
-  has_programs etcd
 }
 
-# install_seaweedfs DIRECTORY: puts conda-forge's SeaweedFS in PATH, unless `weed` is already there.
-# Fails if there is none.
-install_seaweedfs() {
-  export PATH="$PATH:$1/bin"
-  if ! command -v weed >/dev/null && command -v micromamba >/dev/null; then
-    rm -rf "$1"
-    (step "Installing SeaweedFS" micromamba create -y -p "$1" -c conda-forge seaweedfs) || true
+# install_program NAME PACKAGE [PROGRAM]: unless NAME is in PATH, installs a conda-forge package under
+# .build and puts its PROGRAM into PATH as NAME. Without micromamba, it only says what is missing.
+install_program() {
+  local links="$root/.build/programs/bin" prefix="$root/.build/programs/$1.package"
+  [[ :$PATH: == *":$links:"* ]] || export PATH="$PATH:$links"
+  if command -v "$1" >/dev/null; then return; fi
+  rm -rf "$prefix"
+  if command -v micromamba >/dev/null &&
+    (step "Installing $1" micromamba create -y -p "$prefix" -c conda-forge "$2"); then
+    mkdir -p "$links"
+    ln -sfn "$prefix/bin/${3:-$1}" "$links/$1"
+  else
+    echo "$1 is missing; put it or micromamba into PATH. Tests that need it are skipped."
   fi
-  command -v weed >/dev/null
+}
+
+# summarize_tests LOG: repeats the failures and skipped tests in the output of `swift test`, where
+# thousands of lines hide them. Fails if a test was skipped and TAFFRAIL_SKIP_NOTHING is set.
+summarize_tests() {
+  local failed skipped
+  failed=$(grep -a -A3 -E '✘ .* recorded an issue' "$1" | grep -avE '^(--$|[◇✔])' | head -n 60 | cut -c1-600) || true
+  skipped=$(grep -aE '^[^ ]+ (Test|Suite) .* skipped(: .*|\.)$' "$1") || true
+  [ -z "$failed" ] || printf '\nFailed (all output is in %s):\n%s\n' "$1" "$failed"
+  [ -z "$skipped" ] || printf '\nSkipped:\n%s\n' "$skipped"
+  if [ -n "$skipped" ] && [ -n "${TAFFRAIL_SKIP_NOTHING:-}" ]; then
+    echo "TAFFRAIL_SKIP_NOTHING makes a skipped test a failure; provide what these tests need."
+    return 1
+  fi
 }
 
 # built_program: prints the path of the newest build of taffrail; nothing if there is none.

@@ -1,6 +1,6 @@
 import ConnectionSupport
 import GRPCCore
-import GRPCNIOTransportHTTP2
+import GRPCNIOTransportHTTP2Posix
 import NIOCore
 
 /// The runtime at the other end of a Unix socket.

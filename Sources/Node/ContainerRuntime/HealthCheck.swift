@@ -1,5 +1,5 @@
 import GRPCCore
-import GRPCNIOTransportHTTP2
+import GRPCNIOTransportHTTP2Posix
 import GRPCProtobuf
 
 /// Asks a server for its health over gRPC: the protocol `grpc.health.v1`, without TLS.

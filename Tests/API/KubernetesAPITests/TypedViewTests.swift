@@ -36,7 +36,7 @@ import Testing
       for view in text.components(separatedBy: "/// A view of `").dropFirst() {
         let properties = view.split(separator: "\n").filter { $0.hasSuffix("} }") }
         views[String(view.prefix { $0 != "`" })] = properties.map { line in
-          let words = line.split(separator: " ")
+          let words = Array(line.split(separator: " ").drop { $0.hasPrefix("@") })
           let type = words[3].replacingOccurrences(
             of: #"\w+V\d\w*\.|\?"#, with: "", options: .regularExpression)
           let keys = line.split(separator: "\"")

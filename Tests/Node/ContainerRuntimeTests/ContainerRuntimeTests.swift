@@ -1,5 +1,5 @@
 import Foundation
-import GRPCNIOTransportHTTP2
+import GRPCNIOTransportHTTP2Posix
 import NIOCore
 import Testing
 

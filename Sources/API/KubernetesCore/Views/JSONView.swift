@@ -27,37 +27,37 @@ extension JSONView {
 
 /// The accessors of the generated properties.
 extension JSONValue {
-  subscript(string key: String) -> String {
+  @usableFromInline subscript(string key: String) -> String {
     @inline(never) get { self[key]?.stringValue ?? "" }
     @inline(never) set { self[key] = newValue.isEmpty ? nil : .string(newValue) }
   }
 
-  subscript(count key: String) -> Int64 {
+  @usableFromInline subscript(count key: String) -> Int64 {
     get { self[key]?.intValue ?? 0 }
     set { self[key] = newValue == 0 ? nil : .int(newValue) }
   }
 
-  subscript(member key: String) -> JSONValue {
+  @usableFromInline subscript(member key: String) -> JSONValue {
     @inline(never) get { self[key] ?? .null }
     @inline(never) set { self[key] = newValue.isNull ? nil : newValue }
   }
 
-  subscript(microTime key: String) -> Timestamp? {
+  @usableFromInline subscript(microTime key: String) -> Timestamp? {
     get { self[optional: key] }
     set { self[key] = newValue.map { .string($0.rfc3339Micro()) } }
   }
 
-  package subscript<Value: FieldValue>(optional key: String) -> Value? {
+  @usableFromInline package subscript<Value: FieldValue>(optional key: String) -> Value? {
     @inline(never) get { self[key].flatMap(Value.init(jsonField:)) }
     @inline(never) set { self[key] = newValue?.jsonField }
   }
 
-  subscript<Element: FieldValue>(list key: String) -> [Element] {
+  @usableFromInline subscript<Element: FieldValue>(list key: String) -> [Element] {
     @inline(never) get { self[key].flatMap([Element].init(jsonField:)) ?? [] }
     @inline(never) set { self[key] = newValue.isEmpty ? nil : newValue.jsonField }
   }
 
-  subscript<Value: FieldValue>(map key: String) -> MapView<Value> {
+  @usableFromInline subscript<Value: FieldValue>(map key: String) -> MapView<Value> {
     @inline(never) get { MapView(object: self[key]?.objectValue ?? JSONObject()) }
     @inline(never) set { self[key] = newValue.isEmpty ? nil : .object(newValue.object) }
   }

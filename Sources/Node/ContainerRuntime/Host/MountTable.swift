@@ -46,8 +46,8 @@ public enum MountTable {
   }
 
   static func isRootShared(mountInfo: String) -> Bool {
-    let root = mountInfo.split(separator: "\n").map { $0.split(separator: " ") }
-      .last { $0.count > 6 && $0[4] == "/" }
+    let lines: [[Substring]] = mountInfo.split(separator: "\n").map { $0.split(separator: " ") }
+    let root = lines.last { (fields: [Substring]) in fields.count > 6 && fields[4] == "/" }
     return root?.dropFirst(6).prefix { $0 != "-" }.contains { $0.hasPrefix("shared:") } ?? false
   }
 

@@ -8,101 +8,101 @@ extension ApiextensionsV1 {
   public struct CustomResourceColumnDefinition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var description: String { get { json[string: "description"] } set { json[string: "description"] = newValue } }
-    public var format: String { get { json[string: "format"] } set { json[string: "format"] = newValue } }
-    public var jsonPath: String { get { json[string: "jsonPath"] } set { json[string: "jsonPath"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var description: String { get { json[string: "description"] } set { json[string: "description"] = newValue } }
+    @_alwaysEmitIntoClient public var format: String { get { json[string: "format"] } set { json[string: "format"] = newValue } }
+    @_alwaysEmitIntoClient public var jsonPath: String { get { json[string: "jsonPath"] } set { json[string: "jsonPath"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceConversion`.
   public struct CustomResourceConversion: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var strategy: String { get { json[string: "strategy"] } set { json[string: "strategy"] = newValue } }
-    public var webhook: ApiextensionsV1.WebhookConversion { get { ApiextensionsV1.WebhookConversion(json[member: "webhook"]) } set { json[member: "webhook"] = newValue.json } }
+    @_alwaysEmitIntoClient public var strategy: String { get { json[string: "strategy"] } set { json[string: "strategy"] = newValue } }
+    @_alwaysEmitIntoClient public var webhook: ApiextensionsV1.WebhookConversion { get { ApiextensionsV1.WebhookConversion(json[member: "webhook"]) } set { json[member: "webhook"] = newValue.json } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceDefinition`.
   public struct CustomResourceDefinition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: ApiextensionsV1.CustomResourceDefinitionSpec { get { ApiextensionsV1.CustomResourceDefinitionSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: ApiextensionsV1.CustomResourceDefinitionStatus { get { ApiextensionsV1.CustomResourceDefinitionStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: ApiextensionsV1.CustomResourceDefinitionSpec { get { ApiextensionsV1.CustomResourceDefinitionSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: ApiextensionsV1.CustomResourceDefinitionStatus { get { ApiextensionsV1.CustomResourceDefinitionStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceDefinitionCondition`.
   public struct CustomResourceDefinitionCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceDefinitionNames`.
   public struct CustomResourceDefinitionNames: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var categories: [String] { get { json[list: "categories"] } set { json[list: "categories"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var listKind: String { get { json[string: "listKind"] } set { json[string: "listKind"] = newValue } }
-    public var plural: String { get { json[string: "plural"] } set { json[string: "plural"] = newValue } }
-    public var shortNames: [String] { get { json[list: "shortNames"] } set { json[list: "shortNames"] = newValue } }
-    public var singular: String { get { json[string: "singular"] } set { json[string: "singular"] = newValue } }
+    @_alwaysEmitIntoClient public var categories: [String] { get { json[list: "categories"] } set { json[list: "categories"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var listKind: String { get { json[string: "listKind"] } set { json[string: "listKind"] = newValue } }
+    @_alwaysEmitIntoClient public var plural: String { get { json[string: "plural"] } set { json[string: "plural"] = newValue } }
+    @_alwaysEmitIntoClient public var shortNames: [String] { get { json[list: "shortNames"] } set { json[list: "shortNames"] = newValue } }
+    @_alwaysEmitIntoClient public var singular: String { get { json[string: "singular"] } set { json[string: "singular"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceDefinitionSpec`.
   public struct CustomResourceDefinitionSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conversion: ApiextensionsV1.CustomResourceConversion { get { ApiextensionsV1.CustomResourceConversion(json[member: "conversion"]) } set { json[member: "conversion"] = newValue.json } }
-    public var group: String { get { json[string: "group"] } set { json[string: "group"] = newValue } }
-    public var names: ApiextensionsV1.CustomResourceDefinitionNames { get { ApiextensionsV1.CustomResourceDefinitionNames(json[member: "names"]) } set { json[member: "names"] = newValue.json } }
-    public var preserveUnknownFields: Bool? { get { json[optional: "preserveUnknownFields"] } set { json[optional: "preserveUnknownFields"] = newValue } }
-    public var scope: String { get { json[string: "scope"] } set { json[string: "scope"] = newValue } }
-    public var versions: [ApiextensionsV1.CustomResourceDefinitionVersion] { get { json[list: "versions"] } set { json[list: "versions"] = newValue } }
+    @_alwaysEmitIntoClient public var conversion: ApiextensionsV1.CustomResourceConversion { get { ApiextensionsV1.CustomResourceConversion(json[member: "conversion"]) } set { json[member: "conversion"] = newValue.json } }
+    @_alwaysEmitIntoClient public var group: String { get { json[string: "group"] } set { json[string: "group"] = newValue } }
+    @_alwaysEmitIntoClient public var names: ApiextensionsV1.CustomResourceDefinitionNames { get { ApiextensionsV1.CustomResourceDefinitionNames(json[member: "names"]) } set { json[member: "names"] = newValue.json } }
+    @_alwaysEmitIntoClient public var preserveUnknownFields: Bool? { get { json[optional: "preserveUnknownFields"] } set { json[optional: "preserveUnknownFields"] = newValue } }
+    @_alwaysEmitIntoClient public var scope: String { get { json[string: "scope"] } set { json[string: "scope"] = newValue } }
+    @_alwaysEmitIntoClient public var versions: [ApiextensionsV1.CustomResourceDefinitionVersion] { get { json[list: "versions"] } set { json[list: "versions"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceDefinitionStatus`.
   public struct CustomResourceDefinitionStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var acceptedNames: ApiextensionsV1.CustomResourceDefinitionNames { get { ApiextensionsV1.CustomResourceDefinitionNames(json[member: "acceptedNames"]) } set { json[member: "acceptedNames"] = newValue.json } }
-    public var conditions: [ApiextensionsV1.CustomResourceDefinitionCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var storedVersions: [String] { get { json[list: "storedVersions"] } set { json[list: "storedVersions"] = newValue } }
+    @_alwaysEmitIntoClient public var acceptedNames: ApiextensionsV1.CustomResourceDefinitionNames { get { ApiextensionsV1.CustomResourceDefinitionNames(json[member: "acceptedNames"]) } set { json[member: "acceptedNames"] = newValue.json } }
+    @_alwaysEmitIntoClient public var conditions: [ApiextensionsV1.CustomResourceDefinitionCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var storedVersions: [String] { get { json[list: "storedVersions"] } set { json[list: "storedVersions"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceDefinitionVersion`.
   public struct CustomResourceDefinitionVersion: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var additionalPrinterColumns: [ApiextensionsV1.CustomResourceColumnDefinition] { get { json[list: "additionalPrinterColumns"] } set { json[list: "additionalPrinterColumns"] = newValue } }
-    public var deprecated: Bool? { get { json[optional: "deprecated"] } set { json[optional: "deprecated"] = newValue } }
-    public var deprecationWarning: String { get { json[string: "deprecationWarning"] } set { json[string: "deprecationWarning"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var schema: ApiextensionsV1.CustomResourceValidation { get { ApiextensionsV1.CustomResourceValidation(json[member: "schema"]) } set { json[member: "schema"] = newValue.json } }
-    public var selectableFields: [ApiextensionsV1.SelectableField] { get { json[list: "selectableFields"] } set { json[list: "selectableFields"] = newValue } }
-    public var served: Bool? { get { json[optional: "served"] } set { json[optional: "served"] = newValue } }
-    public var storage: Bool? { get { json[optional: "storage"] } set { json[optional: "storage"] = newValue } }
-    public var subresources: ApiextensionsV1.CustomResourceSubresources { get { ApiextensionsV1.CustomResourceSubresources(json[member: "subresources"]) } set { json[member: "subresources"] = newValue.json } }
+    @_alwaysEmitIntoClient public var additionalPrinterColumns: [ApiextensionsV1.CustomResourceColumnDefinition] { get { json[list: "additionalPrinterColumns"] } set { json[list: "additionalPrinterColumns"] = newValue } }
+    @_alwaysEmitIntoClient public var deprecated: Bool? { get { json[optional: "deprecated"] } set { json[optional: "deprecated"] = newValue } }
+    @_alwaysEmitIntoClient public var deprecationWarning: String { get { json[string: "deprecationWarning"] } set { json[string: "deprecationWarning"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var schema: ApiextensionsV1.CustomResourceValidation { get { ApiextensionsV1.CustomResourceValidation(json[member: "schema"]) } set { json[member: "schema"] = newValue.json } }
+    @_alwaysEmitIntoClient public var selectableFields: [ApiextensionsV1.SelectableField] { get { json[list: "selectableFields"] } set { json[list: "selectableFields"] = newValue } }
+    @_alwaysEmitIntoClient public var served: Bool? { get { json[optional: "served"] } set { json[optional: "served"] = newValue } }
+    @_alwaysEmitIntoClient public var storage: Bool? { get { json[optional: "storage"] } set { json[optional: "storage"] = newValue } }
+    @_alwaysEmitIntoClient public var subresources: ApiextensionsV1.CustomResourceSubresources { get { ApiextensionsV1.CustomResourceSubresources(json[member: "subresources"]) } set { json[member: "subresources"] = newValue.json } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceSubresourceScale`.
   public struct CustomResourceSubresourceScale: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var labelSelectorPath: String { get { json[string: "labelSelectorPath"] } set { json[string: "labelSelectorPath"] = newValue } }
-    public var specReplicasPath: String { get { json[string: "specReplicasPath"] } set { json[string: "specReplicasPath"] = newValue } }
-    public var statusReplicasPath: String { get { json[string: "statusReplicasPath"] } set { json[string: "statusReplicasPath"] = newValue } }
+    @_alwaysEmitIntoClient public var labelSelectorPath: String { get { json[string: "labelSelectorPath"] } set { json[string: "labelSelectorPath"] = newValue } }
+    @_alwaysEmitIntoClient public var specReplicasPath: String { get { json[string: "specReplicasPath"] } set { json[string: "specReplicasPath"] = newValue } }
+    @_alwaysEmitIntoClient public var statusReplicasPath: String { get { json[string: "statusReplicasPath"] } set { json[string: "statusReplicasPath"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceSubresourceStatus`.

@@ -8,48 +8,48 @@ extension ApiextensionsV1 {
   public struct CustomResourceSubresources: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var scale: ApiextensionsV1.CustomResourceSubresourceScale { get { ApiextensionsV1.CustomResourceSubresourceScale(json[member: "scale"]) } set { json[member: "scale"] = newValue.json } }
-    public var status: ApiextensionsV1.CustomResourceSubresourceStatus { get { ApiextensionsV1.CustomResourceSubresourceStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var scale: ApiextensionsV1.CustomResourceSubresourceScale { get { ApiextensionsV1.CustomResourceSubresourceScale(json[member: "scale"]) } set { json[member: "scale"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: ApiextensionsV1.CustomResourceSubresourceStatus { get { ApiextensionsV1.CustomResourceSubresourceStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `apiextensions.v1.CustomResourceValidation`.
   public struct CustomResourceValidation: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var openAPIV3Schema: JSONValue? { get { json[optional: "openAPIV3Schema"] } set { json[optional: "openAPIV3Schema"] = newValue } }
+    @_alwaysEmitIntoClient public var openAPIV3Schema: JSONValue? { get { json[optional: "openAPIV3Schema"] } set { json[optional: "openAPIV3Schema"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.SelectableField`.
   public struct SelectableField: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var jsonPath: String { get { json[string: "jsonPath"] } set { json[string: "jsonPath"] = newValue } }
+    @_alwaysEmitIntoClient public var jsonPath: String { get { json[string: "jsonPath"] } set { json[string: "jsonPath"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.ServiceReference`.
   public struct ServiceReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.WebhookClientConfig`.
   public struct WebhookClientConfig: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var caBundle: String { get { json[string: "caBundle"] } set { json[string: "caBundle"] = newValue } }
-    public var service: ApiextensionsV1.ServiceReference { get { ApiextensionsV1.ServiceReference(json[member: "service"]) } set { json[member: "service"] = newValue.json } }
-    public var url: String { get { json[string: "url"] } set { json[string: "url"] = newValue } }
+    @_alwaysEmitIntoClient public var caBundle: String { get { json[string: "caBundle"] } set { json[string: "caBundle"] = newValue } }
+    @_alwaysEmitIntoClient public var service: ApiextensionsV1.ServiceReference { get { ApiextensionsV1.ServiceReference(json[member: "service"]) } set { json[member: "service"] = newValue.json } }
+    @_alwaysEmitIntoClient public var url: String { get { json[string: "url"] } set { json[string: "url"] = newValue } }
   }
 
   /// A view of `apiextensions.v1.WebhookConversion`.
   public struct WebhookConversion: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var clientConfig: ApiextensionsV1.WebhookClientConfig { get { ApiextensionsV1.WebhookClientConfig(json[member: "clientConfig"]) } set { json[member: "clientConfig"] = newValue.json } }
-    public var conversionReviewVersions: [String] { get { json[list: "conversionReviewVersions"] } set { json[list: "conversionReviewVersions"] = newValue } }
+    @_alwaysEmitIntoClient public var clientConfig: ApiextensionsV1.WebhookClientConfig { get { ApiextensionsV1.WebhookClientConfig(json[member: "clientConfig"]) } set { json[member: "clientConfig"] = newValue.json } }
+    @_alwaysEmitIntoClient public var conversionReviewVersions: [String] { get { json[list: "conversionReviewVersions"] } set { json[list: "conversionReviewVersions"] = newValue } }
   }
 }

@@ -8,119 +8,119 @@ extension AppsV1 {
   public struct ControllerRevision: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var data: JSONValue? { get { json[optional: "data"] } set { json[optional: "data"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var revision: Int64? { get { json[optional: "revision"] } set { json[optional: "revision"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var data: JSONValue? { get { json[optional: "data"] } set { json[optional: "data"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var revision: Int64? { get { json[optional: "revision"] } set { json[optional: "revision"] = newValue } }
   }
 
   /// A view of `apps.v1.DaemonSet`.
   public struct DaemonSet: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: AppsV1.DaemonSetSpec { get { AppsV1.DaemonSetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: AppsV1.DaemonSetStatus { get { AppsV1.DaemonSetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: AppsV1.DaemonSetSpec { get { AppsV1.DaemonSetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: AppsV1.DaemonSetStatus { get { AppsV1.DaemonSetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `apps.v1.DaemonSetCondition`.
   public struct DaemonSetCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `apps.v1.DaemonSetSpec`.
   public struct DaemonSetSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
-    public var revisionHistoryLimit: Int64? { get { json[optional: "revisionHistoryLimit"] } set { json[optional: "revisionHistoryLimit"] = newValue } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
-    public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
-    public var updateStrategy: AppsV1.DaemonSetUpdateStrategy { get { AppsV1.DaemonSetUpdateStrategy(json[member: "updateStrategy"]) } set { json[member: "updateStrategy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var revisionHistoryLimit: Int64? { get { json[optional: "revisionHistoryLimit"] } set { json[optional: "revisionHistoryLimit"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
+    @_alwaysEmitIntoClient public var updateStrategy: AppsV1.DaemonSetUpdateStrategy { get { AppsV1.DaemonSetUpdateStrategy(json[member: "updateStrategy"]) } set { json[member: "updateStrategy"] = newValue.json } }
   }
 
   /// A view of `apps.v1.DaemonSetStatus`.
   public struct DaemonSetStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var collisionCount: Int64? { get { json[optional: "collisionCount"] } set { json[optional: "collisionCount"] = newValue } }
-    public var conditions: [AppsV1.DaemonSetCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var currentNumberScheduled: Int64? { get { json[optional: "currentNumberScheduled"] } set { json[optional: "currentNumberScheduled"] = newValue } }
-    public var desiredNumberScheduled: Int64? { get { json[optional: "desiredNumberScheduled"] } set { json[optional: "desiredNumberScheduled"] = newValue } }
-    public var numberAvailable: Int64? { get { json[optional: "numberAvailable"] } set { json[optional: "numberAvailable"] = newValue } }
-    public var numberMisscheduled: Int64? { get { json[optional: "numberMisscheduled"] } set { json[optional: "numberMisscheduled"] = newValue } }
-    public var numberReady: Int64? { get { json[optional: "numberReady"] } set { json[optional: "numberReady"] = newValue } }
-    public var numberUnavailable: Int64? { get { json[optional: "numberUnavailable"] } set { json[optional: "numberUnavailable"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var updatedNumberScheduled: Int64? { get { json[optional: "updatedNumberScheduled"] } set { json[optional: "updatedNumberScheduled"] = newValue } }
+    @_alwaysEmitIntoClient public var collisionCount: Int64? { get { json[optional: "collisionCount"] } set { json[optional: "collisionCount"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [AppsV1.DaemonSetCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var currentNumberScheduled: Int64? { get { json[optional: "currentNumberScheduled"] } set { json[optional: "currentNumberScheduled"] = newValue } }
+    @_alwaysEmitIntoClient public var desiredNumberScheduled: Int64? { get { json[optional: "desiredNumberScheduled"] } set { json[optional: "desiredNumberScheduled"] = newValue } }
+    @_alwaysEmitIntoClient public var numberAvailable: Int64? { get { json[optional: "numberAvailable"] } set { json[optional: "numberAvailable"] = newValue } }
+    @_alwaysEmitIntoClient public var numberMisscheduled: Int64? { get { json[optional: "numberMisscheduled"] } set { json[optional: "numberMisscheduled"] = newValue } }
+    @_alwaysEmitIntoClient public var numberReady: Int64? { get { json[optional: "numberReady"] } set { json[optional: "numberReady"] = newValue } }
+    @_alwaysEmitIntoClient public var numberUnavailable: Int64? { get { json[optional: "numberUnavailable"] } set { json[optional: "numberUnavailable"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var updatedNumberScheduled: Int64? { get { json[optional: "updatedNumberScheduled"] } set { json[optional: "updatedNumberScheduled"] = newValue } }
   }
 
   /// A view of `apps.v1.DaemonSetUpdateStrategy`.
   public struct DaemonSetUpdateStrategy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var rollingUpdate: AppsV1.RollingUpdateDaemonSet { get { AppsV1.RollingUpdateDaemonSet(json[member: "rollingUpdate"]) } set { json[member: "rollingUpdate"] = newValue.json } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var rollingUpdate: AppsV1.RollingUpdateDaemonSet { get { AppsV1.RollingUpdateDaemonSet(json[member: "rollingUpdate"]) } set { json[member: "rollingUpdate"] = newValue.json } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `apps.v1.Deployment`.
   public struct Deployment: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: AppsV1.DeploymentSpec { get { AppsV1.DeploymentSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: AppsV1.DeploymentStatus { get { AppsV1.DeploymentStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: AppsV1.DeploymentSpec { get { AppsV1.DeploymentSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: AppsV1.DeploymentStatus { get { AppsV1.DeploymentStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `apps.v1.DeploymentCondition`.
   public struct DeploymentCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var lastUpdateTime: Timestamp? { get { json[optional: "lastUpdateTime"] } set { json[optional: "lastUpdateTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var lastUpdateTime: Timestamp? { get { json[optional: "lastUpdateTime"] } set { json[optional: "lastUpdateTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `apps.v1.DeploymentSpec`.
   public struct DeploymentSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
-    public var paused: Bool? { get { json[optional: "paused"] } set { json[optional: "paused"] = newValue } }
-    public var progressDeadlineSeconds: Int64? { get { json[optional: "progressDeadlineSeconds"] } set { json[optional: "progressDeadlineSeconds"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
-    public var revisionHistoryLimit: Int64? { get { json[optional: "revisionHistoryLimit"] } set { json[optional: "revisionHistoryLimit"] = newValue } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
-    public var strategy: AppsV1.DeploymentStrategy { get { AppsV1.DeploymentStrategy(json[member: "strategy"]) } set { json[member: "strategy"] = newValue.json } }
-    public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
+    @_alwaysEmitIntoClient public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var paused: Bool? { get { json[optional: "paused"] } set { json[optional: "paused"] = newValue } }
+    @_alwaysEmitIntoClient public var progressDeadlineSeconds: Int64? { get { json[optional: "progressDeadlineSeconds"] } set { json[optional: "progressDeadlineSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var revisionHistoryLimit: Int64? { get { json[optional: "revisionHistoryLimit"] } set { json[optional: "revisionHistoryLimit"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var strategy: AppsV1.DeploymentStrategy { get { AppsV1.DeploymentStrategy(json[member: "strategy"]) } set { json[member: "strategy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
   }
 
   /// A view of `apps.v1.DeploymentStatus`.
   public struct DeploymentStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
-    public var collisionCount: Int64? { get { json[optional: "collisionCount"] } set { json[optional: "collisionCount"] = newValue } }
-    public var conditions: [AppsV1.DeploymentCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
-    public var terminatingReplicas: Int64? { get { json[optional: "terminatingReplicas"] } set { json[optional: "terminatingReplicas"] = newValue } }
-    public var unavailableReplicas: Int64? { get { json[optional: "unavailableReplicas"] } set { json[optional: "unavailableReplicas"] = newValue } }
-    public var updatedReplicas: Int64? { get { json[optional: "updatedReplicas"] } set { json[optional: "updatedReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var collisionCount: Int64? { get { json[optional: "collisionCount"] } set { json[optional: "collisionCount"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [AppsV1.DeploymentCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var terminatingReplicas: Int64? { get { json[optional: "terminatingReplicas"] } set { json[optional: "terminatingReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var unavailableReplicas: Int64? { get { json[optional: "unavailableReplicas"] } set { json[optional: "unavailableReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var updatedReplicas: Int64? { get { json[optional: "updatedReplicas"] } set { json[optional: "updatedReplicas"] = newValue } }
   }
 }

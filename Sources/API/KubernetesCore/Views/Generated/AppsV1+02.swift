@@ -8,98 +8,98 @@ extension AppsV1 {
   public struct DeploymentStrategy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var rollingUpdate: AppsV1.RollingUpdateDeployment { get { AppsV1.RollingUpdateDeployment(json[member: "rollingUpdate"]) } set { json[member: "rollingUpdate"] = newValue.json } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var rollingUpdate: AppsV1.RollingUpdateDeployment { get { AppsV1.RollingUpdateDeployment(json[member: "rollingUpdate"]) } set { json[member: "rollingUpdate"] = newValue.json } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `apps.v1.ReplicaSet`.
   public struct ReplicaSet: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: AppsV1.ReplicaSetSpec { get { AppsV1.ReplicaSetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: AppsV1.ReplicaSetStatus { get { AppsV1.ReplicaSetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: AppsV1.ReplicaSetSpec { get { AppsV1.ReplicaSetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: AppsV1.ReplicaSetStatus { get { AppsV1.ReplicaSetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `apps.v1.ReplicaSetCondition`.
   public struct ReplicaSetCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `apps.v1.ReplicaSetSpec`.
   public struct ReplicaSetSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
-    public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
+    @_alwaysEmitIntoClient public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
   }
 
   /// A view of `apps.v1.ReplicaSetStatus`.
   public struct ReplicaSetStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
-    public var conditions: [AppsV1.ReplicaSetCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var fullyLabeledReplicas: Int64? { get { json[optional: "fullyLabeledReplicas"] } set { json[optional: "fullyLabeledReplicas"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
-    public var terminatingReplicas: Int64? { get { json[optional: "terminatingReplicas"] } set { json[optional: "terminatingReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [AppsV1.ReplicaSetCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var fullyLabeledReplicas: Int64? { get { json[optional: "fullyLabeledReplicas"] } set { json[optional: "fullyLabeledReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var terminatingReplicas: Int64? { get { json[optional: "terminatingReplicas"] } set { json[optional: "terminatingReplicas"] = newValue } }
   }
 
   /// A view of `apps.v1.RollingUpdateDaemonSet`.
   public struct RollingUpdateDaemonSet: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var maxSurge: IntOrString? { get { json[optional: "maxSurge"] } set { json[optional: "maxSurge"] = newValue } }
-    public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
+    @_alwaysEmitIntoClient public var maxSurge: IntOrString? { get { json[optional: "maxSurge"] } set { json[optional: "maxSurge"] = newValue } }
+    @_alwaysEmitIntoClient public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
   }
 
   /// A view of `apps.v1.RollingUpdateDeployment`.
   public struct RollingUpdateDeployment: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var maxSurge: IntOrString? { get { json[optional: "maxSurge"] } set { json[optional: "maxSurge"] = newValue } }
-    public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
+    @_alwaysEmitIntoClient public var maxSurge: IntOrString? { get { json[optional: "maxSurge"] } set { json[optional: "maxSurge"] = newValue } }
+    @_alwaysEmitIntoClient public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
   }
 
   /// A view of `apps.v1.RollingUpdateStatefulSetStrategy`.
   public struct RollingUpdateStatefulSetStrategy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
-    public var partition: Int64? { get { json[optional: "partition"] } set { json[optional: "partition"] = newValue } }
+    @_alwaysEmitIntoClient public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
+    @_alwaysEmitIntoClient public var partition: Int64? { get { json[optional: "partition"] } set { json[optional: "partition"] = newValue } }
   }
 
   /// A view of `apps.v1.StatefulSet`.
   public struct StatefulSet: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: AppsV1.StatefulSetSpec { get { AppsV1.StatefulSetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: AppsV1.StatefulSetStatus { get { AppsV1.StatefulSetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: AppsV1.StatefulSetSpec { get { AppsV1.StatefulSetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: AppsV1.StatefulSetStatus { get { AppsV1.StatefulSetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `apps.v1.StatefulSetCondition`.
   public struct StatefulSetCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 }

@@ -8,55 +8,55 @@ extension AppsV1 {
   public struct StatefulSetOrdinals: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var start: Int64? { get { json[optional: "start"] } set { json[optional: "start"] = newValue } }
+    @_alwaysEmitIntoClient public var start: Int64? { get { json[optional: "start"] } set { json[optional: "start"] = newValue } }
   }
 
   /// A view of `apps.v1.StatefulSetPersistentVolumeClaimRetentionPolicy`.
   public struct StatefulSetPersistentVolumeClaimRetentionPolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var whenDeleted: String { get { json[string: "whenDeleted"] } set { json[string: "whenDeleted"] = newValue } }
-    public var whenScaled: String { get { json[string: "whenScaled"] } set { json[string: "whenScaled"] = newValue } }
+    @_alwaysEmitIntoClient public var whenDeleted: String { get { json[string: "whenDeleted"] } set { json[string: "whenDeleted"] = newValue } }
+    @_alwaysEmitIntoClient public var whenScaled: String { get { json[string: "whenScaled"] } set { json[string: "whenScaled"] = newValue } }
   }
 
   /// A view of `apps.v1.StatefulSetSpec`.
   public struct StatefulSetSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
-    public var ordinals: AppsV1.StatefulSetOrdinals { get { AppsV1.StatefulSetOrdinals(json[member: "ordinals"]) } set { json[member: "ordinals"] = newValue.json } }
-    public var persistentVolumeClaimRetentionPolicy: AppsV1.StatefulSetPersistentVolumeClaimRetentionPolicy { get { AppsV1.StatefulSetPersistentVolumeClaimRetentionPolicy(json[member: "persistentVolumeClaimRetentionPolicy"]) } set { json[member: "persistentVolumeClaimRetentionPolicy"] = newValue.json } }
-    public var podManagementPolicy: String { get { json[string: "podManagementPolicy"] } set { json[string: "podManagementPolicy"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
-    public var revisionHistoryLimit: Int64? { get { json[optional: "revisionHistoryLimit"] } set { json[optional: "revisionHistoryLimit"] = newValue } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
-    public var serviceName: String { get { json[string: "serviceName"] } set { json[string: "serviceName"] = newValue } }
-    public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
-    public var updateStrategy: AppsV1.StatefulSetUpdateStrategy { get { AppsV1.StatefulSetUpdateStrategy(json[member: "updateStrategy"]) } set { json[member: "updateStrategy"] = newValue.json } }
-    public var volumeClaimTemplates: [CoreV1.PersistentVolumeClaim] { get { json[list: "volumeClaimTemplates"] } set { json[list: "volumeClaimTemplates"] = newValue } }
+    @_alwaysEmitIntoClient public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var ordinals: AppsV1.StatefulSetOrdinals { get { AppsV1.StatefulSetOrdinals(json[member: "ordinals"]) } set { json[member: "ordinals"] = newValue.json } }
+    @_alwaysEmitIntoClient public var persistentVolumeClaimRetentionPolicy: AppsV1.StatefulSetPersistentVolumeClaimRetentionPolicy { get { AppsV1.StatefulSetPersistentVolumeClaimRetentionPolicy(json[member: "persistentVolumeClaimRetentionPolicy"]) } set { json[member: "persistentVolumeClaimRetentionPolicy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var podManagementPolicy: String { get { json[string: "podManagementPolicy"] } set { json[string: "podManagementPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var revisionHistoryLimit: Int64? { get { json[optional: "revisionHistoryLimit"] } set { json[optional: "revisionHistoryLimit"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var serviceName: String { get { json[string: "serviceName"] } set { json[string: "serviceName"] = newValue } }
+    @_alwaysEmitIntoClient public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
+    @_alwaysEmitIntoClient public var updateStrategy: AppsV1.StatefulSetUpdateStrategy { get { AppsV1.StatefulSetUpdateStrategy(json[member: "updateStrategy"]) } set { json[member: "updateStrategy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeClaimTemplates: [CoreV1.PersistentVolumeClaim] { get { json[list: "volumeClaimTemplates"] } set { json[list: "volumeClaimTemplates"] = newValue } }
   }
 
   /// A view of `apps.v1.StatefulSetStatus`.
   public struct StatefulSetStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
-    public var collisionCount: Int64? { get { json[optional: "collisionCount"] } set { json[optional: "collisionCount"] = newValue } }
-    public var conditions: [AppsV1.StatefulSetCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var currentReplicas: Int64? { get { json[optional: "currentReplicas"] } set { json[optional: "currentReplicas"] = newValue } }
-    public var currentRevision: String { get { json[string: "currentRevision"] } set { json[string: "currentRevision"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
-    public var updateRevision: String { get { json[string: "updateRevision"] } set { json[string: "updateRevision"] = newValue } }
-    public var updatedReplicas: Int64? { get { json[optional: "updatedReplicas"] } set { json[optional: "updatedReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var collisionCount: Int64? { get { json[optional: "collisionCount"] } set { json[optional: "collisionCount"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [AppsV1.StatefulSetCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var currentReplicas: Int64? { get { json[optional: "currentReplicas"] } set { json[optional: "currentReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var currentRevision: String { get { json[string: "currentRevision"] } set { json[string: "currentRevision"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var updateRevision: String { get { json[string: "updateRevision"] } set { json[string: "updateRevision"] = newValue } }
+    @_alwaysEmitIntoClient public var updatedReplicas: Int64? { get { json[optional: "updatedReplicas"] } set { json[optional: "updatedReplicas"] = newValue } }
   }
 
   /// A view of `apps.v1.StatefulSetUpdateStrategy`.
   public struct StatefulSetUpdateStrategy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var rollingUpdate: AppsV1.RollingUpdateStatefulSetStrategy { get { AppsV1.RollingUpdateStatefulSetStrategy(json[member: "rollingUpdate"]) } set { json[member: "rollingUpdate"] = newValue.json } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var rollingUpdate: AppsV1.RollingUpdateStatefulSetStrategy { get { AppsV1.RollingUpdateStatefulSetStrategy(json[member: "rollingUpdate"]) } set { json[member: "rollingUpdate"] = newValue.json } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 }

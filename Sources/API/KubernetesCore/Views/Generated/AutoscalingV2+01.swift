@@ -8,91 +8,91 @@ extension AutoscalingV2 {
   public struct ContainerResourceMetricSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var container: String { get { json[string: "container"] } set { json[string: "container"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
+    @_alwaysEmitIntoClient public var container: String { get { json[string: "container"] } set { json[string: "container"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.ContainerResourceMetricStatus`.
   public struct ContainerResourceMetricStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var container: String { get { json[string: "container"] } set { json[string: "container"] = newValue } }
-    public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var container: String { get { json[string: "container"] } set { json[string: "container"] = newValue } }
+    @_alwaysEmitIntoClient public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.CrossVersionObjectReference`.
   public struct CrossVersionObjectReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.ExternalMetricSource`.
   public struct ExternalMetricSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
-    public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
+    @_alwaysEmitIntoClient public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.ExternalMetricStatus`.
   public struct ExternalMetricStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
-    public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
+    @_alwaysEmitIntoClient public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.HPAScalingPolicy`.
   public struct HPAScalingPolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var periodSeconds: Int64? { get { json[optional: "periodSeconds"] } set { json[optional: "periodSeconds"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
-    public var value: Int64? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var periodSeconds: Int64? { get { json[optional: "periodSeconds"] } set { json[optional: "periodSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var value: Int64? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.HPAScalingRules`.
   public struct HPAScalingRules: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var policies: [AutoscalingV2.HPAScalingPolicy] { get { json[list: "policies"] } set { json[list: "policies"] = newValue } }
-    public var selectPolicy: String { get { json[string: "selectPolicy"] } set { json[string: "selectPolicy"] = newValue } }
-    public var stabilizationWindowSeconds: Int64? { get { json[optional: "stabilizationWindowSeconds"] } set { json[optional: "stabilizationWindowSeconds"] = newValue } }
-    public var tolerance: Quantity? { get { json[optional: "tolerance"] } set { json[optional: "tolerance"] = newValue } }
+    @_alwaysEmitIntoClient public var policies: [AutoscalingV2.HPAScalingPolicy] { get { json[list: "policies"] } set { json[list: "policies"] = newValue } }
+    @_alwaysEmitIntoClient public var selectPolicy: String { get { json[string: "selectPolicy"] } set { json[string: "selectPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var stabilizationWindowSeconds: Int64? { get { json[optional: "stabilizationWindowSeconds"] } set { json[optional: "stabilizationWindowSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerance: Quantity? { get { json[optional: "tolerance"] } set { json[optional: "tolerance"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.HorizontalPodAutoscaler`.
   public struct HorizontalPodAutoscaler: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: AutoscalingV2.HorizontalPodAutoscalerSpec { get { AutoscalingV2.HorizontalPodAutoscalerSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: AutoscalingV2.HorizontalPodAutoscalerStatus { get { AutoscalingV2.HorizontalPodAutoscalerStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: AutoscalingV2.HorizontalPodAutoscalerSpec { get { AutoscalingV2.HorizontalPodAutoscalerSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: AutoscalingV2.HorizontalPodAutoscalerStatus { get { AutoscalingV2.HorizontalPodAutoscalerStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.HorizontalPodAutoscalerBehavior`.
   public struct HorizontalPodAutoscalerBehavior: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var scaleDown: AutoscalingV2.HPAScalingRules { get { AutoscalingV2.HPAScalingRules(json[member: "scaleDown"]) } set { json[member: "scaleDown"] = newValue.json } }
-    public var scaleUp: AutoscalingV2.HPAScalingRules { get { AutoscalingV2.HPAScalingRules(json[member: "scaleUp"]) } set { json[member: "scaleUp"] = newValue.json } }
+    @_alwaysEmitIntoClient public var scaleDown: AutoscalingV2.HPAScalingRules { get { AutoscalingV2.HPAScalingRules(json[member: "scaleDown"]) } set { json[member: "scaleDown"] = newValue.json } }
+    @_alwaysEmitIntoClient public var scaleUp: AutoscalingV2.HPAScalingRules { get { AutoscalingV2.HPAScalingRules(json[member: "scaleUp"]) } set { json[member: "scaleUp"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.HorizontalPodAutoscalerCondition`.
   public struct HorizontalPodAutoscalerCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 }

@@ -8,99 +8,99 @@ extension AutoscalingV2 {
   public struct HorizontalPodAutoscalerSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var behavior: AutoscalingV2.HorizontalPodAutoscalerBehavior { get { AutoscalingV2.HorizontalPodAutoscalerBehavior(json[member: "behavior"]) } set { json[member: "behavior"] = newValue.json } }
-    public var maxReplicas: Int64? { get { json[optional: "maxReplicas"] } set { json[optional: "maxReplicas"] = newValue } }
-    public var metrics: [AutoscalingV2.MetricSpec] { get { json[list: "metrics"] } set { json[list: "metrics"] = newValue } }
-    public var minReplicas: Int64? { get { json[optional: "minReplicas"] } set { json[optional: "minReplicas"] = newValue } }
-    public var scaleTargetRef: AutoscalingV2.CrossVersionObjectReference { get { AutoscalingV2.CrossVersionObjectReference(json[member: "scaleTargetRef"]) } set { json[member: "scaleTargetRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var behavior: AutoscalingV2.HorizontalPodAutoscalerBehavior { get { AutoscalingV2.HorizontalPodAutoscalerBehavior(json[member: "behavior"]) } set { json[member: "behavior"] = newValue.json } }
+    @_alwaysEmitIntoClient public var maxReplicas: Int64? { get { json[optional: "maxReplicas"] } set { json[optional: "maxReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var metrics: [AutoscalingV2.MetricSpec] { get { json[list: "metrics"] } set { json[list: "metrics"] = newValue } }
+    @_alwaysEmitIntoClient public var minReplicas: Int64? { get { json[optional: "minReplicas"] } set { json[optional: "minReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var scaleTargetRef: AutoscalingV2.CrossVersionObjectReference { get { AutoscalingV2.CrossVersionObjectReference(json[member: "scaleTargetRef"]) } set { json[member: "scaleTargetRef"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.HorizontalPodAutoscalerStatus`.
   public struct HorizontalPodAutoscalerStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditions: [AutoscalingV2.HorizontalPodAutoscalerCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var currentMetrics: [AutoscalingV2.MetricStatus] { get { json[list: "currentMetrics"] } set { json[list: "currentMetrics"] = newValue } }
-    public var currentReplicas: Int64? { get { json[optional: "currentReplicas"] } set { json[optional: "currentReplicas"] = newValue } }
-    public var desiredReplicas: Int64? { get { json[optional: "desiredReplicas"] } set { json[optional: "desiredReplicas"] = newValue } }
-    public var lastScaleTime: Timestamp? { get { json[optional: "lastScaleTime"] } set { json[optional: "lastScaleTime"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [AutoscalingV2.HorizontalPodAutoscalerCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var currentMetrics: [AutoscalingV2.MetricStatus] { get { json[list: "currentMetrics"] } set { json[list: "currentMetrics"] = newValue } }
+    @_alwaysEmitIntoClient public var currentReplicas: Int64? { get { json[optional: "currentReplicas"] } set { json[optional: "currentReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var desiredReplicas: Int64? { get { json[optional: "desiredReplicas"] } set { json[optional: "desiredReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var lastScaleTime: Timestamp? { get { json[optional: "lastScaleTime"] } set { json[optional: "lastScaleTime"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.MetricIdentifier`.
   public struct MetricIdentifier: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.MetricSpec`.
   public struct MetricSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containerResource: AutoscalingV2.ContainerResourceMetricSource { get { AutoscalingV2.ContainerResourceMetricSource(json[member: "containerResource"]) } set { json[member: "containerResource"] = newValue.json } }
-    public var external: AutoscalingV2.ExternalMetricSource { get { AutoscalingV2.ExternalMetricSource(json[member: "external"]) } set { json[member: "external"] = newValue.json } }
-    public var object: AutoscalingV2.ObjectMetricSource { get { AutoscalingV2.ObjectMetricSource(json[member: "object"]) } set { json[member: "object"] = newValue.json } }
-    public var pods: AutoscalingV2.PodsMetricSource { get { AutoscalingV2.PodsMetricSource(json[member: "pods"]) } set { json[member: "pods"] = newValue.json } }
-    public var resource: AutoscalingV2.ResourceMetricSource { get { AutoscalingV2.ResourceMetricSource(json[member: "resource"]) } set { json[member: "resource"] = newValue.json } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var containerResource: AutoscalingV2.ContainerResourceMetricSource { get { AutoscalingV2.ContainerResourceMetricSource(json[member: "containerResource"]) } set { json[member: "containerResource"] = newValue.json } }
+    @_alwaysEmitIntoClient public var external: AutoscalingV2.ExternalMetricSource { get { AutoscalingV2.ExternalMetricSource(json[member: "external"]) } set { json[member: "external"] = newValue.json } }
+    @_alwaysEmitIntoClient public var object: AutoscalingV2.ObjectMetricSource { get { AutoscalingV2.ObjectMetricSource(json[member: "object"]) } set { json[member: "object"] = newValue.json } }
+    @_alwaysEmitIntoClient public var pods: AutoscalingV2.PodsMetricSource { get { AutoscalingV2.PodsMetricSource(json[member: "pods"]) } set { json[member: "pods"] = newValue.json } }
+    @_alwaysEmitIntoClient public var resource: AutoscalingV2.ResourceMetricSource { get { AutoscalingV2.ResourceMetricSource(json[member: "resource"]) } set { json[member: "resource"] = newValue.json } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.MetricStatus`.
   public struct MetricStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containerResource: AutoscalingV2.ContainerResourceMetricStatus { get { AutoscalingV2.ContainerResourceMetricStatus(json[member: "containerResource"]) } set { json[member: "containerResource"] = newValue.json } }
-    public var external: AutoscalingV2.ExternalMetricStatus { get { AutoscalingV2.ExternalMetricStatus(json[member: "external"]) } set { json[member: "external"] = newValue.json } }
-    public var object: AutoscalingV2.ObjectMetricStatus { get { AutoscalingV2.ObjectMetricStatus(json[member: "object"]) } set { json[member: "object"] = newValue.json } }
-    public var pods: AutoscalingV2.PodsMetricStatus { get { AutoscalingV2.PodsMetricStatus(json[member: "pods"]) } set { json[member: "pods"] = newValue.json } }
-    public var resource: AutoscalingV2.ResourceMetricStatus { get { AutoscalingV2.ResourceMetricStatus(json[member: "resource"]) } set { json[member: "resource"] = newValue.json } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var containerResource: AutoscalingV2.ContainerResourceMetricStatus { get { AutoscalingV2.ContainerResourceMetricStatus(json[member: "containerResource"]) } set { json[member: "containerResource"] = newValue.json } }
+    @_alwaysEmitIntoClient public var external: AutoscalingV2.ExternalMetricStatus { get { AutoscalingV2.ExternalMetricStatus(json[member: "external"]) } set { json[member: "external"] = newValue.json } }
+    @_alwaysEmitIntoClient public var object: AutoscalingV2.ObjectMetricStatus { get { AutoscalingV2.ObjectMetricStatus(json[member: "object"]) } set { json[member: "object"] = newValue.json } }
+    @_alwaysEmitIntoClient public var pods: AutoscalingV2.PodsMetricStatus { get { AutoscalingV2.PodsMetricStatus(json[member: "pods"]) } set { json[member: "pods"] = newValue.json } }
+    @_alwaysEmitIntoClient public var resource: AutoscalingV2.ResourceMetricStatus { get { AutoscalingV2.ResourceMetricStatus(json[member: "resource"]) } set { json[member: "resource"] = newValue.json } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.MetricTarget`.
   public struct MetricTarget: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var averageUtilization: Int64? { get { json[optional: "averageUtilization"] } set { json[optional: "averageUtilization"] = newValue } }
-    public var averageValue: Quantity? { get { json[optional: "averageValue"] } set { json[optional: "averageValue"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
-    public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var averageUtilization: Int64? { get { json[optional: "averageUtilization"] } set { json[optional: "averageUtilization"] = newValue } }
+    @_alwaysEmitIntoClient public var averageValue: Quantity? { get { json[optional: "averageValue"] } set { json[optional: "averageValue"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.MetricValueStatus`.
   public struct MetricValueStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var averageUtilization: Int64? { get { json[optional: "averageUtilization"] } set { json[optional: "averageUtilization"] = newValue } }
-    public var averageValue: Quantity? { get { json[optional: "averageValue"] } set { json[optional: "averageValue"] = newValue } }
-    public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var averageUtilization: Int64? { get { json[optional: "averageUtilization"] } set { json[optional: "averageUtilization"] = newValue } }
+    @_alwaysEmitIntoClient public var averageValue: Quantity? { get { json[optional: "averageValue"] } set { json[optional: "averageValue"] = newValue } }
+    @_alwaysEmitIntoClient public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
   }
 
   /// A view of `autoscaling.v2.ObjectMetricSource`.
   public struct ObjectMetricSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var describedObject: AutoscalingV2.CrossVersionObjectReference { get { AutoscalingV2.CrossVersionObjectReference(json[member: "describedObject"]) } set { json[member: "describedObject"] = newValue.json } }
-    public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
-    public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
+    @_alwaysEmitIntoClient public var describedObject: AutoscalingV2.CrossVersionObjectReference { get { AutoscalingV2.CrossVersionObjectReference(json[member: "describedObject"]) } set { json[member: "describedObject"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
+    @_alwaysEmitIntoClient public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.ObjectMetricStatus`.
   public struct ObjectMetricStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
-    public var describedObject: AutoscalingV2.CrossVersionObjectReference { get { AutoscalingV2.CrossVersionObjectReference(json[member: "describedObject"]) } set { json[member: "describedObject"] = newValue.json } }
-    public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
+    @_alwaysEmitIntoClient public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
+    @_alwaysEmitIntoClient public var describedObject: AutoscalingV2.CrossVersionObjectReference { get { AutoscalingV2.CrossVersionObjectReference(json[member: "describedObject"]) } set { json[member: "describedObject"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.PodsMetricSource`.
   public struct PodsMetricSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
-    public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
+    @_alwaysEmitIntoClient public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
   }
 }

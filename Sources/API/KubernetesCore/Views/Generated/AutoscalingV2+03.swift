@@ -8,23 +8,23 @@ extension AutoscalingV2 {
   public struct PodsMetricStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
-    public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
+    @_alwaysEmitIntoClient public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metric: AutoscalingV2.MetricIdentifier { get { AutoscalingV2.MetricIdentifier(json[member: "metric"]) } set { json[member: "metric"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.ResourceMetricSource`.
   public struct ResourceMetricSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var target: AutoscalingV2.MetricTarget { get { AutoscalingV2.MetricTarget(json[member: "target"]) } set { json[member: "target"] = newValue.json } }
   }
 
   /// A view of `autoscaling.v2.ResourceMetricStatus`.
   public struct ResourceMetricStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var current: AutoscalingV2.MetricValueStatus { get { AutoscalingV2.MetricValueStatus(json[member: "current"]) } set { json[member: "current"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 }

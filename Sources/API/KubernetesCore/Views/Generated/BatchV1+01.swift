@@ -8,119 +8,119 @@ extension BatchV1 {
   public struct CronJob: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: BatchV1.CronJobSpec { get { BatchV1.CronJobSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: BatchV1.CronJobStatus { get { BatchV1.CronJobStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: BatchV1.CronJobSpec { get { BatchV1.CronJobSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: BatchV1.CronJobStatus { get { BatchV1.CronJobStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `batch.v1.CronJobSpec`.
   public struct CronJobSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var concurrencyPolicy: String { get { json[string: "concurrencyPolicy"] } set { json[string: "concurrencyPolicy"] = newValue } }
-    public var failedJobsHistoryLimit: Int64? { get { json[optional: "failedJobsHistoryLimit"] } set { json[optional: "failedJobsHistoryLimit"] = newValue } }
-    public var jobTemplate: BatchV1.JobTemplateSpec { get { BatchV1.JobTemplateSpec(json[member: "jobTemplate"]) } set { json[member: "jobTemplate"] = newValue.json } }
-    public var schedule: String { get { json[string: "schedule"] } set { json[string: "schedule"] = newValue } }
-    public var startingDeadlineSeconds: Int64? { get { json[optional: "startingDeadlineSeconds"] } set { json[optional: "startingDeadlineSeconds"] = newValue } }
-    public var successfulJobsHistoryLimit: Int64? { get { json[optional: "successfulJobsHistoryLimit"] } set { json[optional: "successfulJobsHistoryLimit"] = newValue } }
-    public var suspend: Bool? { get { json[optional: "suspend"] } set { json[optional: "suspend"] = newValue } }
-    public var timeZone: String { get { json[string: "timeZone"] } set { json[string: "timeZone"] = newValue } }
+    @_alwaysEmitIntoClient public var concurrencyPolicy: String { get { json[string: "concurrencyPolicy"] } set { json[string: "concurrencyPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var failedJobsHistoryLimit: Int64? { get { json[optional: "failedJobsHistoryLimit"] } set { json[optional: "failedJobsHistoryLimit"] = newValue } }
+    @_alwaysEmitIntoClient public var jobTemplate: BatchV1.JobTemplateSpec { get { BatchV1.JobTemplateSpec(json[member: "jobTemplate"]) } set { json[member: "jobTemplate"] = newValue.json } }
+    @_alwaysEmitIntoClient public var schedule: String { get { json[string: "schedule"] } set { json[string: "schedule"] = newValue } }
+    @_alwaysEmitIntoClient public var startingDeadlineSeconds: Int64? { get { json[optional: "startingDeadlineSeconds"] } set { json[optional: "startingDeadlineSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var successfulJobsHistoryLimit: Int64? { get { json[optional: "successfulJobsHistoryLimit"] } set { json[optional: "successfulJobsHistoryLimit"] = newValue } }
+    @_alwaysEmitIntoClient public var suspend: Bool? { get { json[optional: "suspend"] } set { json[optional: "suspend"] = newValue } }
+    @_alwaysEmitIntoClient public var timeZone: String { get { json[string: "timeZone"] } set { json[string: "timeZone"] = newValue } }
   }
 
   /// A view of `batch.v1.CronJobStatus`.
   public struct CronJobStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var active: [CoreV1.ObjectReference] { get { json[list: "active"] } set { json[list: "active"] = newValue } }
-    public var lastScheduleTime: Timestamp? { get { json[optional: "lastScheduleTime"] } set { json[optional: "lastScheduleTime"] = newValue } }
-    public var lastSuccessfulTime: Timestamp? { get { json[optional: "lastSuccessfulTime"] } set { json[optional: "lastSuccessfulTime"] = newValue } }
+    @_alwaysEmitIntoClient public var active: [CoreV1.ObjectReference] { get { json[list: "active"] } set { json[list: "active"] = newValue } }
+    @_alwaysEmitIntoClient public var lastScheduleTime: Timestamp? { get { json[optional: "lastScheduleTime"] } set { json[optional: "lastScheduleTime"] = newValue } }
+    @_alwaysEmitIntoClient public var lastSuccessfulTime: Timestamp? { get { json[optional: "lastSuccessfulTime"] } set { json[optional: "lastSuccessfulTime"] = newValue } }
   }
 
   /// A view of `batch.v1.Job`.
   public struct Job: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: BatchV1.JobSpec { get { BatchV1.JobSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: BatchV1.JobStatus { get { BatchV1.JobStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: BatchV1.JobSpec { get { BatchV1.JobSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: BatchV1.JobStatus { get { BatchV1.JobStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `batch.v1.JobCondition`.
   public struct JobCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastProbeTime: Timestamp? { get { json[optional: "lastProbeTime"] } set { json[optional: "lastProbeTime"] = newValue } }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastProbeTime: Timestamp? { get { json[optional: "lastProbeTime"] } set { json[optional: "lastProbeTime"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `batch.v1.JobSpec`.
   public struct JobSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var activeDeadlineSeconds: Int64? { get { json[optional: "activeDeadlineSeconds"] } set { json[optional: "activeDeadlineSeconds"] = newValue } }
-    public var backoffLimit: Int64? { get { json[optional: "backoffLimit"] } set { json[optional: "backoffLimit"] = newValue } }
-    public var backoffLimitPerIndex: Int64? { get { json[optional: "backoffLimitPerIndex"] } set { json[optional: "backoffLimitPerIndex"] = newValue } }
-    public var completionMode: String { get { json[string: "completionMode"] } set { json[string: "completionMode"] = newValue } }
-    public var completions: Int64? { get { json[optional: "completions"] } set { json[optional: "completions"] = newValue } }
-    public var managedBy: String { get { json[string: "managedBy"] } set { json[string: "managedBy"] = newValue } }
-    public var manualSelector: Bool? { get { json[optional: "manualSelector"] } set { json[optional: "manualSelector"] = newValue } }
-    public var maxFailedIndexes: Int64? { get { json[optional: "maxFailedIndexes"] } set { json[optional: "maxFailedIndexes"] = newValue } }
-    public var parallelism: Int64? { get { json[optional: "parallelism"] } set { json[optional: "parallelism"] = newValue } }
-    public var podFailurePolicy: BatchV1.PodFailurePolicy { get { BatchV1.PodFailurePolicy(json[member: "podFailurePolicy"]) } set { json[member: "podFailurePolicy"] = newValue.json } }
-    public var podReplacementPolicy: String { get { json[string: "podReplacementPolicy"] } set { json[string: "podReplacementPolicy"] = newValue } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
-    public var successPolicy: BatchV1.SuccessPolicy { get { BatchV1.SuccessPolicy(json[member: "successPolicy"]) } set { json[member: "successPolicy"] = newValue.json } }
-    public var suspend: Bool? { get { json[optional: "suspend"] } set { json[optional: "suspend"] = newValue } }
-    public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
-    public var ttlSecondsAfterFinished: Int64? { get { json[optional: "ttlSecondsAfterFinished"] } set { json[optional: "ttlSecondsAfterFinished"] = newValue } }
+    @_alwaysEmitIntoClient public var activeDeadlineSeconds: Int64? { get { json[optional: "activeDeadlineSeconds"] } set { json[optional: "activeDeadlineSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var backoffLimit: Int64? { get { json[optional: "backoffLimit"] } set { json[optional: "backoffLimit"] = newValue } }
+    @_alwaysEmitIntoClient public var backoffLimitPerIndex: Int64? { get { json[optional: "backoffLimitPerIndex"] } set { json[optional: "backoffLimitPerIndex"] = newValue } }
+    @_alwaysEmitIntoClient public var completionMode: String { get { json[string: "completionMode"] } set { json[string: "completionMode"] = newValue } }
+    @_alwaysEmitIntoClient public var completions: Int64? { get { json[optional: "completions"] } set { json[optional: "completions"] = newValue } }
+    @_alwaysEmitIntoClient public var managedBy: String { get { json[string: "managedBy"] } set { json[string: "managedBy"] = newValue } }
+    @_alwaysEmitIntoClient public var manualSelector: Bool? { get { json[optional: "manualSelector"] } set { json[optional: "manualSelector"] = newValue } }
+    @_alwaysEmitIntoClient public var maxFailedIndexes: Int64? { get { json[optional: "maxFailedIndexes"] } set { json[optional: "maxFailedIndexes"] = newValue } }
+    @_alwaysEmitIntoClient public var parallelism: Int64? { get { json[optional: "parallelism"] } set { json[optional: "parallelism"] = newValue } }
+    @_alwaysEmitIntoClient public var podFailurePolicy: BatchV1.PodFailurePolicy { get { BatchV1.PodFailurePolicy(json[member: "podFailurePolicy"]) } set { json[member: "podFailurePolicy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var podReplacementPolicy: String { get { json[string: "podReplacementPolicy"] } set { json[string: "podReplacementPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var successPolicy: BatchV1.SuccessPolicy { get { BatchV1.SuccessPolicy(json[member: "successPolicy"]) } set { json[member: "successPolicy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var suspend: Bool? { get { json[optional: "suspend"] } set { json[optional: "suspend"] = newValue } }
+    @_alwaysEmitIntoClient public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
+    @_alwaysEmitIntoClient public var ttlSecondsAfterFinished: Int64? { get { json[optional: "ttlSecondsAfterFinished"] } set { json[optional: "ttlSecondsAfterFinished"] = newValue } }
   }
 
   /// A view of `batch.v1.JobStatus`.
   public struct JobStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var active: Int64? { get { json[optional: "active"] } set { json[optional: "active"] = newValue } }
-    public var completedIndexes: String { get { json[string: "completedIndexes"] } set { json[string: "completedIndexes"] = newValue } }
-    public var completionTime: Timestamp? { get { json[optional: "completionTime"] } set { json[optional: "completionTime"] = newValue } }
-    public var conditions: [BatchV1.JobCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var failed: Int64? { get { json[optional: "failed"] } set { json[optional: "failed"] = newValue } }
-    public var failedIndexes: String { get { json[string: "failedIndexes"] } set { json[string: "failedIndexes"] = newValue } }
-    public var ready: Int64? { get { json[optional: "ready"] } set { json[optional: "ready"] = newValue } }
-    public var startTime: Timestamp? { get { json[optional: "startTime"] } set { json[optional: "startTime"] = newValue } }
-    public var succeeded: Int64? { get { json[optional: "succeeded"] } set { json[optional: "succeeded"] = newValue } }
-    public var terminating: Int64? { get { json[optional: "terminating"] } set { json[optional: "terminating"] = newValue } }
-    public var uncountedTerminatedPods: BatchV1.UncountedTerminatedPods { get { BatchV1.UncountedTerminatedPods(json[member: "uncountedTerminatedPods"]) } set { json[member: "uncountedTerminatedPods"] = newValue.json } }
+    @_alwaysEmitIntoClient public var active: Int64? { get { json[optional: "active"] } set { json[optional: "active"] = newValue } }
+    @_alwaysEmitIntoClient public var completedIndexes: String { get { json[string: "completedIndexes"] } set { json[string: "completedIndexes"] = newValue } }
+    @_alwaysEmitIntoClient public var completionTime: Timestamp? { get { json[optional: "completionTime"] } set { json[optional: "completionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [BatchV1.JobCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var failed: Int64? { get { json[optional: "failed"] } set { json[optional: "failed"] = newValue } }
+    @_alwaysEmitIntoClient public var failedIndexes: String { get { json[string: "failedIndexes"] } set { json[string: "failedIndexes"] = newValue } }
+    @_alwaysEmitIntoClient public var ready: Int64? { get { json[optional: "ready"] } set { json[optional: "ready"] = newValue } }
+    @_alwaysEmitIntoClient public var startTime: Timestamp? { get { json[optional: "startTime"] } set { json[optional: "startTime"] = newValue } }
+    @_alwaysEmitIntoClient public var succeeded: Int64? { get { json[optional: "succeeded"] } set { json[optional: "succeeded"] = newValue } }
+    @_alwaysEmitIntoClient public var terminating: Int64? { get { json[optional: "terminating"] } set { json[optional: "terminating"] = newValue } }
+    @_alwaysEmitIntoClient public var uncountedTerminatedPods: BatchV1.UncountedTerminatedPods { get { BatchV1.UncountedTerminatedPods(json[member: "uncountedTerminatedPods"]) } set { json[member: "uncountedTerminatedPods"] = newValue.json } }
   }
 
   /// A view of `batch.v1.JobTemplateSpec`.
   public struct JobTemplateSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: BatchV1.JobSpec { get { BatchV1.JobSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: BatchV1.JobSpec { get { BatchV1.JobSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `batch.v1.PodFailurePolicy`.
   public struct PodFailurePolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var rules: [BatchV1.PodFailurePolicyRule] { get { json[list: "rules"] } set { json[list: "rules"] = newValue } }
+    @_alwaysEmitIntoClient public var rules: [BatchV1.PodFailurePolicyRule] { get { json[list: "rules"] } set { json[list: "rules"] = newValue } }
   }
 
   /// A view of `batch.v1.PodFailurePolicyOnExitCodesRequirement`.
   public struct PodFailurePolicyOnExitCodesRequirement: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containerName: String { get { json[string: "containerName"] } set { json[string: "containerName"] = newValue } }
-    public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
-    public var values: [Int64] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
+    @_alwaysEmitIntoClient public var containerName: String { get { json[string: "containerName"] } set { json[string: "containerName"] = newValue } }
+    @_alwaysEmitIntoClient public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
+    @_alwaysEmitIntoClient public var values: [Int64] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
   }
 }

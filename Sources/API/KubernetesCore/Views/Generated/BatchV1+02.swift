@@ -8,39 +8,39 @@ extension BatchV1 {
   public struct PodFailurePolicyOnPodConditionsPattern: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `batch.v1.PodFailurePolicyRule`.
   public struct PodFailurePolicyRule: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var action: String { get { json[string: "action"] } set { json[string: "action"] = newValue } }
-    public var onExitCodes: BatchV1.PodFailurePolicyOnExitCodesRequirement { get { BatchV1.PodFailurePolicyOnExitCodesRequirement(json[member: "onExitCodes"]) } set { json[member: "onExitCodes"] = newValue.json } }
-    public var onPodConditions: [BatchV1.PodFailurePolicyOnPodConditionsPattern] { get { json[list: "onPodConditions"] } set { json[list: "onPodConditions"] = newValue } }
+    @_alwaysEmitIntoClient public var action: String { get { json[string: "action"] } set { json[string: "action"] = newValue } }
+    @_alwaysEmitIntoClient public var onExitCodes: BatchV1.PodFailurePolicyOnExitCodesRequirement { get { BatchV1.PodFailurePolicyOnExitCodesRequirement(json[member: "onExitCodes"]) } set { json[member: "onExitCodes"] = newValue.json } }
+    @_alwaysEmitIntoClient public var onPodConditions: [BatchV1.PodFailurePolicyOnPodConditionsPattern] { get { json[list: "onPodConditions"] } set { json[list: "onPodConditions"] = newValue } }
   }
 
   /// A view of `batch.v1.SuccessPolicy`.
   public struct SuccessPolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var rules: [BatchV1.SuccessPolicyRule] { get { json[list: "rules"] } set { json[list: "rules"] = newValue } }
+    @_alwaysEmitIntoClient public var rules: [BatchV1.SuccessPolicyRule] { get { json[list: "rules"] } set { json[list: "rules"] = newValue } }
   }
 
   /// A view of `batch.v1.SuccessPolicyRule`.
   public struct SuccessPolicyRule: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var succeededCount: Int64? { get { json[optional: "succeededCount"] } set { json[optional: "succeededCount"] = newValue } }
-    public var succeededIndexes: String { get { json[string: "succeededIndexes"] } set { json[string: "succeededIndexes"] = newValue } }
+    @_alwaysEmitIntoClient public var succeededCount: Int64? { get { json[optional: "succeededCount"] } set { json[optional: "succeededCount"] = newValue } }
+    @_alwaysEmitIntoClient public var succeededIndexes: String { get { json[string: "succeededIndexes"] } set { json[string: "succeededIndexes"] = newValue } }
   }
 
   /// A view of `batch.v1.UncountedTerminatedPods`.
   public struct UncountedTerminatedPods: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var failed: [String] { get { json[list: "failed"] } set { json[list: "failed"] = newValue } }
-    public var succeeded: [String] { get { json[list: "succeeded"] } set { json[list: "succeeded"] = newValue } }
+    @_alwaysEmitIntoClient public var failed: [String] { get { json[list: "failed"] } set { json[list: "failed"] = newValue } }
+    @_alwaysEmitIntoClient public var succeeded: [String] { get { json[list: "succeeded"] } set { json[list: "succeeded"] = newValue } }
   }
 }

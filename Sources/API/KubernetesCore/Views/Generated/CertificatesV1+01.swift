@@ -8,44 +8,44 @@ extension CertificatesV1 {
   public struct CertificateSigningRequest: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CertificatesV1.CertificateSigningRequestSpec { get { CertificatesV1.CertificateSigningRequestSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CertificatesV1.CertificateSigningRequestStatus { get { CertificatesV1.CertificateSigningRequestStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CertificatesV1.CertificateSigningRequestSpec { get { CertificatesV1.CertificateSigningRequestSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CertificatesV1.CertificateSigningRequestStatus { get { CertificatesV1.CertificateSigningRequestStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `certificates.v1.CertificateSigningRequestCondition`.
   public struct CertificateSigningRequestCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var lastUpdateTime: Timestamp? { get { json[optional: "lastUpdateTime"] } set { json[optional: "lastUpdateTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var lastUpdateTime: Timestamp? { get { json[optional: "lastUpdateTime"] } set { json[optional: "lastUpdateTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `certificates.v1.CertificateSigningRequestSpec`.
   public struct CertificateSigningRequestSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var expirationSeconds: Int64? { get { json[optional: "expirationSeconds"] } set { json[optional: "expirationSeconds"] = newValue } }
-    public var extra: MapView<[String]> { get { json[map: "extra"] } set { json[map: "extra"] = newValue } }
-    public var groups: [String] { get { json[list: "groups"] } set { json[list: "groups"] = newValue } }
-    public var request: String { get { json[string: "request"] } set { json[string: "request"] = newValue } }
-    public var signerName: String { get { json[string: "signerName"] } set { json[string: "signerName"] = newValue } }
-    public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
-    public var usages: [String] { get { json[list: "usages"] } set { json[list: "usages"] = newValue } }
-    public var username: String { get { json[string: "username"] } set { json[string: "username"] = newValue } }
+    @_alwaysEmitIntoClient public var expirationSeconds: Int64? { get { json[optional: "expirationSeconds"] } set { json[optional: "expirationSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var extra: MapView<[String]> { get { json[map: "extra"] } set { json[map: "extra"] = newValue } }
+    @_alwaysEmitIntoClient public var groups: [String] { get { json[list: "groups"] } set { json[list: "groups"] = newValue } }
+    @_alwaysEmitIntoClient public var request: String { get { json[string: "request"] } set { json[string: "request"] = newValue } }
+    @_alwaysEmitIntoClient public var signerName: String { get { json[string: "signerName"] } set { json[string: "signerName"] = newValue } }
+    @_alwaysEmitIntoClient public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
+    @_alwaysEmitIntoClient public var usages: [String] { get { json[list: "usages"] } set { json[list: "usages"] = newValue } }
+    @_alwaysEmitIntoClient public var username: String { get { json[string: "username"] } set { json[string: "username"] = newValue } }
   }
 
   /// A view of `certificates.v1.CertificateSigningRequestStatus`.
   public struct CertificateSigningRequestStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var certificate: String { get { json[string: "certificate"] } set { json[string: "certificate"] = newValue } }
-    public var conditions: [CertificatesV1.CertificateSigningRequestCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var certificate: String { get { json[string: "certificate"] } set { json[string: "certificate"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [CertificatesV1.CertificateSigningRequestCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
   }
 }

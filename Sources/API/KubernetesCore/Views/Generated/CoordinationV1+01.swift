@@ -8,22 +8,22 @@ extension CoordinationV1 {
   public struct Lease: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoordinationV1.LeaseSpec { get { CoordinationV1.LeaseSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoordinationV1.LeaseSpec { get { CoordinationV1.LeaseSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `coordination.v1.LeaseSpec`.
   public struct LeaseSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var acquireTime: Timestamp? { get { json[microTime: "acquireTime"] } set { json[microTime: "acquireTime"] = newValue } }
-    public var holderIdentity: String { get { json[string: "holderIdentity"] } set { json[string: "holderIdentity"] = newValue } }
-    public var leaseDurationSeconds: Int64? { get { json[optional: "leaseDurationSeconds"] } set { json[optional: "leaseDurationSeconds"] = newValue } }
-    public var leaseTransitions: Int64? { get { json[optional: "leaseTransitions"] } set { json[optional: "leaseTransitions"] = newValue } }
-    public var preferredHolder: String { get { json[string: "preferredHolder"] } set { json[string: "preferredHolder"] = newValue } }
-    public var renewTime: Timestamp? { get { json[microTime: "renewTime"] } set { json[microTime: "renewTime"] = newValue } }
-    public var strategy: String { get { json[string: "strategy"] } set { json[string: "strategy"] = newValue } }
+    @_alwaysEmitIntoClient public var acquireTime: Timestamp? { get { json[microTime: "acquireTime"] } set { json[microTime: "acquireTime"] = newValue } }
+    @_alwaysEmitIntoClient public var holderIdentity: String { get { json[string: "holderIdentity"] } set { json[string: "holderIdentity"] = newValue } }
+    @_alwaysEmitIntoClient public var leaseDurationSeconds: Int64? { get { json[optional: "leaseDurationSeconds"] } set { json[optional: "leaseDurationSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var leaseTransitions: Int64? { get { json[optional: "leaseTransitions"] } set { json[optional: "leaseTransitions"] = newValue } }
+    @_alwaysEmitIntoClient public var preferredHolder: String { get { json[string: "preferredHolder"] } set { json[string: "preferredHolder"] = newValue } }
+    @_alwaysEmitIntoClient public var renewTime: Timestamp? { get { json[microTime: "renewTime"] } set { json[microTime: "renewTime"] = newValue } }
+    @_alwaysEmitIntoClient public var strategy: String { get { json[string: "strategy"] } set { json[string: "strategy"] = newValue } }
   }
 }

@@ -8,100 +8,100 @@ extension CoreV1 {
   public struct AWSElasticBlockStoreVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var partition: Int64? { get { json[optional: "partition"] } set { json[optional: "partition"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var partition: Int64? { get { json[optional: "partition"] } set { json[optional: "partition"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
   }
 
   /// A view of `core.v1.Affinity`.
   public struct Affinity: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var nodeAffinity: CoreV1.NodeAffinity { get { CoreV1.NodeAffinity(json[member: "nodeAffinity"]) } set { json[member: "nodeAffinity"] = newValue.json } }
-    public var podAffinity: CoreV1.PodAffinity { get { CoreV1.PodAffinity(json[member: "podAffinity"]) } set { json[member: "podAffinity"] = newValue.json } }
-    public var podAntiAffinity: CoreV1.PodAntiAffinity { get { CoreV1.PodAntiAffinity(json[member: "podAntiAffinity"]) } set { json[member: "podAntiAffinity"] = newValue.json } }
+    @_alwaysEmitIntoClient public var nodeAffinity: CoreV1.NodeAffinity { get { CoreV1.NodeAffinity(json[member: "nodeAffinity"]) } set { json[member: "nodeAffinity"] = newValue.json } }
+    @_alwaysEmitIntoClient public var podAffinity: CoreV1.PodAffinity { get { CoreV1.PodAffinity(json[member: "podAffinity"]) } set { json[member: "podAffinity"] = newValue.json } }
+    @_alwaysEmitIntoClient public var podAntiAffinity: CoreV1.PodAntiAffinity { get { CoreV1.PodAntiAffinity(json[member: "podAntiAffinity"]) } set { json[member: "podAntiAffinity"] = newValue.json } }
   }
 
   /// A view of `core.v1.AppArmorProfile`.
   public struct AppArmorProfile: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var localhostProfile: String { get { json[string: "localhostProfile"] } set { json[string: "localhostProfile"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var localhostProfile: String { get { json[string: "localhostProfile"] } set { json[string: "localhostProfile"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.AttachedVolume`.
   public struct AttachedVolume: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var devicePath: String { get { json[string: "devicePath"] } set { json[string: "devicePath"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var devicePath: String { get { json[string: "devicePath"] } set { json[string: "devicePath"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `core.v1.AzureDiskVolumeSource`.
   public struct AzureDiskVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var cachingMode: String { get { json[string: "cachingMode"] } set { json[string: "cachingMode"] = newValue } }
-    public var diskName: String { get { json[string: "diskName"] } set { json[string: "diskName"] = newValue } }
-    public var diskURI: String { get { json[string: "diskURI"] } set { json[string: "diskURI"] = newValue } }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var cachingMode: String { get { json[string: "cachingMode"] } set { json[string: "cachingMode"] = newValue } }
+    @_alwaysEmitIntoClient public var diskName: String { get { json[string: "diskName"] } set { json[string: "diskName"] = newValue } }
+    @_alwaysEmitIntoClient public var diskURI: String { get { json[string: "diskURI"] } set { json[string: "diskURI"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
   }
 
   /// A view of `core.v1.AzureFilePersistentVolumeSource`.
   public struct AzureFilePersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretName: String { get { json[string: "secretName"] } set { json[string: "secretName"] = newValue } }
-    public var secretNamespace: String { get { json[string: "secretNamespace"] } set { json[string: "secretNamespace"] = newValue } }
-    public var shareName: String { get { json[string: "shareName"] } set { json[string: "shareName"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretName: String { get { json[string: "secretName"] } set { json[string: "secretName"] = newValue } }
+    @_alwaysEmitIntoClient public var secretNamespace: String { get { json[string: "secretNamespace"] } set { json[string: "secretNamespace"] = newValue } }
+    @_alwaysEmitIntoClient public var shareName: String { get { json[string: "shareName"] } set { json[string: "shareName"] = newValue } }
   }
 
   /// A view of `core.v1.AzureFileVolumeSource`.
   public struct AzureFileVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretName: String { get { json[string: "secretName"] } set { json[string: "secretName"] = newValue } }
-    public var shareName: String { get { json[string: "shareName"] } set { json[string: "shareName"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretName: String { get { json[string: "secretName"] } set { json[string: "secretName"] = newValue } }
+    @_alwaysEmitIntoClient public var shareName: String { get { json[string: "shareName"] } set { json[string: "shareName"] = newValue } }
   }
 
   /// A view of `core.v1.CSIPersistentVolumeSource`.
   public struct CSIPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var controllerExpandSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "controllerExpandSecretRef"]) } set { json[member: "controllerExpandSecretRef"] = newValue.json } }
-    public var controllerPublishSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "controllerPublishSecretRef"]) } set { json[member: "controllerPublishSecretRef"] = newValue.json } }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var nodeExpandSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "nodeExpandSecretRef"]) } set { json[member: "nodeExpandSecretRef"] = newValue.json } }
-    public var nodePublishSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "nodePublishSecretRef"]) } set { json[member: "nodePublishSecretRef"] = newValue.json } }
-    public var nodeStageSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "nodeStageSecretRef"]) } set { json[member: "nodeStageSecretRef"] = newValue.json } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var volumeAttributes: MapView<String> { get { json[map: "volumeAttributes"] } set { json[map: "volumeAttributes"] = newValue } }
-    public var volumeHandle: String { get { json[string: "volumeHandle"] } set { json[string: "volumeHandle"] = newValue } }
+    @_alwaysEmitIntoClient public var controllerExpandSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "controllerExpandSecretRef"]) } set { json[member: "controllerExpandSecretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var controllerPublishSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "controllerPublishSecretRef"]) } set { json[member: "controllerPublishSecretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeExpandSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "nodeExpandSecretRef"]) } set { json[member: "nodeExpandSecretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var nodePublishSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "nodePublishSecretRef"]) } set { json[member: "nodePublishSecretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var nodeStageSecretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "nodeStageSecretRef"]) } set { json[member: "nodeStageSecretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeAttributes: MapView<String> { get { json[map: "volumeAttributes"] } set { json[map: "volumeAttributes"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeHandle: String { get { json[string: "volumeHandle"] } set { json[string: "volumeHandle"] = newValue } }
   }
 
   /// A view of `core.v1.CSIVolumeSource`.
   public struct CSIVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var nodePublishSecretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "nodePublishSecretRef"]) } set { json[member: "nodePublishSecretRef"] = newValue.json } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var volumeAttributes: MapView<String> { get { json[map: "volumeAttributes"] } set { json[map: "volumeAttributes"] = newValue } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var nodePublishSecretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "nodePublishSecretRef"]) } set { json[member: "nodePublishSecretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeAttributes: MapView<String> { get { json[map: "volumeAttributes"] } set { json[map: "volumeAttributes"] = newValue } }
   }
 
   /// A view of `core.v1.Capabilities`.
   public struct Capabilities: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var add: [String] { get { json[list: "add"] } set { json[list: "add"] = newValue } }
-    public var drop: [String] { get { json[list: "drop"] } set { json[list: "drop"] = newValue } }
+    @_alwaysEmitIntoClient public var add: [String] { get { json[list: "add"] } set { json[list: "add"] = newValue } }
+    @_alwaysEmitIntoClient public var drop: [String] { get { json[list: "drop"] } set { json[list: "drop"] = newValue } }
   }
 }

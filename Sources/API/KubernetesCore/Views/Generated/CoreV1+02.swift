@@ -8,101 +8,101 @@ extension CoreV1 {
   public struct CephFSPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretFile: String { get { json[string: "secretFile"] } set { json[string: "secretFile"] = newValue } }
-    public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
+    @_alwaysEmitIntoClient public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretFile: String { get { json[string: "secretFile"] } set { json[string: "secretFile"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
   }
 
   /// A view of `core.v1.CephFSVolumeSource`.
   public struct CephFSVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretFile: String { get { json[string: "secretFile"] } set { json[string: "secretFile"] = newValue } }
-    public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
+    @_alwaysEmitIntoClient public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretFile: String { get { json[string: "secretFile"] } set { json[string: "secretFile"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
   }
 
   /// A view of `core.v1.CinderPersistentVolumeSource`.
   public struct CinderPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
   }
 
   /// A view of `core.v1.CinderVolumeSource`.
   public struct CinderVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
   }
 
   /// A view of `core.v1.ClientIPConfig`.
   public struct ClientIPConfig: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var timeoutSeconds: Int64? { get { json[optional: "timeoutSeconds"] } set { json[optional: "timeoutSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var timeoutSeconds: Int64? { get { json[optional: "timeoutSeconds"] } set { json[optional: "timeoutSeconds"] = newValue } }
   }
 
   /// A view of `core.v1.ClusterTrustBundleProjection`.
   public struct ClusterTrustBundleProjection: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var labelSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "labelSelector"]) } set { json[member: "labelSelector"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var signerName: String { get { json[string: "signerName"] } set { json[string: "signerName"] = newValue } }
+    @_alwaysEmitIntoClient public var labelSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "labelSelector"]) } set { json[member: "labelSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var signerName: String { get { json[string: "signerName"] } set { json[string: "signerName"] = newValue } }
   }
 
   /// A view of `core.v1.ConfigMap`.
   public struct ConfigMap: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var binaryData: MapView<String> { get { json[map: "binaryData"] } set { json[map: "binaryData"] = newValue } }
-    public var data: MapView<String> { get { json[map: "data"] } set { json[map: "data"] = newValue } }
-    public var immutable: Bool? { get { json[optional: "immutable"] } set { json[optional: "immutable"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var binaryData: MapView<String> { get { json[map: "binaryData"] } set { json[map: "binaryData"] = newValue } }
+    @_alwaysEmitIntoClient public var data: MapView<String> { get { json[map: "data"] } set { json[map: "data"] = newValue } }
+    @_alwaysEmitIntoClient public var immutable: Bool? { get { json[optional: "immutable"] } set { json[optional: "immutable"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
   }
 
   /// A view of `core.v1.ConfigMapEnvSource`.
   public struct ConfigMapEnvSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
   }
 
   /// A view of `core.v1.ConfigMapKeySelector`.
   public struct ConfigMapKeySelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
   }
 
   /// A view of `core.v1.ConfigMapNodeConfigSource`.
   public struct ConfigMapNodeConfigSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var kubeletConfigKey: String { get { json[string: "kubeletConfigKey"] } set { json[string: "kubeletConfigKey"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
-    public var resourceVersion: String { get { json[string: "resourceVersion"] } set { json[string: "resourceVersion"] = newValue } }
-    public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
+    @_alwaysEmitIntoClient public var kubeletConfigKey: String { get { json[string: "kubeletConfigKey"] } set { json[string: "kubeletConfigKey"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceVersion: String { get { json[string: "resourceVersion"] } set { json[string: "resourceVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
   }
 }

@@ -8,110 +8,110 @@ extension CoreV1 {
   public struct ConfigMapProjection: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
   }
 
   /// A view of `core.v1.ConfigMapVolumeSource`.
   public struct ConfigMapVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
-    public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
+    @_alwaysEmitIntoClient public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
   }
 
   /// A view of `core.v1.Container`.
   public struct Container: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var args: [String] { get { json[list: "args"] } set { json[list: "args"] = newValue } }
-    public var command: [String] { get { json[list: "command"] } set { json[list: "command"] = newValue } }
-    public var env: [CoreV1.EnvVar] { get { json[list: "env"] } set { json[list: "env"] = newValue } }
-    public var envFrom: [CoreV1.EnvFromSource] { get { json[list: "envFrom"] } set { json[list: "envFrom"] = newValue } }
-    public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
-    public var imagePullPolicy: String { get { json[string: "imagePullPolicy"] } set { json[string: "imagePullPolicy"] = newValue } }
-    public var lifecycle: CoreV1.Lifecycle { get { CoreV1.Lifecycle(json[member: "lifecycle"]) } set { json[member: "lifecycle"] = newValue.json } }
-    public var livenessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "livenessProbe"]) } set { json[member: "livenessProbe"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var ports: [CoreV1.ContainerPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
-    public var readinessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "readinessProbe"]) } set { json[member: "readinessProbe"] = newValue.json } }
-    public var resizePolicy: [CoreV1.ContainerResizePolicy] { get { json[list: "resizePolicy"] } set { json[list: "resizePolicy"] = newValue } }
-    public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
-    public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
-    public var restartPolicyRules: [CoreV1.ContainerRestartRule] { get { json[list: "restartPolicyRules"] } set { json[list: "restartPolicyRules"] = newValue } }
-    public var securityContext: CoreV1.SecurityContext { get { CoreV1.SecurityContext(json[member: "securityContext"]) } set { json[member: "securityContext"] = newValue.json } }
-    public var startupProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "startupProbe"]) } set { json[member: "startupProbe"] = newValue.json } }
-    public var stdin: Bool? { get { json[optional: "stdin"] } set { json[optional: "stdin"] = newValue } }
-    public var stdinOnce: Bool? { get { json[optional: "stdinOnce"] } set { json[optional: "stdinOnce"] = newValue } }
-    public var terminationMessagePath: String { get { json[string: "terminationMessagePath"] } set { json[string: "terminationMessagePath"] = newValue } }
-    public var terminationMessagePolicy: String { get { json[string: "terminationMessagePolicy"] } set { json[string: "terminationMessagePolicy"] = newValue } }
-    public var tty: Bool? { get { json[optional: "tty"] } set { json[optional: "tty"] = newValue } }
-    public var volumeDevices: [CoreV1.VolumeDevice] { get { json[list: "volumeDevices"] } set { json[list: "volumeDevices"] = newValue } }
-    public var volumeMounts: [CoreV1.VolumeMount] { get { json[list: "volumeMounts"] } set { json[list: "volumeMounts"] = newValue } }
-    public var workingDir: String { get { json[string: "workingDir"] } set { json[string: "workingDir"] = newValue } }
+    @_alwaysEmitIntoClient public var args: [String] { get { json[list: "args"] } set { json[list: "args"] = newValue } }
+    @_alwaysEmitIntoClient public var command: [String] { get { json[list: "command"] } set { json[list: "command"] = newValue } }
+    @_alwaysEmitIntoClient public var env: [CoreV1.EnvVar] { get { json[list: "env"] } set { json[list: "env"] = newValue } }
+    @_alwaysEmitIntoClient public var envFrom: [CoreV1.EnvFromSource] { get { json[list: "envFrom"] } set { json[list: "envFrom"] = newValue } }
+    @_alwaysEmitIntoClient public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
+    @_alwaysEmitIntoClient public var imagePullPolicy: String { get { json[string: "imagePullPolicy"] } set { json[string: "imagePullPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var lifecycle: CoreV1.Lifecycle { get { CoreV1.Lifecycle(json[member: "lifecycle"]) } set { json[member: "lifecycle"] = newValue.json } }
+    @_alwaysEmitIntoClient public var livenessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "livenessProbe"]) } set { json[member: "livenessProbe"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var ports: [CoreV1.ContainerPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var readinessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "readinessProbe"]) } set { json[member: "readinessProbe"] = newValue.json } }
+    @_alwaysEmitIntoClient public var resizePolicy: [CoreV1.ContainerResizePolicy] { get { json[list: "resizePolicy"] } set { json[list: "resizePolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
+    @_alwaysEmitIntoClient public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var restartPolicyRules: [CoreV1.ContainerRestartRule] { get { json[list: "restartPolicyRules"] } set { json[list: "restartPolicyRules"] = newValue } }
+    @_alwaysEmitIntoClient public var securityContext: CoreV1.SecurityContext { get { CoreV1.SecurityContext(json[member: "securityContext"]) } set { json[member: "securityContext"] = newValue.json } }
+    @_alwaysEmitIntoClient public var startupProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "startupProbe"]) } set { json[member: "startupProbe"] = newValue.json } }
+    @_alwaysEmitIntoClient public var stdin: Bool? { get { json[optional: "stdin"] } set { json[optional: "stdin"] = newValue } }
+    @_alwaysEmitIntoClient public var stdinOnce: Bool? { get { json[optional: "stdinOnce"] } set { json[optional: "stdinOnce"] = newValue } }
+    @_alwaysEmitIntoClient public var terminationMessagePath: String { get { json[string: "terminationMessagePath"] } set { json[string: "terminationMessagePath"] = newValue } }
+    @_alwaysEmitIntoClient public var terminationMessagePolicy: String { get { json[string: "terminationMessagePolicy"] } set { json[string: "terminationMessagePolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var tty: Bool? { get { json[optional: "tty"] } set { json[optional: "tty"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeDevices: [CoreV1.VolumeDevice] { get { json[list: "volumeDevices"] } set { json[list: "volumeDevices"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeMounts: [CoreV1.VolumeMount] { get { json[list: "volumeMounts"] } set { json[list: "volumeMounts"] = newValue } }
+    @_alwaysEmitIntoClient public var workingDir: String { get { json[string: "workingDir"] } set { json[string: "workingDir"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerExtendedResourceRequest`.
   public struct ContainerExtendedResourceRequest: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containerName: String { get { json[string: "containerName"] } set { json[string: "containerName"] = newValue } }
-    public var requestName: String { get { json[string: "requestName"] } set { json[string: "requestName"] = newValue } }
-    public var resourceName: String { get { json[string: "resourceName"] } set { json[string: "resourceName"] = newValue } }
+    @_alwaysEmitIntoClient public var containerName: String { get { json[string: "containerName"] } set { json[string: "containerName"] = newValue } }
+    @_alwaysEmitIntoClient public var requestName: String { get { json[string: "requestName"] } set { json[string: "requestName"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceName: String { get { json[string: "resourceName"] } set { json[string: "resourceName"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerImage`.
   public struct ContainerImage: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var names: [String] { get { json[list: "names"] } set { json[list: "names"] = newValue } }
-    public var sizeBytes: Int64? { get { json[optional: "sizeBytes"] } set { json[optional: "sizeBytes"] = newValue } }
+    @_alwaysEmitIntoClient public var names: [String] { get { json[list: "names"] } set { json[list: "names"] = newValue } }
+    @_alwaysEmitIntoClient public var sizeBytes: Int64? { get { json[optional: "sizeBytes"] } set { json[optional: "sizeBytes"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerPort`.
   public struct ContainerPort: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containerPort: Int64? { get { json[optional: "containerPort"] } set { json[optional: "containerPort"] = newValue } }
-    public var hostIP: String { get { json[string: "hostIP"] } set { json[string: "hostIP"] = newValue } }
-    public var hostPort: Int64? { get { json[optional: "hostPort"] } set { json[optional: "hostPort"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
+    @_alwaysEmitIntoClient public var containerPort: Int64? { get { json[optional: "containerPort"] } set { json[optional: "containerPort"] = newValue } }
+    @_alwaysEmitIntoClient public var hostIP: String { get { json[string: "hostIP"] } set { json[string: "hostIP"] = newValue } }
+    @_alwaysEmitIntoClient public var hostPort: Int64? { get { json[optional: "hostPort"] } set { json[optional: "hostPort"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerResizePolicy`.
   public struct ContainerResizePolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var resourceName: String { get { json[string: "resourceName"] } set { json[string: "resourceName"] = newValue } }
-    public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceName: String { get { json[string: "resourceName"] } set { json[string: "resourceName"] = newValue } }
+    @_alwaysEmitIntoClient public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerRestartRule`.
   public struct ContainerRestartRule: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var action: String { get { json[string: "action"] } set { json[string: "action"] = newValue } }
-    public var exitCodes: CoreV1.ContainerRestartRuleOnExitCodes { get { CoreV1.ContainerRestartRuleOnExitCodes(json[member: "exitCodes"]) } set { json[member: "exitCodes"] = newValue.json } }
+    @_alwaysEmitIntoClient public var action: String { get { json[string: "action"] } set { json[string: "action"] = newValue } }
+    @_alwaysEmitIntoClient public var exitCodes: CoreV1.ContainerRestartRuleOnExitCodes { get { CoreV1.ContainerRestartRuleOnExitCodes(json[member: "exitCodes"]) } set { json[member: "exitCodes"] = newValue.json } }
   }
 
   /// A view of `core.v1.ContainerRestartRuleOnExitCodes`.
   public struct ContainerRestartRuleOnExitCodes: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
-    public var values: [Int64] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
+    @_alwaysEmitIntoClient public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
+    @_alwaysEmitIntoClient public var values: [Int64] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerState`.
   public struct ContainerState: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var running: CoreV1.ContainerStateRunning { get { CoreV1.ContainerStateRunning(json[member: "running"]) } set { json[member: "running"] = newValue.json } }
-    public var terminated: CoreV1.ContainerStateTerminated { get { CoreV1.ContainerStateTerminated(json[member: "terminated"]) } set { json[member: "terminated"] = newValue.json } }
-    public var waiting: CoreV1.ContainerStateWaiting { get { CoreV1.ContainerStateWaiting(json[member: "waiting"]) } set { json[member: "waiting"] = newValue.json } }
+    @_alwaysEmitIntoClient public var running: CoreV1.ContainerStateRunning { get { CoreV1.ContainerStateRunning(json[member: "running"]) } set { json[member: "running"] = newValue.json } }
+    @_alwaysEmitIntoClient public var terminated: CoreV1.ContainerStateTerminated { get { CoreV1.ContainerStateTerminated(json[member: "terminated"]) } set { json[member: "terminated"] = newValue.json } }
+    @_alwaysEmitIntoClient public var waiting: CoreV1.ContainerStateWaiting { get { CoreV1.ContainerStateWaiting(json[member: "waiting"]) } set { json[member: "waiting"] = newValue.json } }
   }
 }

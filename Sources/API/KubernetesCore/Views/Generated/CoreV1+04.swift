@@ -8,95 +8,95 @@ extension CoreV1 {
   public struct ContainerStateRunning: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var startedAt: Timestamp? { get { json[optional: "startedAt"] } set { json[optional: "startedAt"] = newValue } }
+    @_alwaysEmitIntoClient public var startedAt: Timestamp? { get { json[optional: "startedAt"] } set { json[optional: "startedAt"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerStateTerminated`.
   public struct ContainerStateTerminated: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containerID: String { get { json[string: "containerID"] } set { json[string: "containerID"] = newValue } }
-    public var exitCode: Int64? { get { json[optional: "exitCode"] } set { json[optional: "exitCode"] = newValue } }
-    public var finishedAt: Timestamp? { get { json[optional: "finishedAt"] } set { json[optional: "finishedAt"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var signal: Int64? { get { json[optional: "signal"] } set { json[optional: "signal"] = newValue } }
-    public var startedAt: Timestamp? { get { json[optional: "startedAt"] } set { json[optional: "startedAt"] = newValue } }
+    @_alwaysEmitIntoClient public var containerID: String { get { json[string: "containerID"] } set { json[string: "containerID"] = newValue } }
+    @_alwaysEmitIntoClient public var exitCode: Int64? { get { json[optional: "exitCode"] } set { json[optional: "exitCode"] = newValue } }
+    @_alwaysEmitIntoClient public var finishedAt: Timestamp? { get { json[optional: "finishedAt"] } set { json[optional: "finishedAt"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var signal: Int64? { get { json[optional: "signal"] } set { json[optional: "signal"] = newValue } }
+    @_alwaysEmitIntoClient public var startedAt: Timestamp? { get { json[optional: "startedAt"] } set { json[optional: "startedAt"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerStateWaiting`.
   public struct ContainerStateWaiting: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerStatus`.
   public struct ContainerStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocatedResources: MapView<Quantity> { get { json[map: "allocatedResources"] } set { json[map: "allocatedResources"] = newValue } }
-    public var allocatedResourcesStatus: [CoreV1.ResourceStatus] { get { json[list: "allocatedResourcesStatus"] } set { json[list: "allocatedResourcesStatus"] = newValue } }
-    public var containerID: String { get { json[string: "containerID"] } set { json[string: "containerID"] = newValue } }
-    public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
-    public var imageID: String { get { json[string: "imageID"] } set { json[string: "imageID"] = newValue } }
-    public var lastState: CoreV1.ContainerState { get { CoreV1.ContainerState(json[member: "lastState"]) } set { json[member: "lastState"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var ready: Bool? { get { json[optional: "ready"] } set { json[optional: "ready"] = newValue } }
-    public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
-    public var restartCount: Int64? { get { json[optional: "restartCount"] } set { json[optional: "restartCount"] = newValue } }
-    public var started: Bool? { get { json[optional: "started"] } set { json[optional: "started"] = newValue } }
-    public var state: CoreV1.ContainerState { get { CoreV1.ContainerState(json[member: "state"]) } set { json[member: "state"] = newValue.json } }
-    public var stopSignal: String { get { json[string: "stopSignal"] } set { json[string: "stopSignal"] = newValue } }
-    public var user: CoreV1.ContainerUser { get { CoreV1.ContainerUser(json[member: "user"]) } set { json[member: "user"] = newValue.json } }
-    public var volumeMounts: [CoreV1.VolumeMountStatus] { get { json[list: "volumeMounts"] } set { json[list: "volumeMounts"] = newValue } }
+    @_alwaysEmitIntoClient public var allocatedResources: MapView<Quantity> { get { json[map: "allocatedResources"] } set { json[map: "allocatedResources"] = newValue } }
+    @_alwaysEmitIntoClient public var allocatedResourcesStatus: [CoreV1.ResourceStatus] { get { json[list: "allocatedResourcesStatus"] } set { json[list: "allocatedResourcesStatus"] = newValue } }
+    @_alwaysEmitIntoClient public var containerID: String { get { json[string: "containerID"] } set { json[string: "containerID"] = newValue } }
+    @_alwaysEmitIntoClient public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
+    @_alwaysEmitIntoClient public var imageID: String { get { json[string: "imageID"] } set { json[string: "imageID"] = newValue } }
+    @_alwaysEmitIntoClient public var lastState: CoreV1.ContainerState { get { CoreV1.ContainerState(json[member: "lastState"]) } set { json[member: "lastState"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var ready: Bool? { get { json[optional: "ready"] } set { json[optional: "ready"] = newValue } }
+    @_alwaysEmitIntoClient public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
+    @_alwaysEmitIntoClient public var restartCount: Int64? { get { json[optional: "restartCount"] } set { json[optional: "restartCount"] = newValue } }
+    @_alwaysEmitIntoClient public var started: Bool? { get { json[optional: "started"] } set { json[optional: "started"] = newValue } }
+    @_alwaysEmitIntoClient public var state: CoreV1.ContainerState { get { CoreV1.ContainerState(json[member: "state"]) } set { json[member: "state"] = newValue.json } }
+    @_alwaysEmitIntoClient public var stopSignal: String { get { json[string: "stopSignal"] } set { json[string: "stopSignal"] = newValue } }
+    @_alwaysEmitIntoClient public var user: CoreV1.ContainerUser { get { CoreV1.ContainerUser(json[member: "user"]) } set { json[member: "user"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeMounts: [CoreV1.VolumeMountStatus] { get { json[list: "volumeMounts"] } set { json[list: "volumeMounts"] = newValue } }
   }
 
   /// A view of `core.v1.ContainerUser`.
   public struct ContainerUser: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var linux: CoreV1.LinuxContainerUser { get { CoreV1.LinuxContainerUser(json[member: "linux"]) } set { json[member: "linux"] = newValue.json } }
+    @_alwaysEmitIntoClient public var linux: CoreV1.LinuxContainerUser { get { CoreV1.LinuxContainerUser(json[member: "linux"]) } set { json[member: "linux"] = newValue.json } }
   }
 
   /// A view of `core.v1.DaemonEndpoint`.
   public struct DaemonEndpoint: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var Port: Int64? { get { json[optional: "Port"] } set { json[optional: "Port"] = newValue } }
+    @_alwaysEmitIntoClient public var Port: Int64? { get { json[optional: "Port"] } set { json[optional: "Port"] = newValue } }
   }
 
   /// A view of `core.v1.DownwardAPIProjection`.
   public struct DownwardAPIProjection: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var items: [CoreV1.DownwardAPIVolumeFile] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
+    @_alwaysEmitIntoClient public var items: [CoreV1.DownwardAPIVolumeFile] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
   }
 
   /// A view of `core.v1.DownwardAPIVolumeFile`.
   public struct DownwardAPIVolumeFile: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fieldRef: CoreV1.ObjectFieldSelector { get { CoreV1.ObjectFieldSelector(json[member: "fieldRef"]) } set { json[member: "fieldRef"] = newValue.json } }
-    public var mode: Int64? { get { json[optional: "mode"] } set { json[optional: "mode"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var resourceFieldRef: CoreV1.ResourceFieldSelector { get { CoreV1.ResourceFieldSelector(json[member: "resourceFieldRef"]) } set { json[member: "resourceFieldRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var fieldRef: CoreV1.ObjectFieldSelector { get { CoreV1.ObjectFieldSelector(json[member: "fieldRef"]) } set { json[member: "fieldRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var mode: Int64? { get { json[optional: "mode"] } set { json[optional: "mode"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceFieldRef: CoreV1.ResourceFieldSelector { get { CoreV1.ResourceFieldSelector(json[member: "resourceFieldRef"]) } set { json[member: "resourceFieldRef"] = newValue.json } }
   }
 
   /// A view of `core.v1.DownwardAPIVolumeSource`.
   public struct DownwardAPIVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
-    public var items: [CoreV1.DownwardAPIVolumeFile] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
+    @_alwaysEmitIntoClient public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
+    @_alwaysEmitIntoClient public var items: [CoreV1.DownwardAPIVolumeFile] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
   }
 
   /// A view of `core.v1.EmptyDirVolumeSource`.
   public struct EmptyDirVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var medium: String { get { json[string: "medium"] } set { json[string: "medium"] = newValue } }
-    public var sizeLimit: Quantity? { get { json[optional: "sizeLimit"] } set { json[optional: "sizeLimit"] = newValue } }
+    @_alwaysEmitIntoClient public var medium: String { get { json[string: "medium"] } set { json[string: "medium"] = newValue } }
+    @_alwaysEmitIntoClient public var sizeLimit: Quantity? { get { json[optional: "sizeLimit"] } set { json[optional: "sizeLimit"] = newValue } }
   }
 }

@@ -8,113 +8,113 @@ extension CoreV1 {
   public struct EndpointAddress: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
-    public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
-    public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
-    public var targetRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "targetRef"]) } set { json[member: "targetRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
+    @_alwaysEmitIntoClient public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
+    @_alwaysEmitIntoClient public var targetRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "targetRef"]) } set { json[member: "targetRef"] = newValue.json } }
   }
 
   /// A view of `core.v1.EndpointPort`.
   public struct EndpointPort: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var appProtocol: String { get { json[string: "appProtocol"] } set { json[string: "appProtocol"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
-    public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
+    @_alwaysEmitIntoClient public var appProtocol: String { get { json[string: "appProtocol"] } set { json[string: "appProtocol"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
   }
 
   /// A view of `core.v1.EndpointSubset`.
   public struct EndpointSubset: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var addresses: [CoreV1.EndpointAddress] { get { json[list: "addresses"] } set { json[list: "addresses"] = newValue } }
-    public var notReadyAddresses: [CoreV1.EndpointAddress] { get { json[list: "notReadyAddresses"] } set { json[list: "notReadyAddresses"] = newValue } }
-    public var ports: [CoreV1.EndpointPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var addresses: [CoreV1.EndpointAddress] { get { json[list: "addresses"] } set { json[list: "addresses"] = newValue } }
+    @_alwaysEmitIntoClient public var notReadyAddresses: [CoreV1.EndpointAddress] { get { json[list: "notReadyAddresses"] } set { json[list: "notReadyAddresses"] = newValue } }
+    @_alwaysEmitIntoClient public var ports: [CoreV1.EndpointPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
   }
 
   /// A view of `core.v1.Endpoints`.
   public struct Endpoints: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var subsets: [CoreV1.EndpointSubset] { get { json[list: "subsets"] } set { json[list: "subsets"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var subsets: [CoreV1.EndpointSubset] { get { json[list: "subsets"] } set { json[list: "subsets"] = newValue } }
   }
 
   /// A view of `core.v1.EnvFromSource`.
   public struct EnvFromSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var configMapRef: CoreV1.ConfigMapEnvSource { get { CoreV1.ConfigMapEnvSource(json[member: "configMapRef"]) } set { json[member: "configMapRef"] = newValue.json } }
-    public var prefix: String { get { json[string: "prefix"] } set { json[string: "prefix"] = newValue } }
-    public var secretRef: CoreV1.SecretEnvSource { get { CoreV1.SecretEnvSource(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var configMapRef: CoreV1.ConfigMapEnvSource { get { CoreV1.ConfigMapEnvSource(json[member: "configMapRef"]) } set { json[member: "configMapRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var prefix: String { get { json[string: "prefix"] } set { json[string: "prefix"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.SecretEnvSource { get { CoreV1.SecretEnvSource(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
   }
 
   /// A view of `core.v1.EnvVar`.
   public struct EnvVar: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
-    public var valueFrom: CoreV1.EnvVarSource { get { CoreV1.EnvVarSource(json[member: "valueFrom"]) } set { json[member: "valueFrom"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var valueFrom: CoreV1.EnvVarSource { get { CoreV1.EnvVarSource(json[member: "valueFrom"]) } set { json[member: "valueFrom"] = newValue.json } }
   }
 
   /// A view of `core.v1.EnvVarSource`.
   public struct EnvVarSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var configMapKeyRef: CoreV1.ConfigMapKeySelector { get { CoreV1.ConfigMapKeySelector(json[member: "configMapKeyRef"]) } set { json[member: "configMapKeyRef"] = newValue.json } }
-    public var fieldRef: CoreV1.ObjectFieldSelector { get { CoreV1.ObjectFieldSelector(json[member: "fieldRef"]) } set { json[member: "fieldRef"] = newValue.json } }
-    public var fileKeyRef: CoreV1.FileKeySelector { get { CoreV1.FileKeySelector(json[member: "fileKeyRef"]) } set { json[member: "fileKeyRef"] = newValue.json } }
-    public var resourceFieldRef: CoreV1.ResourceFieldSelector { get { CoreV1.ResourceFieldSelector(json[member: "resourceFieldRef"]) } set { json[member: "resourceFieldRef"] = newValue.json } }
-    public var secretKeyRef: CoreV1.SecretKeySelector { get { CoreV1.SecretKeySelector(json[member: "secretKeyRef"]) } set { json[member: "secretKeyRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var configMapKeyRef: CoreV1.ConfigMapKeySelector { get { CoreV1.ConfigMapKeySelector(json[member: "configMapKeyRef"]) } set { json[member: "configMapKeyRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var fieldRef: CoreV1.ObjectFieldSelector { get { CoreV1.ObjectFieldSelector(json[member: "fieldRef"]) } set { json[member: "fieldRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var fileKeyRef: CoreV1.FileKeySelector { get { CoreV1.FileKeySelector(json[member: "fileKeyRef"]) } set { json[member: "fileKeyRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var resourceFieldRef: CoreV1.ResourceFieldSelector { get { CoreV1.ResourceFieldSelector(json[member: "resourceFieldRef"]) } set { json[member: "resourceFieldRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var secretKeyRef: CoreV1.SecretKeySelector { get { CoreV1.SecretKeySelector(json[member: "secretKeyRef"]) } set { json[member: "secretKeyRef"] = newValue.json } }
   }
 
   /// A view of `core.v1.EphemeralContainer`.
   public struct EphemeralContainer: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var args: [String] { get { json[list: "args"] } set { json[list: "args"] = newValue } }
-    public var command: [String] { get { json[list: "command"] } set { json[list: "command"] = newValue } }
-    public var env: [CoreV1.EnvVar] { get { json[list: "env"] } set { json[list: "env"] = newValue } }
-    public var envFrom: [CoreV1.EnvFromSource] { get { json[list: "envFrom"] } set { json[list: "envFrom"] = newValue } }
-    public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
-    public var imagePullPolicy: String { get { json[string: "imagePullPolicy"] } set { json[string: "imagePullPolicy"] = newValue } }
-    public var lifecycle: CoreV1.Lifecycle { get { CoreV1.Lifecycle(json[member: "lifecycle"]) } set { json[member: "lifecycle"] = newValue.json } }
-    public var livenessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "livenessProbe"]) } set { json[member: "livenessProbe"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var ports: [CoreV1.ContainerPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
-    public var readinessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "readinessProbe"]) } set { json[member: "readinessProbe"] = newValue.json } }
-    public var resizePolicy: [CoreV1.ContainerResizePolicy] { get { json[list: "resizePolicy"] } set { json[list: "resizePolicy"] = newValue } }
-    public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
-    public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
-    public var restartPolicyRules: [CoreV1.ContainerRestartRule] { get { json[list: "restartPolicyRules"] } set { json[list: "restartPolicyRules"] = newValue } }
-    public var securityContext: CoreV1.SecurityContext { get { CoreV1.SecurityContext(json[member: "securityContext"]) } set { json[member: "securityContext"] = newValue.json } }
-    public var startupProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "startupProbe"]) } set { json[member: "startupProbe"] = newValue.json } }
-    public var stdin: Bool? { get { json[optional: "stdin"] } set { json[optional: "stdin"] = newValue } }
-    public var stdinOnce: Bool? { get { json[optional: "stdinOnce"] } set { json[optional: "stdinOnce"] = newValue } }
-    public var targetContainerName: String { get { json[string: "targetContainerName"] } set { json[string: "targetContainerName"] = newValue } }
-    public var terminationMessagePath: String { get { json[string: "terminationMessagePath"] } set { json[string: "terminationMessagePath"] = newValue } }
-    public var terminationMessagePolicy: String { get { json[string: "terminationMessagePolicy"] } set { json[string: "terminationMessagePolicy"] = newValue } }
-    public var tty: Bool? { get { json[optional: "tty"] } set { json[optional: "tty"] = newValue } }
-    public var volumeDevices: [CoreV1.VolumeDevice] { get { json[list: "volumeDevices"] } set { json[list: "volumeDevices"] = newValue } }
-    public var volumeMounts: [CoreV1.VolumeMount] { get { json[list: "volumeMounts"] } set { json[list: "volumeMounts"] = newValue } }
-    public var workingDir: String { get { json[string: "workingDir"] } set { json[string: "workingDir"] = newValue } }
+    @_alwaysEmitIntoClient public var args: [String] { get { json[list: "args"] } set { json[list: "args"] = newValue } }
+    @_alwaysEmitIntoClient public var command: [String] { get { json[list: "command"] } set { json[list: "command"] = newValue } }
+    @_alwaysEmitIntoClient public var env: [CoreV1.EnvVar] { get { json[list: "env"] } set { json[list: "env"] = newValue } }
+    @_alwaysEmitIntoClient public var envFrom: [CoreV1.EnvFromSource] { get { json[list: "envFrom"] } set { json[list: "envFrom"] = newValue } }
+    @_alwaysEmitIntoClient public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
+    @_alwaysEmitIntoClient public var imagePullPolicy: String { get { json[string: "imagePullPolicy"] } set { json[string: "imagePullPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var lifecycle: CoreV1.Lifecycle { get { CoreV1.Lifecycle(json[member: "lifecycle"]) } set { json[member: "lifecycle"] = newValue.json } }
+    @_alwaysEmitIntoClient public var livenessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "livenessProbe"]) } set { json[member: "livenessProbe"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var ports: [CoreV1.ContainerPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var readinessProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "readinessProbe"]) } set { json[member: "readinessProbe"] = newValue.json } }
+    @_alwaysEmitIntoClient public var resizePolicy: [CoreV1.ContainerResizePolicy] { get { json[list: "resizePolicy"] } set { json[list: "resizePolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
+    @_alwaysEmitIntoClient public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var restartPolicyRules: [CoreV1.ContainerRestartRule] { get { json[list: "restartPolicyRules"] } set { json[list: "restartPolicyRules"] = newValue } }
+    @_alwaysEmitIntoClient public var securityContext: CoreV1.SecurityContext { get { CoreV1.SecurityContext(json[member: "securityContext"]) } set { json[member: "securityContext"] = newValue.json } }
+    @_alwaysEmitIntoClient public var startupProbe: CoreV1.Probe { get { CoreV1.Probe(json[member: "startupProbe"]) } set { json[member: "startupProbe"] = newValue.json } }
+    @_alwaysEmitIntoClient public var stdin: Bool? { get { json[optional: "stdin"] } set { json[optional: "stdin"] = newValue } }
+    @_alwaysEmitIntoClient public var stdinOnce: Bool? { get { json[optional: "stdinOnce"] } set { json[optional: "stdinOnce"] = newValue } }
+    @_alwaysEmitIntoClient public var targetContainerName: String { get { json[string: "targetContainerName"] } set { json[string: "targetContainerName"] = newValue } }
+    @_alwaysEmitIntoClient public var terminationMessagePath: String { get { json[string: "terminationMessagePath"] } set { json[string: "terminationMessagePath"] = newValue } }
+    @_alwaysEmitIntoClient public var terminationMessagePolicy: String { get { json[string: "terminationMessagePolicy"] } set { json[string: "terminationMessagePolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var tty: Bool? { get { json[optional: "tty"] } set { json[optional: "tty"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeDevices: [CoreV1.VolumeDevice] { get { json[list: "volumeDevices"] } set { json[list: "volumeDevices"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeMounts: [CoreV1.VolumeMount] { get { json[list: "volumeMounts"] } set { json[list: "volumeMounts"] = newValue } }
+    @_alwaysEmitIntoClient public var workingDir: String { get { json[string: "workingDir"] } set { json[string: "workingDir"] = newValue } }
   }
 
   /// A view of `core.v1.EphemeralVolumeSource`.
   public struct EphemeralVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var volumeClaimTemplate: CoreV1.PersistentVolumeClaimTemplate { get { CoreV1.PersistentVolumeClaimTemplate(json[member: "volumeClaimTemplate"]) } set { json[member: "volumeClaimTemplate"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeClaimTemplate: CoreV1.PersistentVolumeClaimTemplate { get { CoreV1.PersistentVolumeClaimTemplate(json[member: "volumeClaimTemplate"]) } set { json[member: "volumeClaimTemplate"] = newValue.json } }
   }
 
   /// A view of `core.v1.ExecAction`.
   public struct ExecAction: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var command: [String] { get { json[list: "command"] } set { json[list: "command"] = newValue } }
+    @_alwaysEmitIntoClient public var command: [String] { get { json[list: "command"] } set { json[list: "command"] = newValue } }
   }
 }

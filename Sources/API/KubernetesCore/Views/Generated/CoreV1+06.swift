@@ -8,96 +8,96 @@ extension CoreV1 {
   public struct FCVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var lun: Int64? { get { json[optional: "lun"] } set { json[optional: "lun"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var targetWWNs: [String] { get { json[list: "targetWWNs"] } set { json[list: "targetWWNs"] = newValue } }
-    public var wwids: [String] { get { json[list: "wwids"] } set { json[list: "wwids"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var lun: Int64? { get { json[optional: "lun"] } set { json[optional: "lun"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var targetWWNs: [String] { get { json[list: "targetWWNs"] } set { json[list: "targetWWNs"] = newValue } }
+    @_alwaysEmitIntoClient public var wwids: [String] { get { json[list: "wwids"] } set { json[list: "wwids"] = newValue } }
   }
 
   /// A view of `core.v1.FileKeySelector`.
   public struct FileKeySelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
   }
 
   /// A view of `core.v1.FlexPersistentVolumeSource`.
   public struct FlexPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var options: MapView<String> { get { json[map: "options"] } set { json[map: "options"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var options: MapView<String> { get { json[map: "options"] } set { json[map: "options"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
   }
 
   /// A view of `core.v1.FlexVolumeSource`.
   public struct FlexVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var options: MapView<String> { get { json[map: "options"] } set { json[map: "options"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var options: MapView<String> { get { json[map: "options"] } set { json[map: "options"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
   }
 
   /// A view of `core.v1.FlockerVolumeSource`.
   public struct FlockerVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var datasetName: String { get { json[string: "datasetName"] } set { json[string: "datasetName"] = newValue } }
-    public var datasetUUID: String { get { json[string: "datasetUUID"] } set { json[string: "datasetUUID"] = newValue } }
+    @_alwaysEmitIntoClient public var datasetName: String { get { json[string: "datasetName"] } set { json[string: "datasetName"] = newValue } }
+    @_alwaysEmitIntoClient public var datasetUUID: String { get { json[string: "datasetUUID"] } set { json[string: "datasetUUID"] = newValue } }
   }
 
   /// A view of `core.v1.GCEPersistentDiskVolumeSource`.
   public struct GCEPersistentDiskVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var partition: Int64? { get { json[optional: "partition"] } set { json[optional: "partition"] = newValue } }
-    public var pdName: String { get { json[string: "pdName"] } set { json[string: "pdName"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var partition: Int64? { get { json[optional: "partition"] } set { json[optional: "partition"] = newValue } }
+    @_alwaysEmitIntoClient public var pdName: String { get { json[string: "pdName"] } set { json[string: "pdName"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
   }
 
   /// A view of `core.v1.GRPCAction`.
   public struct GRPCAction: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
-    public var service: String { get { json[string: "service"] } set { json[string: "service"] = newValue } }
+    @_alwaysEmitIntoClient public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var service: String { get { json[string: "service"] } set { json[string: "service"] = newValue } }
   }
 
   /// A view of `core.v1.GitRepoVolumeSource`.
   public struct GitRepoVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var directory: String { get { json[string: "directory"] } set { json[string: "directory"] = newValue } }
-    public var repository: String { get { json[string: "repository"] } set { json[string: "repository"] = newValue } }
-    public var revision: String { get { json[string: "revision"] } set { json[string: "revision"] = newValue } }
+    @_alwaysEmitIntoClient public var directory: String { get { json[string: "directory"] } set { json[string: "directory"] = newValue } }
+    @_alwaysEmitIntoClient public var repository: String { get { json[string: "repository"] } set { json[string: "repository"] = newValue } }
+    @_alwaysEmitIntoClient public var revision: String { get { json[string: "revision"] } set { json[string: "revision"] = newValue } }
   }
 
   /// A view of `core.v1.GlusterfsPersistentVolumeSource`.
   public struct GlusterfsPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var endpoints: String { get { json[string: "endpoints"] } set { json[string: "endpoints"] = newValue } }
-    public var endpointsNamespace: String { get { json[string: "endpointsNamespace"] } set { json[string: "endpointsNamespace"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var endpoints: String { get { json[string: "endpoints"] } set { json[string: "endpoints"] = newValue } }
+    @_alwaysEmitIntoClient public var endpointsNamespace: String { get { json[string: "endpointsNamespace"] } set { json[string: "endpointsNamespace"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
   }
 
   /// A view of `core.v1.GlusterfsVolumeSource`.
   public struct GlusterfsVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var endpoints: String { get { json[string: "endpoints"] } set { json[string: "endpoints"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var endpoints: String { get { json[string: "endpoints"] } set { json[string: "endpoints"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
   }
 }

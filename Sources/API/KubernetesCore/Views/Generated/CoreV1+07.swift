@@ -8,99 +8,99 @@ extension CoreV1 {
   public struct HTTPGetAction: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var host: String { get { json[string: "host"] } set { json[string: "host"] = newValue } }
-    public var httpHeaders: [CoreV1.HTTPHeader] { get { json[list: "httpHeaders"] } set { json[list: "httpHeaders"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var port: IntOrString? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
-    public var scheme: String { get { json[string: "scheme"] } set { json[string: "scheme"] = newValue } }
+    @_alwaysEmitIntoClient public var host: String { get { json[string: "host"] } set { json[string: "host"] = newValue } }
+    @_alwaysEmitIntoClient public var httpHeaders: [CoreV1.HTTPHeader] { get { json[list: "httpHeaders"] } set { json[list: "httpHeaders"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var port: IntOrString? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var scheme: String { get { json[string: "scheme"] } set { json[string: "scheme"] = newValue } }
   }
 
   /// A view of `core.v1.HTTPHeader`.
   public struct HTTPHeader: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
   }
 
   /// A view of `core.v1.HostAlias`.
   public struct HostAlias: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var hostnames: [String] { get { json[list: "hostnames"] } set { json[list: "hostnames"] = newValue } }
-    public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
+    @_alwaysEmitIntoClient public var hostnames: [String] { get { json[list: "hostnames"] } set { json[list: "hostnames"] = newValue } }
+    @_alwaysEmitIntoClient public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
   }
 
   /// A view of `core.v1.HostIP`.
   public struct HostIP: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
+    @_alwaysEmitIntoClient public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
   }
 
   /// A view of `core.v1.HostPathVolumeSource`.
   public struct HostPathVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.ISCSIPersistentVolumeSource`.
   public struct ISCSIPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var chapAuthDiscovery: Bool? { get { json[optional: "chapAuthDiscovery"] } set { json[optional: "chapAuthDiscovery"] = newValue } }
-    public var chapAuthSession: Bool? { get { json[optional: "chapAuthSession"] } set { json[optional: "chapAuthSession"] = newValue } }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var initiatorName: String { get { json[string: "initiatorName"] } set { json[string: "initiatorName"] = newValue } }
-    public var iqn: String { get { json[string: "iqn"] } set { json[string: "iqn"] = newValue } }
-    public var iscsiInterface: String { get { json[string: "iscsiInterface"] } set { json[string: "iscsiInterface"] = newValue } }
-    public var lun: Int64? { get { json[optional: "lun"] } set { json[optional: "lun"] = newValue } }
-    public var portals: [String] { get { json[list: "portals"] } set { json[list: "portals"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var targetPortal: String { get { json[string: "targetPortal"] } set { json[string: "targetPortal"] = newValue } }
+    @_alwaysEmitIntoClient public var chapAuthDiscovery: Bool? { get { json[optional: "chapAuthDiscovery"] } set { json[optional: "chapAuthDiscovery"] = newValue } }
+    @_alwaysEmitIntoClient public var chapAuthSession: Bool? { get { json[optional: "chapAuthSession"] } set { json[optional: "chapAuthSession"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var initiatorName: String { get { json[string: "initiatorName"] } set { json[string: "initiatorName"] = newValue } }
+    @_alwaysEmitIntoClient public var iqn: String { get { json[string: "iqn"] } set { json[string: "iqn"] = newValue } }
+    @_alwaysEmitIntoClient public var iscsiInterface: String { get { json[string: "iscsiInterface"] } set { json[string: "iscsiInterface"] = newValue } }
+    @_alwaysEmitIntoClient public var lun: Int64? { get { json[optional: "lun"] } set { json[optional: "lun"] = newValue } }
+    @_alwaysEmitIntoClient public var portals: [String] { get { json[list: "portals"] } set { json[list: "portals"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var targetPortal: String { get { json[string: "targetPortal"] } set { json[string: "targetPortal"] = newValue } }
   }
 
   /// A view of `core.v1.ISCSIVolumeSource`.
   public struct ISCSIVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var chapAuthDiscovery: Bool? { get { json[optional: "chapAuthDiscovery"] } set { json[optional: "chapAuthDiscovery"] = newValue } }
-    public var chapAuthSession: Bool? { get { json[optional: "chapAuthSession"] } set { json[optional: "chapAuthSession"] = newValue } }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var initiatorName: String { get { json[string: "initiatorName"] } set { json[string: "initiatorName"] = newValue } }
-    public var iqn: String { get { json[string: "iqn"] } set { json[string: "iqn"] = newValue } }
-    public var iscsiInterface: String { get { json[string: "iscsiInterface"] } set { json[string: "iscsiInterface"] = newValue } }
-    public var lun: Int64? { get { json[optional: "lun"] } set { json[optional: "lun"] = newValue } }
-    public var portals: [String] { get { json[list: "portals"] } set { json[list: "portals"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var targetPortal: String { get { json[string: "targetPortal"] } set { json[string: "targetPortal"] = newValue } }
+    @_alwaysEmitIntoClient public var chapAuthDiscovery: Bool? { get { json[optional: "chapAuthDiscovery"] } set { json[optional: "chapAuthDiscovery"] = newValue } }
+    @_alwaysEmitIntoClient public var chapAuthSession: Bool? { get { json[optional: "chapAuthSession"] } set { json[optional: "chapAuthSession"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var initiatorName: String { get { json[string: "initiatorName"] } set { json[string: "initiatorName"] = newValue } }
+    @_alwaysEmitIntoClient public var iqn: String { get { json[string: "iqn"] } set { json[string: "iqn"] = newValue } }
+    @_alwaysEmitIntoClient public var iscsiInterface: String { get { json[string: "iscsiInterface"] } set { json[string: "iscsiInterface"] = newValue } }
+    @_alwaysEmitIntoClient public var lun: Int64? { get { json[optional: "lun"] } set { json[optional: "lun"] = newValue } }
+    @_alwaysEmitIntoClient public var portals: [String] { get { json[list: "portals"] } set { json[list: "portals"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var targetPortal: String { get { json[string: "targetPortal"] } set { json[string: "targetPortal"] = newValue } }
   }
 
   /// A view of `core.v1.ImageVolumeSource`.
   public struct ImageVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var pullPolicy: String { get { json[string: "pullPolicy"] } set { json[string: "pullPolicy"] = newValue } }
-    public var reference: String { get { json[string: "reference"] } set { json[string: "reference"] = newValue } }
+    @_alwaysEmitIntoClient public var pullPolicy: String { get { json[string: "pullPolicy"] } set { json[string: "pullPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var reference: String { get { json[string: "reference"] } set { json[string: "reference"] = newValue } }
   }
 
   /// A view of `core.v1.ImageVolumeStatus`.
   public struct ImageVolumeStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var imageRef: String { get { json[string: "imageRef"] } set { json[string: "imageRef"] = newValue } }
+    @_alwaysEmitIntoClient public var imageRef: String { get { json[string: "imageRef"] } set { json[string: "imageRef"] = newValue } }
   }
 
   /// A view of `core.v1.KeyToPath`.
   public struct KeyToPath: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var mode: Int64? { get { json[optional: "mode"] } set { json[optional: "mode"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var mode: Int64? { get { json[optional: "mode"] } set { json[optional: "mode"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
   }
 }

@@ -8,87 +8,87 @@ extension CoreV1 {
   public struct Lifecycle: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var postStart: CoreV1.LifecycleHandler { get { CoreV1.LifecycleHandler(json[member: "postStart"]) } set { json[member: "postStart"] = newValue.json } }
-    public var preStop: CoreV1.LifecycleHandler { get { CoreV1.LifecycleHandler(json[member: "preStop"]) } set { json[member: "preStop"] = newValue.json } }
-    public var stopSignal: String { get { json[string: "stopSignal"] } set { json[string: "stopSignal"] = newValue } }
+    @_alwaysEmitIntoClient public var postStart: CoreV1.LifecycleHandler { get { CoreV1.LifecycleHandler(json[member: "postStart"]) } set { json[member: "postStart"] = newValue.json } }
+    @_alwaysEmitIntoClient public var preStop: CoreV1.LifecycleHandler { get { CoreV1.LifecycleHandler(json[member: "preStop"]) } set { json[member: "preStop"] = newValue.json } }
+    @_alwaysEmitIntoClient public var stopSignal: String { get { json[string: "stopSignal"] } set { json[string: "stopSignal"] = newValue } }
   }
 
   /// A view of `core.v1.LifecycleHandler`.
   public struct LifecycleHandler: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var exec: CoreV1.ExecAction { get { CoreV1.ExecAction(json[member: "exec"]) } set { json[member: "exec"] = newValue.json } }
-    public var httpGet: CoreV1.HTTPGetAction { get { CoreV1.HTTPGetAction(json[member: "httpGet"]) } set { json[member: "httpGet"] = newValue.json } }
-    public var sleep: CoreV1.SleepAction { get { CoreV1.SleepAction(json[member: "sleep"]) } set { json[member: "sleep"] = newValue.json } }
-    public var tcpSocket: CoreV1.TCPSocketAction { get { CoreV1.TCPSocketAction(json[member: "tcpSocket"]) } set { json[member: "tcpSocket"] = newValue.json } }
+    @_alwaysEmitIntoClient public var exec: CoreV1.ExecAction { get { CoreV1.ExecAction(json[member: "exec"]) } set { json[member: "exec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var httpGet: CoreV1.HTTPGetAction { get { CoreV1.HTTPGetAction(json[member: "httpGet"]) } set { json[member: "httpGet"] = newValue.json } }
+    @_alwaysEmitIntoClient public var sleep: CoreV1.SleepAction { get { CoreV1.SleepAction(json[member: "sleep"]) } set { json[member: "sleep"] = newValue.json } }
+    @_alwaysEmitIntoClient public var tcpSocket: CoreV1.TCPSocketAction { get { CoreV1.TCPSocketAction(json[member: "tcpSocket"]) } set { json[member: "tcpSocket"] = newValue.json } }
   }
 
   /// A view of `core.v1.LinuxContainerUser`.
   public struct LinuxContainerUser: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var gid: Int64? { get { json[optional: "gid"] } set { json[optional: "gid"] = newValue } }
-    public var supplementalGroups: [Int64] { get { json[list: "supplementalGroups"] } set { json[list: "supplementalGroups"] = newValue } }
-    public var uid: Int64? { get { json[optional: "uid"] } set { json[optional: "uid"] = newValue } }
+    @_alwaysEmitIntoClient public var gid: Int64? { get { json[optional: "gid"] } set { json[optional: "gid"] = newValue } }
+    @_alwaysEmitIntoClient public var supplementalGroups: [Int64] { get { json[list: "supplementalGroups"] } set { json[list: "supplementalGroups"] = newValue } }
+    @_alwaysEmitIntoClient public var uid: Int64? { get { json[optional: "uid"] } set { json[optional: "uid"] = newValue } }
   }
 
   /// A view of `core.v1.LoadBalancerIngress`.
   public struct LoadBalancerIngress: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
-    public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
-    public var ipMode: String { get { json[string: "ipMode"] } set { json[string: "ipMode"] = newValue } }
-    public var ports: [CoreV1.PortStatus] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
+    @_alwaysEmitIntoClient public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
+    @_alwaysEmitIntoClient public var ipMode: String { get { json[string: "ipMode"] } set { json[string: "ipMode"] = newValue } }
+    @_alwaysEmitIntoClient public var ports: [CoreV1.PortStatus] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
   }
 
   /// A view of `core.v1.LoadBalancerStatus`.
   public struct LoadBalancerStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var ingress: [CoreV1.LoadBalancerIngress] { get { json[list: "ingress"] } set { json[list: "ingress"] = newValue } }
+    @_alwaysEmitIntoClient public var ingress: [CoreV1.LoadBalancerIngress] { get { json[list: "ingress"] } set { json[list: "ingress"] = newValue } }
   }
 
   /// A view of `core.v1.LocalObjectReference`.
   public struct LocalObjectReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `core.v1.LocalVolumeSource`.
   public struct LocalVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
   }
 
   /// A view of `core.v1.ModifyVolumeStatus`.
   public struct ModifyVolumeStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var targetVolumeAttributesClassName: String { get { json[string: "targetVolumeAttributesClassName"] } set { json[string: "targetVolumeAttributesClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var targetVolumeAttributesClassName: String { get { json[string: "targetVolumeAttributesClassName"] } set { json[string: "targetVolumeAttributesClassName"] = newValue } }
   }
 
   /// A view of `core.v1.NFSVolumeSource`.
   public struct NFSVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var server: String { get { json[string: "server"] } set { json[string: "server"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var server: String { get { json[string: "server"] } set { json[string: "server"] = newValue } }
   }
 
   /// A view of `core.v1.Namespace`.
   public struct Namespace: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.NamespaceSpec { get { CoreV1.NamespaceSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.NamespaceStatus { get { CoreV1.NamespaceStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.NamespaceSpec { get { CoreV1.NamespaceSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.NamespaceStatus { get { CoreV1.NamespaceStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 }

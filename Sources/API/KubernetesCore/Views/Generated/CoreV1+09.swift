@@ -8,90 +8,90 @@ extension CoreV1 {
   public struct NamespaceCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.NamespaceSpec`.
   public struct NamespaceSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var finalizers: [String] { get { json[list: "finalizers"] } set { json[list: "finalizers"] = newValue } }
+    @_alwaysEmitIntoClient public var finalizers: [String] { get { json[list: "finalizers"] } set { json[list: "finalizers"] = newValue } }
   }
 
   /// A view of `core.v1.NamespaceStatus`.
   public struct NamespaceStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditions: [CoreV1.NamespaceCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [CoreV1.NamespaceCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
   }
 
   /// A view of `core.v1.Node`.
   public struct Node: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.NodeSpec { get { CoreV1.NodeSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.NodeStatus { get { CoreV1.NodeStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.NodeSpec { get { CoreV1.NodeSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.NodeStatus { get { CoreV1.NodeStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `core.v1.NodeAddress`.
   public struct NodeAddress: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var address: String { get { json[string: "address"] } set { json[string: "address"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var address: String { get { json[string: "address"] } set { json[string: "address"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.NodeAffinity`.
   public struct NodeAffinity: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var preferredDuringSchedulingIgnoredDuringExecution: [CoreV1.PreferredSchedulingTerm] { get { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] = newValue } }
-    public var requiredDuringSchedulingIgnoredDuringExecution: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "requiredDuringSchedulingIgnoredDuringExecution"]) } set { json[member: "requiredDuringSchedulingIgnoredDuringExecution"] = newValue.json } }
+    @_alwaysEmitIntoClient public var preferredDuringSchedulingIgnoredDuringExecution: [CoreV1.PreferredSchedulingTerm] { get { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] = newValue } }
+    @_alwaysEmitIntoClient public var requiredDuringSchedulingIgnoredDuringExecution: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "requiredDuringSchedulingIgnoredDuringExecution"]) } set { json[member: "requiredDuringSchedulingIgnoredDuringExecution"] = newValue.json } }
   }
 
   /// A view of `core.v1.NodeAllocatableResourceClaimStatus`.
   public struct NodeAllocatableResourceClaimStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containers: [String] { get { json[list: "containers"] } set { json[list: "containers"] = newValue } }
-    public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
-    public var resources: MapView<Quantity> { get { json[map: "resources"] } set { json[map: "resources"] = newValue } }
+    @_alwaysEmitIntoClient public var containers: [String] { get { json[list: "containers"] } set { json[list: "containers"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
+    @_alwaysEmitIntoClient public var resources: MapView<Quantity> { get { json[map: "resources"] } set { json[map: "resources"] = newValue } }
   }
 
   /// A view of `core.v1.NodeCondition`.
   public struct NodeCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastHeartbeatTime: Timestamp? { get { json[optional: "lastHeartbeatTime"] } set { json[optional: "lastHeartbeatTime"] = newValue } }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastHeartbeatTime: Timestamp? { get { json[optional: "lastHeartbeatTime"] } set { json[optional: "lastHeartbeatTime"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.NodeConfigSource`.
   public struct NodeConfigSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var configMap: CoreV1.ConfigMapNodeConfigSource { get { CoreV1.ConfigMapNodeConfigSource(json[member: "configMap"]) } set { json[member: "configMap"] = newValue.json } }
+    @_alwaysEmitIntoClient public var configMap: CoreV1.ConfigMapNodeConfigSource { get { CoreV1.ConfigMapNodeConfigSource(json[member: "configMap"]) } set { json[member: "configMap"] = newValue.json } }
   }
 
   /// A view of `core.v1.NodeConfigStatus`.
   public struct NodeConfigStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var active: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "active"]) } set { json[member: "active"] = newValue.json } }
-    public var assigned: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "assigned"]) } set { json[member: "assigned"] = newValue.json } }
-    public var error: String { get { json[string: "error"] } set { json[string: "error"] = newValue } }
-    public var lastKnownGood: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "lastKnownGood"]) } set { json[member: "lastKnownGood"] = newValue.json } }
+    @_alwaysEmitIntoClient public var active: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "active"]) } set { json[member: "active"] = newValue.json } }
+    @_alwaysEmitIntoClient public var assigned: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "assigned"]) } set { json[member: "assigned"] = newValue.json } }
+    @_alwaysEmitIntoClient public var error: String { get { json[string: "error"] } set { json[string: "error"] = newValue } }
+    @_alwaysEmitIntoClient public var lastKnownGood: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "lastKnownGood"]) } set { json[member: "lastKnownGood"] = newValue.json } }
   }
 }

@@ -8,93 +8,93 @@ extension CoreV1 {
   public struct NodeDaemonEndpoints: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var kubeletEndpoint: CoreV1.DaemonEndpoint { get { CoreV1.DaemonEndpoint(json[member: "kubeletEndpoint"]) } set { json[member: "kubeletEndpoint"] = newValue.json } }
+    @_alwaysEmitIntoClient public var kubeletEndpoint: CoreV1.DaemonEndpoint { get { CoreV1.DaemonEndpoint(json[member: "kubeletEndpoint"]) } set { json[member: "kubeletEndpoint"] = newValue.json } }
   }
 
   /// A view of `core.v1.NodeFeatures`.
   public struct NodeFeatures: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var supplementalGroupsPolicy: Bool? { get { json[optional: "supplementalGroupsPolicy"] } set { json[optional: "supplementalGroupsPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var supplementalGroupsPolicy: Bool? { get { json[optional: "supplementalGroupsPolicy"] } set { json[optional: "supplementalGroupsPolicy"] = newValue } }
   }
 
   /// A view of `core.v1.NodeRuntimeHandler`.
   public struct NodeRuntimeHandler: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var features: CoreV1.NodeRuntimeHandlerFeatures { get { CoreV1.NodeRuntimeHandlerFeatures(json[member: "features"]) } set { json[member: "features"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var features: CoreV1.NodeRuntimeHandlerFeatures { get { CoreV1.NodeRuntimeHandlerFeatures(json[member: "features"]) } set { json[member: "features"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `core.v1.NodeRuntimeHandlerFeatures`.
   public struct NodeRuntimeHandlerFeatures: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var recursiveReadOnlyMounts: Bool? { get { json[optional: "recursiveReadOnlyMounts"] } set { json[optional: "recursiveReadOnlyMounts"] = newValue } }
-    public var userNamespaces: Bool? { get { json[optional: "userNamespaces"] } set { json[optional: "userNamespaces"] = newValue } }
+    @_alwaysEmitIntoClient public var recursiveReadOnlyMounts: Bool? { get { json[optional: "recursiveReadOnlyMounts"] } set { json[optional: "recursiveReadOnlyMounts"] = newValue } }
+    @_alwaysEmitIntoClient public var userNamespaces: Bool? { get { json[optional: "userNamespaces"] } set { json[optional: "userNamespaces"] = newValue } }
   }
 
   /// A view of `core.v1.NodeSelector`.
   public struct NodeSelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var nodeSelectorTerms: [CoreV1.NodeSelectorTerm] { get { json[list: "nodeSelectorTerms"] } set { json[list: "nodeSelectorTerms"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeSelectorTerms: [CoreV1.NodeSelectorTerm] { get { json[list: "nodeSelectorTerms"] } set { json[list: "nodeSelectorTerms"] = newValue } }
   }
 
   /// A view of `core.v1.NodeSelectorRequirement`.
   public struct NodeSelectorRequirement: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
-    public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
+    @_alwaysEmitIntoClient public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
   }
 
   /// A view of `core.v1.NodeSelectorTerm`.
   public struct NodeSelectorTerm: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var matchExpressions: [CoreV1.NodeSelectorRequirement] { get { json[list: "matchExpressions"] } set { json[list: "matchExpressions"] = newValue } }
-    public var matchFields: [CoreV1.NodeSelectorRequirement] { get { json[list: "matchFields"] } set { json[list: "matchFields"] = newValue } }
+    @_alwaysEmitIntoClient public var matchExpressions: [CoreV1.NodeSelectorRequirement] { get { json[list: "matchExpressions"] } set { json[list: "matchExpressions"] = newValue } }
+    @_alwaysEmitIntoClient public var matchFields: [CoreV1.NodeSelectorRequirement] { get { json[list: "matchFields"] } set { json[list: "matchFields"] = newValue } }
   }
 
   /// A view of `core.v1.NodeSpec`.
   public struct NodeSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var configSource: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "configSource"]) } set { json[member: "configSource"] = newValue.json } }
-    public var externalID: String { get { json[string: "externalID"] } set { json[string: "externalID"] = newValue } }
-    public var podCIDR: String { get { json[string: "podCIDR"] } set { json[string: "podCIDR"] = newValue } }
-    public var podCIDRs: [String] { get { json[list: "podCIDRs"] } set { json[list: "podCIDRs"] = newValue } }
-    public var providerID: String { get { json[string: "providerID"] } set { json[string: "providerID"] = newValue } }
-    public var taints: [CoreV1.Taint] { get { json[list: "taints"] } set { json[list: "taints"] = newValue } }
-    public var unschedulable: Bool? { get { json[optional: "unschedulable"] } set { json[optional: "unschedulable"] = newValue } }
+    @_alwaysEmitIntoClient public var configSource: CoreV1.NodeConfigSource { get { CoreV1.NodeConfigSource(json[member: "configSource"]) } set { json[member: "configSource"] = newValue.json } }
+    @_alwaysEmitIntoClient public var externalID: String { get { json[string: "externalID"] } set { json[string: "externalID"] = newValue } }
+    @_alwaysEmitIntoClient public var podCIDR: String { get { json[string: "podCIDR"] } set { json[string: "podCIDR"] = newValue } }
+    @_alwaysEmitIntoClient public var podCIDRs: [String] { get { json[list: "podCIDRs"] } set { json[list: "podCIDRs"] = newValue } }
+    @_alwaysEmitIntoClient public var providerID: String { get { json[string: "providerID"] } set { json[string: "providerID"] = newValue } }
+    @_alwaysEmitIntoClient public var taints: [CoreV1.Taint] { get { json[list: "taints"] } set { json[list: "taints"] = newValue } }
+    @_alwaysEmitIntoClient public var unschedulable: Bool? { get { json[optional: "unschedulable"] } set { json[optional: "unschedulable"] = newValue } }
   }
 
   /// A view of `core.v1.NodeStatus`.
   public struct NodeStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var addresses: [CoreV1.NodeAddress] { get { json[list: "addresses"] } set { json[list: "addresses"] = newValue } }
-    public var allocatable: MapView<Quantity> { get { json[map: "allocatable"] } set { json[map: "allocatable"] = newValue } }
-    public var capacity: MapView<Quantity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
-    public var conditions: [CoreV1.NodeCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var config: CoreV1.NodeConfigStatus { get { CoreV1.NodeConfigStatus(json[member: "config"]) } set { json[member: "config"] = newValue.json } }
-    public var daemonEndpoints: CoreV1.NodeDaemonEndpoints { get { CoreV1.NodeDaemonEndpoints(json[member: "daemonEndpoints"]) } set { json[member: "daemonEndpoints"] = newValue.json } }
-    public var declaredFeatures: [String] { get { json[list: "declaredFeatures"] } set { json[list: "declaredFeatures"] = newValue } }
-    public var features: CoreV1.NodeFeatures { get { CoreV1.NodeFeatures(json[member: "features"]) } set { json[member: "features"] = newValue.json } }
-    public var images: [CoreV1.ContainerImage] { get { json[list: "images"] } set { json[list: "images"] = newValue } }
-    public var nodeInfo: CoreV1.NodeSystemInfo { get { CoreV1.NodeSystemInfo(json[member: "nodeInfo"]) } set { json[member: "nodeInfo"] = newValue.json } }
-    public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
-    public var runtimeHandlers: [CoreV1.NodeRuntimeHandler] { get { json[list: "runtimeHandlers"] } set { json[list: "runtimeHandlers"] = newValue } }
-    public var volumesAttached: [CoreV1.AttachedVolume] { get { json[list: "volumesAttached"] } set { json[list: "volumesAttached"] = newValue } }
-    public var volumesInUse: [String] { get { json[list: "volumesInUse"] } set { json[list: "volumesInUse"] = newValue } }
+    @_alwaysEmitIntoClient public var addresses: [CoreV1.NodeAddress] { get { json[list: "addresses"] } set { json[list: "addresses"] = newValue } }
+    @_alwaysEmitIntoClient public var allocatable: MapView<Quantity> { get { json[map: "allocatable"] } set { json[map: "allocatable"] = newValue } }
+    @_alwaysEmitIntoClient public var capacity: MapView<Quantity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [CoreV1.NodeCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var config: CoreV1.NodeConfigStatus { get { CoreV1.NodeConfigStatus(json[member: "config"]) } set { json[member: "config"] = newValue.json } }
+    @_alwaysEmitIntoClient public var daemonEndpoints: CoreV1.NodeDaemonEndpoints { get { CoreV1.NodeDaemonEndpoints(json[member: "daemonEndpoints"]) } set { json[member: "daemonEndpoints"] = newValue.json } }
+    @_alwaysEmitIntoClient public var declaredFeatures: [String] { get { json[list: "declaredFeatures"] } set { json[list: "declaredFeatures"] = newValue } }
+    @_alwaysEmitIntoClient public var features: CoreV1.NodeFeatures { get { CoreV1.NodeFeatures(json[member: "features"]) } set { json[member: "features"] = newValue.json } }
+    @_alwaysEmitIntoClient public var images: [CoreV1.ContainerImage] { get { json[list: "images"] } set { json[list: "images"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeInfo: CoreV1.NodeSystemInfo { get { CoreV1.NodeSystemInfo(json[member: "nodeInfo"]) } set { json[member: "nodeInfo"] = newValue.json } }
+    @_alwaysEmitIntoClient public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
+    @_alwaysEmitIntoClient public var runtimeHandlers: [CoreV1.NodeRuntimeHandler] { get { json[list: "runtimeHandlers"] } set { json[list: "runtimeHandlers"] = newValue } }
+    @_alwaysEmitIntoClient public var volumesAttached: [CoreV1.AttachedVolume] { get { json[list: "volumesAttached"] } set { json[list: "volumesAttached"] = newValue } }
+    @_alwaysEmitIntoClient public var volumesInUse: [String] { get { json[list: "volumesInUse"] } set { json[list: "volumesInUse"] = newValue } }
   }
 
   /// A view of `core.v1.NodeSwapStatus`.
   public struct NodeSwapStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var capacity: Int64? { get { json[optional: "capacity"] } set { json[optional: "capacity"] = newValue } }
+    @_alwaysEmitIntoClient public var capacity: Int64? { get { json[optional: "capacity"] } set { json[optional: "capacity"] = newValue } }
   }
 }

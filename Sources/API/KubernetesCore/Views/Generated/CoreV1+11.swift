@@ -8,116 +8,116 @@ extension CoreV1 {
   public struct NodeSystemInfo: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var architecture: String { get { json[string: "architecture"] } set { json[string: "architecture"] = newValue } }
-    public var bootID: String { get { json[string: "bootID"] } set { json[string: "bootID"] = newValue } }
-    public var containerRuntimeVersion: String { get { json[string: "containerRuntimeVersion"] } set { json[string: "containerRuntimeVersion"] = newValue } }
-    public var kernelVersion: String { get { json[string: "kernelVersion"] } set { json[string: "kernelVersion"] = newValue } }
-    public var kubeProxyVersion: String { get { json[string: "kubeProxyVersion"] } set { json[string: "kubeProxyVersion"] = newValue } }
-    public var kubeletVersion: String { get { json[string: "kubeletVersion"] } set { json[string: "kubeletVersion"] = newValue } }
-    public var machineID: String { get { json[string: "machineID"] } set { json[string: "machineID"] = newValue } }
-    public var operatingSystem: String { get { json[string: "operatingSystem"] } set { json[string: "operatingSystem"] = newValue } }
-    public var osImage: String { get { json[string: "osImage"] } set { json[string: "osImage"] = newValue } }
-    public var swap: CoreV1.NodeSwapStatus { get { CoreV1.NodeSwapStatus(json[member: "swap"]) } set { json[member: "swap"] = newValue.json } }
-    public var systemUUID: String { get { json[string: "systemUUID"] } set { json[string: "systemUUID"] = newValue } }
+    @_alwaysEmitIntoClient public var architecture: String { get { json[string: "architecture"] } set { json[string: "architecture"] = newValue } }
+    @_alwaysEmitIntoClient public var bootID: String { get { json[string: "bootID"] } set { json[string: "bootID"] = newValue } }
+    @_alwaysEmitIntoClient public var containerRuntimeVersion: String { get { json[string: "containerRuntimeVersion"] } set { json[string: "containerRuntimeVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kernelVersion: String { get { json[string: "kernelVersion"] } set { json[string: "kernelVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kubeProxyVersion: String { get { json[string: "kubeProxyVersion"] } set { json[string: "kubeProxyVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kubeletVersion: String { get { json[string: "kubeletVersion"] } set { json[string: "kubeletVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var machineID: String { get { json[string: "machineID"] } set { json[string: "machineID"] = newValue } }
+    @_alwaysEmitIntoClient public var operatingSystem: String { get { json[string: "operatingSystem"] } set { json[string: "operatingSystem"] = newValue } }
+    @_alwaysEmitIntoClient public var osImage: String { get { json[string: "osImage"] } set { json[string: "osImage"] = newValue } }
+    @_alwaysEmitIntoClient public var swap: CoreV1.NodeSwapStatus { get { CoreV1.NodeSwapStatus(json[member: "swap"]) } set { json[member: "swap"] = newValue.json } }
+    @_alwaysEmitIntoClient public var systemUUID: String { get { json[string: "systemUUID"] } set { json[string: "systemUUID"] = newValue } }
   }
 
   /// A view of `core.v1.ObjectFieldSelector`.
   public struct ObjectFieldSelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var fieldPath: String { get { json[string: "fieldPath"] } set { json[string: "fieldPath"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var fieldPath: String { get { json[string: "fieldPath"] } set { json[string: "fieldPath"] = newValue } }
   }
 
   /// A view of `core.v1.ObjectReference`.
   public struct ObjectReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var fieldPath: String { get { json[string: "fieldPath"] } set { json[string: "fieldPath"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
-    public var resourceVersion: String { get { json[string: "resourceVersion"] } set { json[string: "resourceVersion"] = newValue } }
-    public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var fieldPath: String { get { json[string: "fieldPath"] } set { json[string: "fieldPath"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceVersion: String { get { json[string: "resourceVersion"] } set { json[string: "resourceVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
   }
 
   /// A view of `core.v1.PersistentVolume`.
   public struct PersistentVolume: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.PersistentVolumeSpec { get { CoreV1.PersistentVolumeSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.PersistentVolumeStatus { get { CoreV1.PersistentVolumeStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.PersistentVolumeSpec { get { CoreV1.PersistentVolumeSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.PersistentVolumeStatus { get { CoreV1.PersistentVolumeStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `core.v1.PersistentVolumeClaim`.
   public struct PersistentVolumeClaim: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.PersistentVolumeClaimSpec { get { CoreV1.PersistentVolumeClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.PersistentVolumeClaimStatus { get { CoreV1.PersistentVolumeClaimStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.PersistentVolumeClaimSpec { get { CoreV1.PersistentVolumeClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.PersistentVolumeClaimStatus { get { CoreV1.PersistentVolumeClaimStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `core.v1.PersistentVolumeClaimCondition`.
   public struct PersistentVolumeClaimCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastProbeTime: Timestamp? { get { json[optional: "lastProbeTime"] } set { json[optional: "lastProbeTime"] = newValue } }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastProbeTime: Timestamp? { get { json[optional: "lastProbeTime"] } set { json[optional: "lastProbeTime"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.PersistentVolumeClaimSpec`.
   public struct PersistentVolumeClaimSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var accessModes: [String] { get { json[list: "accessModes"] } set { json[list: "accessModes"] = newValue } }
-    public var dataSource: CoreV1.TypedLocalObjectReference { get { CoreV1.TypedLocalObjectReference(json[member: "dataSource"]) } set { json[member: "dataSource"] = newValue.json } }
-    public var dataSourceRef: CoreV1.TypedObjectReference { get { CoreV1.TypedObjectReference(json[member: "dataSourceRef"]) } set { json[member: "dataSourceRef"] = newValue.json } }
-    public var resources: CoreV1.VolumeResourceRequirements { get { CoreV1.VolumeResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
-    public var storageClassName: String? { get { json[optional: "storageClassName"] } set { json[optional: "storageClassName"] = newValue } }
-    public var volumeAttributesClassName: String? { get { json[optional: "volumeAttributesClassName"] } set { json[optional: "volumeAttributesClassName"] = newValue } }
-    public var volumeMode: String { get { json[string: "volumeMode"] } set { json[string: "volumeMode"] = newValue } }
-    public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
+    @_alwaysEmitIntoClient public var accessModes: [String] { get { json[list: "accessModes"] } set { json[list: "accessModes"] = newValue } }
+    @_alwaysEmitIntoClient public var dataSource: CoreV1.TypedLocalObjectReference { get { CoreV1.TypedLocalObjectReference(json[member: "dataSource"]) } set { json[member: "dataSource"] = newValue.json } }
+    @_alwaysEmitIntoClient public var dataSourceRef: CoreV1.TypedObjectReference { get { CoreV1.TypedObjectReference(json[member: "dataSourceRef"]) } set { json[member: "dataSourceRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var resources: CoreV1.VolumeResourceRequirements { get { CoreV1.VolumeResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var storageClassName: String? { get { json[optional: "storageClassName"] } set { json[optional: "storageClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeAttributesClassName: String? { get { json[optional: "volumeAttributesClassName"] } set { json[optional: "volumeAttributesClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeMode: String { get { json[string: "volumeMode"] } set { json[string: "volumeMode"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
   }
 
   /// A view of `core.v1.PersistentVolumeClaimStatus`.
   public struct PersistentVolumeClaimStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var accessModes: [String] { get { json[list: "accessModes"] } set { json[list: "accessModes"] = newValue } }
-    public var allocatedResourceStatuses: MapView<String> { get { json[map: "allocatedResourceStatuses"] } set { json[map: "allocatedResourceStatuses"] = newValue } }
-    public var allocatedResources: MapView<Quantity> { get { json[map: "allocatedResources"] } set { json[map: "allocatedResources"] = newValue } }
-    public var capacity: MapView<Quantity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
-    public var conditions: [CoreV1.PersistentVolumeClaimCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var currentVolumeAttributesClassName: String { get { json[string: "currentVolumeAttributesClassName"] } set { json[string: "currentVolumeAttributesClassName"] = newValue } }
-    public var modifyVolumeStatus: CoreV1.ModifyVolumeStatus { get { CoreV1.ModifyVolumeStatus(json[member: "modifyVolumeStatus"]) } set { json[member: "modifyVolumeStatus"] = newValue.json } }
-    public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
+    @_alwaysEmitIntoClient public var accessModes: [String] { get { json[list: "accessModes"] } set { json[list: "accessModes"] = newValue } }
+    @_alwaysEmitIntoClient public var allocatedResourceStatuses: MapView<String> { get { json[map: "allocatedResourceStatuses"] } set { json[map: "allocatedResourceStatuses"] = newValue } }
+    @_alwaysEmitIntoClient public var allocatedResources: MapView<Quantity> { get { json[map: "allocatedResources"] } set { json[map: "allocatedResources"] = newValue } }
+    @_alwaysEmitIntoClient public var capacity: MapView<Quantity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [CoreV1.PersistentVolumeClaimCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var currentVolumeAttributesClassName: String { get { json[string: "currentVolumeAttributesClassName"] } set { json[string: "currentVolumeAttributesClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var modifyVolumeStatus: CoreV1.ModifyVolumeStatus { get { CoreV1.ModifyVolumeStatus(json[member: "modifyVolumeStatus"]) } set { json[member: "modifyVolumeStatus"] = newValue.json } }
+    @_alwaysEmitIntoClient public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
   }
 
   /// A view of `core.v1.PersistentVolumeClaimTemplate`.
   public struct PersistentVolumeClaimTemplate: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.PersistentVolumeClaimSpec { get { CoreV1.PersistentVolumeClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.PersistentVolumeClaimSpec { get { CoreV1.PersistentVolumeClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `core.v1.PersistentVolumeClaimVolumeSource`.
   public struct PersistentVolumeClaimVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var claimName: String { get { json[string: "claimName"] } set { json[string: "claimName"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var claimName: String { get { json[string: "claimName"] } set { json[string: "claimName"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
   }
 }

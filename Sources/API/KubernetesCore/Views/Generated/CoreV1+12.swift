@@ -8,128 +8,128 @@ extension CoreV1 {
   public struct PersistentVolumeSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var accessModes: [String] { get { json[list: "accessModes"] } set { json[list: "accessModes"] = newValue } }
-    public var awsElasticBlockStore: CoreV1.AWSElasticBlockStoreVolumeSource { get { CoreV1.AWSElasticBlockStoreVolumeSource(json[member: "awsElasticBlockStore"]) } set { json[member: "awsElasticBlockStore"] = newValue.json } }
-    public var azureDisk: CoreV1.AzureDiskVolumeSource { get { CoreV1.AzureDiskVolumeSource(json[member: "azureDisk"]) } set { json[member: "azureDisk"] = newValue.json } }
-    public var azureFile: CoreV1.AzureFilePersistentVolumeSource { get { CoreV1.AzureFilePersistentVolumeSource(json[member: "azureFile"]) } set { json[member: "azureFile"] = newValue.json } }
-    public var capacity: MapView<Quantity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
-    public var cephfs: CoreV1.CephFSPersistentVolumeSource { get { CoreV1.CephFSPersistentVolumeSource(json[member: "cephfs"]) } set { json[member: "cephfs"] = newValue.json } }
-    public var cinder: CoreV1.CinderPersistentVolumeSource { get { CoreV1.CinderPersistentVolumeSource(json[member: "cinder"]) } set { json[member: "cinder"] = newValue.json } }
-    public var claimRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "claimRef"]) } set { json[member: "claimRef"] = newValue.json } }
-    public var csi: CoreV1.CSIPersistentVolumeSource { get { CoreV1.CSIPersistentVolumeSource(json[member: "csi"]) } set { json[member: "csi"] = newValue.json } }
-    public var fc: CoreV1.FCVolumeSource { get { CoreV1.FCVolumeSource(json[member: "fc"]) } set { json[member: "fc"] = newValue.json } }
-    public var flexVolume: CoreV1.FlexPersistentVolumeSource { get { CoreV1.FlexPersistentVolumeSource(json[member: "flexVolume"]) } set { json[member: "flexVolume"] = newValue.json } }
-    public var flocker: CoreV1.FlockerVolumeSource { get { CoreV1.FlockerVolumeSource(json[member: "flocker"]) } set { json[member: "flocker"] = newValue.json } }
-    public var gcePersistentDisk: CoreV1.GCEPersistentDiskVolumeSource { get { CoreV1.GCEPersistentDiskVolumeSource(json[member: "gcePersistentDisk"]) } set { json[member: "gcePersistentDisk"] = newValue.json } }
-    public var glusterfs: CoreV1.GlusterfsPersistentVolumeSource { get { CoreV1.GlusterfsPersistentVolumeSource(json[member: "glusterfs"]) } set { json[member: "glusterfs"] = newValue.json } }
-    public var hostPath: CoreV1.HostPathVolumeSource { get { CoreV1.HostPathVolumeSource(json[member: "hostPath"]) } set { json[member: "hostPath"] = newValue.json } }
-    public var iscsi: CoreV1.ISCSIPersistentVolumeSource { get { CoreV1.ISCSIPersistentVolumeSource(json[member: "iscsi"]) } set { json[member: "iscsi"] = newValue.json } }
-    public var local: CoreV1.LocalVolumeSource { get { CoreV1.LocalVolumeSource(json[member: "local"]) } set { json[member: "local"] = newValue.json } }
-    public var mountOptions: [String] { get { json[list: "mountOptions"] } set { json[list: "mountOptions"] = newValue } }
-    public var nfs: CoreV1.NFSVolumeSource { get { CoreV1.NFSVolumeSource(json[member: "nfs"]) } set { json[member: "nfs"] = newValue.json } }
-    public var nodeAffinity: CoreV1.VolumeNodeAffinity { get { CoreV1.VolumeNodeAffinity(json[member: "nodeAffinity"]) } set { json[member: "nodeAffinity"] = newValue.json } }
-    public var persistentVolumeReclaimPolicy: String { get { json[string: "persistentVolumeReclaimPolicy"] } set { json[string: "persistentVolumeReclaimPolicy"] = newValue } }
-    public var photonPersistentDisk: CoreV1.PhotonPersistentDiskVolumeSource { get { CoreV1.PhotonPersistentDiskVolumeSource(json[member: "photonPersistentDisk"]) } set { json[member: "photonPersistentDisk"] = newValue.json } }
-    public var portworxVolume: CoreV1.PortworxVolumeSource { get { CoreV1.PortworxVolumeSource(json[member: "portworxVolume"]) } set { json[member: "portworxVolume"] = newValue.json } }
-    public var quobyte: CoreV1.QuobyteVolumeSource { get { CoreV1.QuobyteVolumeSource(json[member: "quobyte"]) } set { json[member: "quobyte"] = newValue.json } }
-    public var rbd: CoreV1.RBDPersistentVolumeSource { get { CoreV1.RBDPersistentVolumeSource(json[member: "rbd"]) } set { json[member: "rbd"] = newValue.json } }
-    public var scaleIO: CoreV1.ScaleIOPersistentVolumeSource { get { CoreV1.ScaleIOPersistentVolumeSource(json[member: "scaleIO"]) } set { json[member: "scaleIO"] = newValue.json } }
-    public var storageClassName: String { get { json[string: "storageClassName"] } set { json[string: "storageClassName"] = newValue } }
-    public var storageos: CoreV1.StorageOSPersistentVolumeSource { get { CoreV1.StorageOSPersistentVolumeSource(json[member: "storageos"]) } set { json[member: "storageos"] = newValue.json } }
-    public var volumeAttributesClassName: String { get { json[string: "volumeAttributesClassName"] } set { json[string: "volumeAttributesClassName"] = newValue } }
-    public var volumeMode: String { get { json[string: "volumeMode"] } set { json[string: "volumeMode"] = newValue } }
-    public var vsphereVolume: CoreV1.VsphereVirtualDiskVolumeSource { get { CoreV1.VsphereVirtualDiskVolumeSource(json[member: "vsphereVolume"]) } set { json[member: "vsphereVolume"] = newValue.json } }
+    @_alwaysEmitIntoClient public var accessModes: [String] { get { json[list: "accessModes"] } set { json[list: "accessModes"] = newValue } }
+    @_alwaysEmitIntoClient public var awsElasticBlockStore: CoreV1.AWSElasticBlockStoreVolumeSource { get { CoreV1.AWSElasticBlockStoreVolumeSource(json[member: "awsElasticBlockStore"]) } set { json[member: "awsElasticBlockStore"] = newValue.json } }
+    @_alwaysEmitIntoClient public var azureDisk: CoreV1.AzureDiskVolumeSource { get { CoreV1.AzureDiskVolumeSource(json[member: "azureDisk"]) } set { json[member: "azureDisk"] = newValue.json } }
+    @_alwaysEmitIntoClient public var azureFile: CoreV1.AzureFilePersistentVolumeSource { get { CoreV1.AzureFilePersistentVolumeSource(json[member: "azureFile"]) } set { json[member: "azureFile"] = newValue.json } }
+    @_alwaysEmitIntoClient public var capacity: MapView<Quantity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
+    @_alwaysEmitIntoClient public var cephfs: CoreV1.CephFSPersistentVolumeSource { get { CoreV1.CephFSPersistentVolumeSource(json[member: "cephfs"]) } set { json[member: "cephfs"] = newValue.json } }
+    @_alwaysEmitIntoClient public var cinder: CoreV1.CinderPersistentVolumeSource { get { CoreV1.CinderPersistentVolumeSource(json[member: "cinder"]) } set { json[member: "cinder"] = newValue.json } }
+    @_alwaysEmitIntoClient public var claimRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "claimRef"]) } set { json[member: "claimRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var csi: CoreV1.CSIPersistentVolumeSource { get { CoreV1.CSIPersistentVolumeSource(json[member: "csi"]) } set { json[member: "csi"] = newValue.json } }
+    @_alwaysEmitIntoClient public var fc: CoreV1.FCVolumeSource { get { CoreV1.FCVolumeSource(json[member: "fc"]) } set { json[member: "fc"] = newValue.json } }
+    @_alwaysEmitIntoClient public var flexVolume: CoreV1.FlexPersistentVolumeSource { get { CoreV1.FlexPersistentVolumeSource(json[member: "flexVolume"]) } set { json[member: "flexVolume"] = newValue.json } }
+    @_alwaysEmitIntoClient public var flocker: CoreV1.FlockerVolumeSource { get { CoreV1.FlockerVolumeSource(json[member: "flocker"]) } set { json[member: "flocker"] = newValue.json } }
+    @_alwaysEmitIntoClient public var gcePersistentDisk: CoreV1.GCEPersistentDiskVolumeSource { get { CoreV1.GCEPersistentDiskVolumeSource(json[member: "gcePersistentDisk"]) } set { json[member: "gcePersistentDisk"] = newValue.json } }
+    @_alwaysEmitIntoClient public var glusterfs: CoreV1.GlusterfsPersistentVolumeSource { get { CoreV1.GlusterfsPersistentVolumeSource(json[member: "glusterfs"]) } set { json[member: "glusterfs"] = newValue.json } }
+    @_alwaysEmitIntoClient public var hostPath: CoreV1.HostPathVolumeSource { get { CoreV1.HostPathVolumeSource(json[member: "hostPath"]) } set { json[member: "hostPath"] = newValue.json } }
+    @_alwaysEmitIntoClient public var iscsi: CoreV1.ISCSIPersistentVolumeSource { get { CoreV1.ISCSIPersistentVolumeSource(json[member: "iscsi"]) } set { json[member: "iscsi"] = newValue.json } }
+    @_alwaysEmitIntoClient public var local: CoreV1.LocalVolumeSource { get { CoreV1.LocalVolumeSource(json[member: "local"]) } set { json[member: "local"] = newValue.json } }
+    @_alwaysEmitIntoClient public var mountOptions: [String] { get { json[list: "mountOptions"] } set { json[list: "mountOptions"] = newValue } }
+    @_alwaysEmitIntoClient public var nfs: CoreV1.NFSVolumeSource { get { CoreV1.NFSVolumeSource(json[member: "nfs"]) } set { json[member: "nfs"] = newValue.json } }
+    @_alwaysEmitIntoClient public var nodeAffinity: CoreV1.VolumeNodeAffinity { get { CoreV1.VolumeNodeAffinity(json[member: "nodeAffinity"]) } set { json[member: "nodeAffinity"] = newValue.json } }
+    @_alwaysEmitIntoClient public var persistentVolumeReclaimPolicy: String { get { json[string: "persistentVolumeReclaimPolicy"] } set { json[string: "persistentVolumeReclaimPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var photonPersistentDisk: CoreV1.PhotonPersistentDiskVolumeSource { get { CoreV1.PhotonPersistentDiskVolumeSource(json[member: "photonPersistentDisk"]) } set { json[member: "photonPersistentDisk"] = newValue.json } }
+    @_alwaysEmitIntoClient public var portworxVolume: CoreV1.PortworxVolumeSource { get { CoreV1.PortworxVolumeSource(json[member: "portworxVolume"]) } set { json[member: "portworxVolume"] = newValue.json } }
+    @_alwaysEmitIntoClient public var quobyte: CoreV1.QuobyteVolumeSource { get { CoreV1.QuobyteVolumeSource(json[member: "quobyte"]) } set { json[member: "quobyte"] = newValue.json } }
+    @_alwaysEmitIntoClient public var rbd: CoreV1.RBDPersistentVolumeSource { get { CoreV1.RBDPersistentVolumeSource(json[member: "rbd"]) } set { json[member: "rbd"] = newValue.json } }
+    @_alwaysEmitIntoClient public var scaleIO: CoreV1.ScaleIOPersistentVolumeSource { get { CoreV1.ScaleIOPersistentVolumeSource(json[member: "scaleIO"]) } set { json[member: "scaleIO"] = newValue.json } }
+    @_alwaysEmitIntoClient public var storageClassName: String { get { json[string: "storageClassName"] } set { json[string: "storageClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var storageos: CoreV1.StorageOSPersistentVolumeSource { get { CoreV1.StorageOSPersistentVolumeSource(json[member: "storageos"]) } set { json[member: "storageos"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeAttributesClassName: String { get { json[string: "volumeAttributesClassName"] } set { json[string: "volumeAttributesClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeMode: String { get { json[string: "volumeMode"] } set { json[string: "volumeMode"] = newValue } }
+    @_alwaysEmitIntoClient public var vsphereVolume: CoreV1.VsphereVirtualDiskVolumeSource { get { CoreV1.VsphereVirtualDiskVolumeSource(json[member: "vsphereVolume"]) } set { json[member: "vsphereVolume"] = newValue.json } }
   }
 
   /// A view of `core.v1.PersistentVolumeStatus`.
   public struct PersistentVolumeStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastPhaseTransitionTime: Timestamp? { get { json[optional: "lastPhaseTransitionTime"] } set { json[optional: "lastPhaseTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var lastPhaseTransitionTime: Timestamp? { get { json[optional: "lastPhaseTransitionTime"] } set { json[optional: "lastPhaseTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
   }
 
   /// A view of `core.v1.PhotonPersistentDiskVolumeSource`.
   public struct PhotonPersistentDiskVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var pdID: String { get { json[string: "pdID"] } set { json[string: "pdID"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var pdID: String { get { json[string: "pdID"] } set { json[string: "pdID"] = newValue } }
   }
 
   /// A view of `core.v1.Pod`.
   public struct Pod: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.PodSpec { get { CoreV1.PodSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.PodStatus { get { CoreV1.PodStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.PodSpec { get { CoreV1.PodSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.PodStatus { get { CoreV1.PodStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `core.v1.PodAffinity`.
   public struct PodAffinity: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var preferredDuringSchedulingIgnoredDuringExecution: [CoreV1.WeightedPodAffinityTerm] { get { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] = newValue } }
-    public var requiredDuringSchedulingIgnoredDuringExecution: [CoreV1.PodAffinityTerm] { get { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] = newValue } }
+    @_alwaysEmitIntoClient public var preferredDuringSchedulingIgnoredDuringExecution: [CoreV1.WeightedPodAffinityTerm] { get { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] = newValue } }
+    @_alwaysEmitIntoClient public var requiredDuringSchedulingIgnoredDuringExecution: [CoreV1.PodAffinityTerm] { get { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] = newValue } }
   }
 
   /// A view of `core.v1.PodAffinityTerm`.
   public struct PodAffinityTerm: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var labelSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "labelSelector"]) } set { json[member: "labelSelector"] = newValue.json } }
-    public var matchLabelKeys: [String] { get { json[list: "matchLabelKeys"] } set { json[list: "matchLabelKeys"] = newValue } }
-    public var mismatchLabelKeys: [String] { get { json[list: "mismatchLabelKeys"] } set { json[list: "mismatchLabelKeys"] = newValue } }
-    public var namespaceSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "namespaceSelector"]) } set { json[member: "namespaceSelector"] = newValue.json } }
-    public var namespaces: [String] { get { json[list: "namespaces"] } set { json[list: "namespaces"] = newValue } }
-    public var topologyKey: String { get { json[string: "topologyKey"] } set { json[string: "topologyKey"] = newValue } }
+    @_alwaysEmitIntoClient public var labelSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "labelSelector"]) } set { json[member: "labelSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var matchLabelKeys: [String] { get { json[list: "matchLabelKeys"] } set { json[list: "matchLabelKeys"] = newValue } }
+    @_alwaysEmitIntoClient public var mismatchLabelKeys: [String] { get { json[list: "mismatchLabelKeys"] } set { json[list: "mismatchLabelKeys"] = newValue } }
+    @_alwaysEmitIntoClient public var namespaceSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "namespaceSelector"]) } set { json[member: "namespaceSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var namespaces: [String] { get { json[list: "namespaces"] } set { json[list: "namespaces"] = newValue } }
+    @_alwaysEmitIntoClient public var topologyKey: String { get { json[string: "topologyKey"] } set { json[string: "topologyKey"] = newValue } }
   }
 
   /// A view of `core.v1.PodAntiAffinity`.
   public struct PodAntiAffinity: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var preferredDuringSchedulingIgnoredDuringExecution: [CoreV1.WeightedPodAffinityTerm] { get { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] = newValue } }
-    public var requiredDuringSchedulingIgnoredDuringExecution: [CoreV1.PodAffinityTerm] { get { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] = newValue } }
+    @_alwaysEmitIntoClient public var preferredDuringSchedulingIgnoredDuringExecution: [CoreV1.WeightedPodAffinityTerm] { get { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "preferredDuringSchedulingIgnoredDuringExecution"] = newValue } }
+    @_alwaysEmitIntoClient public var requiredDuringSchedulingIgnoredDuringExecution: [CoreV1.PodAffinityTerm] { get { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] } set { json[list: "requiredDuringSchedulingIgnoredDuringExecution"] = newValue } }
   }
 
   /// A view of `core.v1.PodCertificateProjection`.
   public struct PodCertificateProjection: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var certificateChainPath: String { get { json[string: "certificateChainPath"] } set { json[string: "certificateChainPath"] = newValue } }
-    public var credentialBundlePath: String { get { json[string: "credentialBundlePath"] } set { json[string: "credentialBundlePath"] = newValue } }
-    public var keyPath: String { get { json[string: "keyPath"] } set { json[string: "keyPath"] = newValue } }
-    public var keyType: String { get { json[string: "keyType"] } set { json[string: "keyType"] = newValue } }
-    public var maxExpirationSeconds: Int64? { get { json[optional: "maxExpirationSeconds"] } set { json[optional: "maxExpirationSeconds"] = newValue } }
-    public var signerName: String { get { json[string: "signerName"] } set { json[string: "signerName"] = newValue } }
-    public var userAnnotations: MapView<String> { get { json[map: "userAnnotations"] } set { json[map: "userAnnotations"] = newValue } }
+    @_alwaysEmitIntoClient public var certificateChainPath: String { get { json[string: "certificateChainPath"] } set { json[string: "certificateChainPath"] = newValue } }
+    @_alwaysEmitIntoClient public var credentialBundlePath: String { get { json[string: "credentialBundlePath"] } set { json[string: "credentialBundlePath"] = newValue } }
+    @_alwaysEmitIntoClient public var keyPath: String { get { json[string: "keyPath"] } set { json[string: "keyPath"] = newValue } }
+    @_alwaysEmitIntoClient public var keyType: String { get { json[string: "keyType"] } set { json[string: "keyType"] = newValue } }
+    @_alwaysEmitIntoClient public var maxExpirationSeconds: Int64? { get { json[optional: "maxExpirationSeconds"] } set { json[optional: "maxExpirationSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var signerName: String { get { json[string: "signerName"] } set { json[string: "signerName"] = newValue } }
+    @_alwaysEmitIntoClient public var userAnnotations: MapView<String> { get { json[map: "userAnnotations"] } set { json[map: "userAnnotations"] = newValue } }
   }
 
   /// A view of `core.v1.PodCondition`.
   public struct PodCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastProbeTime: Timestamp? { get { json[optional: "lastProbeTime"] } set { json[optional: "lastProbeTime"] = newValue } }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastProbeTime: Timestamp? { get { json[optional: "lastProbeTime"] } set { json[optional: "lastProbeTime"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.PodDNSConfig`.
   public struct PodDNSConfig: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var nameservers: [String] { get { json[list: "nameservers"] } set { json[list: "nameservers"] = newValue } }
-    public var options: [CoreV1.PodDNSConfigOption] { get { json[list: "options"] } set { json[list: "options"] = newValue } }
-    public var searches: [String] { get { json[list: "searches"] } set { json[list: "searches"] = newValue } }
+    @_alwaysEmitIntoClient public var nameservers: [String] { get { json[list: "nameservers"] } set { json[list: "nameservers"] = newValue } }
+    @_alwaysEmitIntoClient public var options: [CoreV1.PodDNSConfigOption] { get { json[list: "options"] } set { json[list: "options"] = newValue } }
+    @_alwaysEmitIntoClient public var searches: [String] { get { json[list: "searches"] } set { json[list: "searches"] = newValue } }
   }
 }

@@ -8,86 +8,86 @@ extension CoreV1 {
   public struct PodDNSConfigOption: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
   }
 
   /// A view of `core.v1.PodExtendedResourceClaimStatus`.
   public struct PodExtendedResourceClaimStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var requestMappings: [CoreV1.ContainerExtendedResourceRequest] { get { json[list: "requestMappings"] } set { json[list: "requestMappings"] = newValue } }
-    public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
+    @_alwaysEmitIntoClient public var requestMappings: [CoreV1.ContainerExtendedResourceRequest] { get { json[list: "requestMappings"] } set { json[list: "requestMappings"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
   }
 
   /// A view of `core.v1.PodIP`.
   public struct PodIP: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
+    @_alwaysEmitIntoClient public var ip: String { get { json[string: "ip"] } set { json[string: "ip"] = newValue } }
   }
 
   /// A view of `core.v1.PodOS`.
   public struct PodOS: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `core.v1.PodReadinessGate`.
   public struct PodReadinessGate: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditionType: String { get { json[string: "conditionType"] } set { json[string: "conditionType"] = newValue } }
+    @_alwaysEmitIntoClient public var conditionType: String { get { json[string: "conditionType"] } set { json[string: "conditionType"] = newValue } }
   }
 
   /// A view of `core.v1.PodResourceClaim`.
   public struct PodResourceClaim: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
-    public var resourceClaimTemplateName: String { get { json[string: "resourceClaimTemplateName"] } set { json[string: "resourceClaimTemplateName"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimTemplateName: String { get { json[string: "resourceClaimTemplateName"] } set { json[string: "resourceClaimTemplateName"] = newValue } }
   }
 
   /// A view of `core.v1.PodResourceClaimStatus`.
   public struct PodResourceClaimStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
   }
 
   /// A view of `core.v1.PodSchedulingGate`.
   public struct PodSchedulingGate: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `core.v1.PodSchedulingGroup`.
   public struct PodSchedulingGroup: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var podGroupName: String { get { json[string: "podGroupName"] } set { json[string: "podGroupName"] = newValue } }
+    @_alwaysEmitIntoClient public var podGroupName: String { get { json[string: "podGroupName"] } set { json[string: "podGroupName"] = newValue } }
   }
 
   /// A view of `core.v1.PodSecurityContext`.
   public struct PodSecurityContext: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var appArmorProfile: CoreV1.AppArmorProfile { get { CoreV1.AppArmorProfile(json[member: "appArmorProfile"]) } set { json[member: "appArmorProfile"] = newValue.json } }
-    public var fsGroup: Int64? { get { json[optional: "fsGroup"] } set { json[optional: "fsGroup"] = newValue } }
-    public var fsGroupChangePolicy: String { get { json[string: "fsGroupChangePolicy"] } set { json[string: "fsGroupChangePolicy"] = newValue } }
-    public var runAsGroup: Int64? { get { json[optional: "runAsGroup"] } set { json[optional: "runAsGroup"] = newValue } }
-    public var runAsNonRoot: Bool? { get { json[optional: "runAsNonRoot"] } set { json[optional: "runAsNonRoot"] = newValue } }
-    public var runAsUser: Int64? { get { json[optional: "runAsUser"] } set { json[optional: "runAsUser"] = newValue } }
-    public var seLinuxChangePolicy: String { get { json[string: "seLinuxChangePolicy"] } set { json[string: "seLinuxChangePolicy"] = newValue } }
-    public var seLinuxOptions: CoreV1.SELinuxOptions { get { CoreV1.SELinuxOptions(json[member: "seLinuxOptions"]) } set { json[member: "seLinuxOptions"] = newValue.json } }
-    public var seccompProfile: CoreV1.SeccompProfile { get { CoreV1.SeccompProfile(json[member: "seccompProfile"]) } set { json[member: "seccompProfile"] = newValue.json } }
-    public var supplementalGroups: [Int64] { get { json[list: "supplementalGroups"] } set { json[list: "supplementalGroups"] = newValue } }
-    public var supplementalGroupsPolicy: String { get { json[string: "supplementalGroupsPolicy"] } set { json[string: "supplementalGroupsPolicy"] = newValue } }
-    public var sysctls: [CoreV1.Sysctl] { get { json[list: "sysctls"] } set { json[list: "sysctls"] = newValue } }
-    public var windowsOptions: CoreV1.WindowsSecurityContextOptions { get { CoreV1.WindowsSecurityContextOptions(json[member: "windowsOptions"]) } set { json[member: "windowsOptions"] = newValue.json } }
+    @_alwaysEmitIntoClient public var appArmorProfile: CoreV1.AppArmorProfile { get { CoreV1.AppArmorProfile(json[member: "appArmorProfile"]) } set { json[member: "appArmorProfile"] = newValue.json } }
+    @_alwaysEmitIntoClient public var fsGroup: Int64? { get { json[optional: "fsGroup"] } set { json[optional: "fsGroup"] = newValue } }
+    @_alwaysEmitIntoClient public var fsGroupChangePolicy: String { get { json[string: "fsGroupChangePolicy"] } set { json[string: "fsGroupChangePolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var runAsGroup: Int64? { get { json[optional: "runAsGroup"] } set { json[optional: "runAsGroup"] = newValue } }
+    @_alwaysEmitIntoClient public var runAsNonRoot: Bool? { get { json[optional: "runAsNonRoot"] } set { json[optional: "runAsNonRoot"] = newValue } }
+    @_alwaysEmitIntoClient public var runAsUser: Int64? { get { json[optional: "runAsUser"] } set { json[optional: "runAsUser"] = newValue } }
+    @_alwaysEmitIntoClient public var seLinuxChangePolicy: String { get { json[string: "seLinuxChangePolicy"] } set { json[string: "seLinuxChangePolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var seLinuxOptions: CoreV1.SELinuxOptions { get { CoreV1.SELinuxOptions(json[member: "seLinuxOptions"]) } set { json[member: "seLinuxOptions"] = newValue.json } }
+    @_alwaysEmitIntoClient public var seccompProfile: CoreV1.SeccompProfile { get { CoreV1.SeccompProfile(json[member: "seccompProfile"]) } set { json[member: "seccompProfile"] = newValue.json } }
+    @_alwaysEmitIntoClient public var supplementalGroups: [Int64] { get { json[list: "supplementalGroups"] } set { json[list: "supplementalGroups"] = newValue } }
+    @_alwaysEmitIntoClient public var supplementalGroupsPolicy: String { get { json[string: "supplementalGroupsPolicy"] } set { json[string: "supplementalGroupsPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var sysctls: [CoreV1.Sysctl] { get { json[list: "sysctls"] } set { json[list: "sysctls"] = newValue } }
+    @_alwaysEmitIntoClient public var windowsOptions: CoreV1.WindowsSecurityContextOptions { get { CoreV1.WindowsSecurityContextOptions(json[member: "windowsOptions"]) } set { json[member: "windowsOptions"] = newValue.json } }
   }
 }

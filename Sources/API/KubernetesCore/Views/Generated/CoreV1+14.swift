@@ -8,158 +8,158 @@ extension CoreV1 {
   public struct PodSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var activeDeadlineSeconds: Int64? { get { json[optional: "activeDeadlineSeconds"] } set { json[optional: "activeDeadlineSeconds"] = newValue } }
-    public var affinity: CoreV1.Affinity { get { CoreV1.Affinity(json[member: "affinity"]) } set { json[member: "affinity"] = newValue.json } }
-    public var automountServiceAccountToken: Bool? { get { json[optional: "automountServiceAccountToken"] } set { json[optional: "automountServiceAccountToken"] = newValue } }
-    public var containers: [CoreV1.Container] { get { json[list: "containers"] } set { json[list: "containers"] = newValue } }
-    public var dnsConfig: CoreV1.PodDNSConfig { get { CoreV1.PodDNSConfig(json[member: "dnsConfig"]) } set { json[member: "dnsConfig"] = newValue.json } }
-    public var dnsPolicy: String { get { json[string: "dnsPolicy"] } set { json[string: "dnsPolicy"] = newValue } }
-    public var enableServiceLinks: Bool? { get { json[optional: "enableServiceLinks"] } set { json[optional: "enableServiceLinks"] = newValue } }
-    public var ephemeralContainers: [CoreV1.EphemeralContainer] { get { json[list: "ephemeralContainers"] } set { json[list: "ephemeralContainers"] = newValue } }
-    public var hostAliases: [CoreV1.HostAlias] { get { json[list: "hostAliases"] } set { json[list: "hostAliases"] = newValue } }
-    public var hostIPC: Bool? { get { json[optional: "hostIPC"] } set { json[optional: "hostIPC"] = newValue } }
-    public var hostNetwork: Bool? { get { json[optional: "hostNetwork"] } set { json[optional: "hostNetwork"] = newValue } }
-    public var hostPID: Bool? { get { json[optional: "hostPID"] } set { json[optional: "hostPID"] = newValue } }
-    public var hostUsers: Bool? { get { json[optional: "hostUsers"] } set { json[optional: "hostUsers"] = newValue } }
-    public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
-    public var hostnameOverride: String { get { json[string: "hostnameOverride"] } set { json[string: "hostnameOverride"] = newValue } }
-    public var imagePullSecrets: [CoreV1.LocalObjectReference] { get { json[list: "imagePullSecrets"] } set { json[list: "imagePullSecrets"] = newValue } }
-    public var initContainers: [CoreV1.Container] { get { json[list: "initContainers"] } set { json[list: "initContainers"] = newValue } }
-    public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
-    public var nodeSelector: MapView<String> { get { json[map: "nodeSelector"] } set { json[map: "nodeSelector"] = newValue } }
-    public var os: CoreV1.PodOS { get { CoreV1.PodOS(json[member: "os"]) } set { json[member: "os"] = newValue.json } }
-    public var overhead: MapView<Quantity> { get { json[map: "overhead"] } set { json[map: "overhead"] = newValue } }
-    public var preemptionPolicy: String { get { json[string: "preemptionPolicy"] } set { json[string: "preemptionPolicy"] = newValue } }
-    public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
-    public var priorityClassName: String { get { json[string: "priorityClassName"] } set { json[string: "priorityClassName"] = newValue } }
-    public var readinessGates: [CoreV1.PodReadinessGate] { get { json[list: "readinessGates"] } set { json[list: "readinessGates"] = newValue } }
-    public var resourceClaims: [CoreV1.PodResourceClaim] { get { json[list: "resourceClaims"] } set { json[list: "resourceClaims"] = newValue } }
-    public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
-    public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
-    public var runtimeClassName: String { get { json[string: "runtimeClassName"] } set { json[string: "runtimeClassName"] = newValue } }
-    public var schedulerName: String { get { json[string: "schedulerName"] } set { json[string: "schedulerName"] = newValue } }
-    public var schedulingGates: [CoreV1.PodSchedulingGate] { get { json[list: "schedulingGates"] } set { json[list: "schedulingGates"] = newValue } }
-    public var schedulingGroup: CoreV1.PodSchedulingGroup { get { CoreV1.PodSchedulingGroup(json[member: "schedulingGroup"]) } set { json[member: "schedulingGroup"] = newValue.json } }
-    public var securityContext: CoreV1.PodSecurityContext { get { CoreV1.PodSecurityContext(json[member: "securityContext"]) } set { json[member: "securityContext"] = newValue.json } }
-    public var serviceAccount: String { get { json[string: "serviceAccount"] } set { json[string: "serviceAccount"] = newValue } }
-    public var serviceAccountName: String { get { json[string: "serviceAccountName"] } set { json[string: "serviceAccountName"] = newValue } }
-    public var setHostnameAsFQDN: Bool? { get { json[optional: "setHostnameAsFQDN"] } set { json[optional: "setHostnameAsFQDN"] = newValue } }
-    public var shareProcessNamespace: Bool? { get { json[optional: "shareProcessNamespace"] } set { json[optional: "shareProcessNamespace"] = newValue } }
-    public var subdomain: String { get { json[string: "subdomain"] } set { json[string: "subdomain"] = newValue } }
-    public var terminationGracePeriodSeconds: Int64? { get { json[optional: "terminationGracePeriodSeconds"] } set { json[optional: "terminationGracePeriodSeconds"] = newValue } }
-    public var tolerations: [CoreV1.Toleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
-    public var topologySpreadConstraints: [CoreV1.TopologySpreadConstraint] { get { json[list: "topologySpreadConstraints"] } set { json[list: "topologySpreadConstraints"] = newValue } }
-    public var volumes: [CoreV1.Volume] { get { json[list: "volumes"] } set { json[list: "volumes"] = newValue } }
+    @_alwaysEmitIntoClient public var activeDeadlineSeconds: Int64? { get { json[optional: "activeDeadlineSeconds"] } set { json[optional: "activeDeadlineSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var affinity: CoreV1.Affinity { get { CoreV1.Affinity(json[member: "affinity"]) } set { json[member: "affinity"] = newValue.json } }
+    @_alwaysEmitIntoClient public var automountServiceAccountToken: Bool? { get { json[optional: "automountServiceAccountToken"] } set { json[optional: "automountServiceAccountToken"] = newValue } }
+    @_alwaysEmitIntoClient public var containers: [CoreV1.Container] { get { json[list: "containers"] } set { json[list: "containers"] = newValue } }
+    @_alwaysEmitIntoClient public var dnsConfig: CoreV1.PodDNSConfig { get { CoreV1.PodDNSConfig(json[member: "dnsConfig"]) } set { json[member: "dnsConfig"] = newValue.json } }
+    @_alwaysEmitIntoClient public var dnsPolicy: String { get { json[string: "dnsPolicy"] } set { json[string: "dnsPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var enableServiceLinks: Bool? { get { json[optional: "enableServiceLinks"] } set { json[optional: "enableServiceLinks"] = newValue } }
+    @_alwaysEmitIntoClient public var ephemeralContainers: [CoreV1.EphemeralContainer] { get { json[list: "ephemeralContainers"] } set { json[list: "ephemeralContainers"] = newValue } }
+    @_alwaysEmitIntoClient public var hostAliases: [CoreV1.HostAlias] { get { json[list: "hostAliases"] } set { json[list: "hostAliases"] = newValue } }
+    @_alwaysEmitIntoClient public var hostIPC: Bool? { get { json[optional: "hostIPC"] } set { json[optional: "hostIPC"] = newValue } }
+    @_alwaysEmitIntoClient public var hostNetwork: Bool? { get { json[optional: "hostNetwork"] } set { json[optional: "hostNetwork"] = newValue } }
+    @_alwaysEmitIntoClient public var hostPID: Bool? { get { json[optional: "hostPID"] } set { json[optional: "hostPID"] = newValue } }
+    @_alwaysEmitIntoClient public var hostUsers: Bool? { get { json[optional: "hostUsers"] } set { json[optional: "hostUsers"] = newValue } }
+    @_alwaysEmitIntoClient public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
+    @_alwaysEmitIntoClient public var hostnameOverride: String { get { json[string: "hostnameOverride"] } set { json[string: "hostnameOverride"] = newValue } }
+    @_alwaysEmitIntoClient public var imagePullSecrets: [CoreV1.LocalObjectReference] { get { json[list: "imagePullSecrets"] } set { json[list: "imagePullSecrets"] = newValue } }
+    @_alwaysEmitIntoClient public var initContainers: [CoreV1.Container] { get { json[list: "initContainers"] } set { json[list: "initContainers"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeSelector: MapView<String> { get { json[map: "nodeSelector"] } set { json[map: "nodeSelector"] = newValue } }
+    @_alwaysEmitIntoClient public var os: CoreV1.PodOS { get { CoreV1.PodOS(json[member: "os"]) } set { json[member: "os"] = newValue.json } }
+    @_alwaysEmitIntoClient public var overhead: MapView<Quantity> { get { json[map: "overhead"] } set { json[map: "overhead"] = newValue } }
+    @_alwaysEmitIntoClient public var preemptionPolicy: String { get { json[string: "preemptionPolicy"] } set { json[string: "preemptionPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
+    @_alwaysEmitIntoClient public var priorityClassName: String { get { json[string: "priorityClassName"] } set { json[string: "priorityClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var readinessGates: [CoreV1.PodReadinessGate] { get { json[list: "readinessGates"] } set { json[list: "readinessGates"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaims: [CoreV1.PodResourceClaim] { get { json[list: "resourceClaims"] } set { json[list: "resourceClaims"] = newValue } }
+    @_alwaysEmitIntoClient public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
+    @_alwaysEmitIntoClient public var restartPolicy: String { get { json[string: "restartPolicy"] } set { json[string: "restartPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var runtimeClassName: String { get { json[string: "runtimeClassName"] } set { json[string: "runtimeClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var schedulerName: String { get { json[string: "schedulerName"] } set { json[string: "schedulerName"] = newValue } }
+    @_alwaysEmitIntoClient public var schedulingGates: [CoreV1.PodSchedulingGate] { get { json[list: "schedulingGates"] } set { json[list: "schedulingGates"] = newValue } }
+    @_alwaysEmitIntoClient public var schedulingGroup: CoreV1.PodSchedulingGroup { get { CoreV1.PodSchedulingGroup(json[member: "schedulingGroup"]) } set { json[member: "schedulingGroup"] = newValue.json } }
+    @_alwaysEmitIntoClient public var securityContext: CoreV1.PodSecurityContext { get { CoreV1.PodSecurityContext(json[member: "securityContext"]) } set { json[member: "securityContext"] = newValue.json } }
+    @_alwaysEmitIntoClient public var serviceAccount: String { get { json[string: "serviceAccount"] } set { json[string: "serviceAccount"] = newValue } }
+    @_alwaysEmitIntoClient public var serviceAccountName: String { get { json[string: "serviceAccountName"] } set { json[string: "serviceAccountName"] = newValue } }
+    @_alwaysEmitIntoClient public var setHostnameAsFQDN: Bool? { get { json[optional: "setHostnameAsFQDN"] } set { json[optional: "setHostnameAsFQDN"] = newValue } }
+    @_alwaysEmitIntoClient public var shareProcessNamespace: Bool? { get { json[optional: "shareProcessNamespace"] } set { json[optional: "shareProcessNamespace"] = newValue } }
+    @_alwaysEmitIntoClient public var subdomain: String { get { json[string: "subdomain"] } set { json[string: "subdomain"] = newValue } }
+    @_alwaysEmitIntoClient public var terminationGracePeriodSeconds: Int64? { get { json[optional: "terminationGracePeriodSeconds"] } set { json[optional: "terminationGracePeriodSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerations: [CoreV1.Toleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
+    @_alwaysEmitIntoClient public var topologySpreadConstraints: [CoreV1.TopologySpreadConstraint] { get { json[list: "topologySpreadConstraints"] } set { json[list: "topologySpreadConstraints"] = newValue } }
+    @_alwaysEmitIntoClient public var volumes: [CoreV1.Volume] { get { json[list: "volumes"] } set { json[list: "volumes"] = newValue } }
   }
 
   /// A view of `core.v1.PodStatus`.
   public struct PodStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocatedResources: MapView<Quantity> { get { json[map: "allocatedResources"] } set { json[map: "allocatedResources"] = newValue } }
-    public var conditions: [CoreV1.PodCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var containerStatuses: [CoreV1.ContainerStatus] { get { json[list: "containerStatuses"] } set { json[list: "containerStatuses"] = newValue } }
-    public var ephemeralContainerStatuses: [CoreV1.ContainerStatus] { get { json[list: "ephemeralContainerStatuses"] } set { json[list: "ephemeralContainerStatuses"] = newValue } }
-    public var extendedResourceClaimStatus: CoreV1.PodExtendedResourceClaimStatus { get { CoreV1.PodExtendedResourceClaimStatus(json[member: "extendedResourceClaimStatus"]) } set { json[member: "extendedResourceClaimStatus"] = newValue.json } }
-    public var hostIP: String { get { json[string: "hostIP"] } set { json[string: "hostIP"] = newValue } }
-    public var hostIPs: [CoreV1.HostIP] { get { json[list: "hostIPs"] } set { json[list: "hostIPs"] = newValue } }
-    public var initContainerStatuses: [CoreV1.ContainerStatus] { get { json[list: "initContainerStatuses"] } set { json[list: "initContainerStatuses"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var nodeAllocatableResourceClaimStatuses: [CoreV1.NodeAllocatableResourceClaimStatus] { get { json[list: "nodeAllocatableResourceClaimStatuses"] } set { json[list: "nodeAllocatableResourceClaimStatuses"] = newValue } }
-    public var nominatedNodeName: String { get { json[string: "nominatedNodeName"] } set { json[string: "nominatedNodeName"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
-    public var podIP: String { get { json[string: "podIP"] } set { json[string: "podIP"] = newValue } }
-    public var podIPs: [CoreV1.PodIP] { get { json[list: "podIPs"] } set { json[list: "podIPs"] = newValue } }
-    public var qosClass: String { get { json[string: "qosClass"] } set { json[string: "qosClass"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var resize: String { get { json[string: "resize"] } set { json[string: "resize"] = newValue } }
-    public var resourceClaimStatuses: [CoreV1.PodResourceClaimStatus] { get { json[list: "resourceClaimStatuses"] } set { json[list: "resourceClaimStatuses"] = newValue } }
-    public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
-    public var startTime: Timestamp? { get { json[optional: "startTime"] } set { json[optional: "startTime"] = newValue } }
+    @_alwaysEmitIntoClient public var allocatedResources: MapView<Quantity> { get { json[map: "allocatedResources"] } set { json[map: "allocatedResources"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [CoreV1.PodCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var containerStatuses: [CoreV1.ContainerStatus] { get { json[list: "containerStatuses"] } set { json[list: "containerStatuses"] = newValue } }
+    @_alwaysEmitIntoClient public var ephemeralContainerStatuses: [CoreV1.ContainerStatus] { get { json[list: "ephemeralContainerStatuses"] } set { json[list: "ephemeralContainerStatuses"] = newValue } }
+    @_alwaysEmitIntoClient public var extendedResourceClaimStatus: CoreV1.PodExtendedResourceClaimStatus { get { CoreV1.PodExtendedResourceClaimStatus(json[member: "extendedResourceClaimStatus"]) } set { json[member: "extendedResourceClaimStatus"] = newValue.json } }
+    @_alwaysEmitIntoClient public var hostIP: String { get { json[string: "hostIP"] } set { json[string: "hostIP"] = newValue } }
+    @_alwaysEmitIntoClient public var hostIPs: [CoreV1.HostIP] { get { json[list: "hostIPs"] } set { json[list: "hostIPs"] = newValue } }
+    @_alwaysEmitIntoClient public var initContainerStatuses: [CoreV1.ContainerStatus] { get { json[list: "initContainerStatuses"] } set { json[list: "initContainerStatuses"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeAllocatableResourceClaimStatuses: [CoreV1.NodeAllocatableResourceClaimStatus] { get { json[list: "nodeAllocatableResourceClaimStatuses"] } set { json[list: "nodeAllocatableResourceClaimStatuses"] = newValue } }
+    @_alwaysEmitIntoClient public var nominatedNodeName: String { get { json[string: "nominatedNodeName"] } set { json[string: "nominatedNodeName"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var phase: String { get { json[string: "phase"] } set { json[string: "phase"] = newValue } }
+    @_alwaysEmitIntoClient public var podIP: String { get { json[string: "podIP"] } set { json[string: "podIP"] = newValue } }
+    @_alwaysEmitIntoClient public var podIPs: [CoreV1.PodIP] { get { json[list: "podIPs"] } set { json[list: "podIPs"] = newValue } }
+    @_alwaysEmitIntoClient public var qosClass: String { get { json[string: "qosClass"] } set { json[string: "qosClass"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var resize: String { get { json[string: "resize"] } set { json[string: "resize"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimStatuses: [CoreV1.PodResourceClaimStatus] { get { json[list: "resourceClaimStatuses"] } set { json[list: "resourceClaimStatuses"] = newValue } }
+    @_alwaysEmitIntoClient public var resources: CoreV1.ResourceRequirements { get { CoreV1.ResourceRequirements(json[member: "resources"]) } set { json[member: "resources"] = newValue.json } }
+    @_alwaysEmitIntoClient public var startTime: Timestamp? { get { json[optional: "startTime"] } set { json[optional: "startTime"] = newValue } }
   }
 
   /// A view of `core.v1.PodTemplateSpec`.
   public struct PodTemplateSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.PodSpec { get { CoreV1.PodSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.PodSpec { get { CoreV1.PodSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `core.v1.PortStatus`.
   public struct PortStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var error: String { get { json[string: "error"] } set { json[string: "error"] = newValue } }
-    public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
-    public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
+    @_alwaysEmitIntoClient public var error: String { get { json[string: "error"] } set { json[string: "error"] = newValue } }
+    @_alwaysEmitIntoClient public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
   }
 
   /// A view of `core.v1.PortworxVolumeSource`.
   public struct PortworxVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeID: String { get { json[string: "volumeID"] } set { json[string: "volumeID"] = newValue } }
   }
 
   /// A view of `core.v1.PreferredSchedulingTerm`.
   public struct PreferredSchedulingTerm: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var preference: CoreV1.NodeSelectorTerm { get { CoreV1.NodeSelectorTerm(json[member: "preference"]) } set { json[member: "preference"] = newValue.json } }
-    public var weight: Int64? { get { json[optional: "weight"] } set { json[optional: "weight"] = newValue } }
+    @_alwaysEmitIntoClient public var preference: CoreV1.NodeSelectorTerm { get { CoreV1.NodeSelectorTerm(json[member: "preference"]) } set { json[member: "preference"] = newValue.json } }
+    @_alwaysEmitIntoClient public var weight: Int64? { get { json[optional: "weight"] } set { json[optional: "weight"] = newValue } }
   }
 
   /// A view of `core.v1.Probe`.
   public struct Probe: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var exec: CoreV1.ExecAction { get { CoreV1.ExecAction(json[member: "exec"]) } set { json[member: "exec"] = newValue.json } }
-    public var failureThreshold: Int64? { get { json[optional: "failureThreshold"] } set { json[optional: "failureThreshold"] = newValue } }
-    public var grpc: CoreV1.GRPCAction { get { CoreV1.GRPCAction(json[member: "grpc"]) } set { json[member: "grpc"] = newValue.json } }
-    public var httpGet: CoreV1.HTTPGetAction { get { CoreV1.HTTPGetAction(json[member: "httpGet"]) } set { json[member: "httpGet"] = newValue.json } }
-    public var initialDelaySeconds: Int64? { get { json[optional: "initialDelaySeconds"] } set { json[optional: "initialDelaySeconds"] = newValue } }
-    public var periodSeconds: Int64? { get { json[optional: "periodSeconds"] } set { json[optional: "periodSeconds"] = newValue } }
-    public var successThreshold: Int64? { get { json[optional: "successThreshold"] } set { json[optional: "successThreshold"] = newValue } }
-    public var tcpSocket: CoreV1.TCPSocketAction { get { CoreV1.TCPSocketAction(json[member: "tcpSocket"]) } set { json[member: "tcpSocket"] = newValue.json } }
-    public var terminationGracePeriodSeconds: Int64? { get { json[optional: "terminationGracePeriodSeconds"] } set { json[optional: "terminationGracePeriodSeconds"] = newValue } }
-    public var timeoutSeconds: Int64? { get { json[optional: "timeoutSeconds"] } set { json[optional: "timeoutSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var exec: CoreV1.ExecAction { get { CoreV1.ExecAction(json[member: "exec"]) } set { json[member: "exec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var failureThreshold: Int64? { get { json[optional: "failureThreshold"] } set { json[optional: "failureThreshold"] = newValue } }
+    @_alwaysEmitIntoClient public var grpc: CoreV1.GRPCAction { get { CoreV1.GRPCAction(json[member: "grpc"]) } set { json[member: "grpc"] = newValue.json } }
+    @_alwaysEmitIntoClient public var httpGet: CoreV1.HTTPGetAction { get { CoreV1.HTTPGetAction(json[member: "httpGet"]) } set { json[member: "httpGet"] = newValue.json } }
+    @_alwaysEmitIntoClient public var initialDelaySeconds: Int64? { get { json[optional: "initialDelaySeconds"] } set { json[optional: "initialDelaySeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var periodSeconds: Int64? { get { json[optional: "periodSeconds"] } set { json[optional: "periodSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var successThreshold: Int64? { get { json[optional: "successThreshold"] } set { json[optional: "successThreshold"] = newValue } }
+    @_alwaysEmitIntoClient public var tcpSocket: CoreV1.TCPSocketAction { get { CoreV1.TCPSocketAction(json[member: "tcpSocket"]) } set { json[member: "tcpSocket"] = newValue.json } }
+    @_alwaysEmitIntoClient public var terminationGracePeriodSeconds: Int64? { get { json[optional: "terminationGracePeriodSeconds"] } set { json[optional: "terminationGracePeriodSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var timeoutSeconds: Int64? { get { json[optional: "timeoutSeconds"] } set { json[optional: "timeoutSeconds"] = newValue } }
   }
 
   /// A view of `core.v1.ProjectedVolumeSource`.
   public struct ProjectedVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
-    public var sources: [CoreV1.VolumeProjection] { get { json[list: "sources"] } set { json[list: "sources"] = newValue } }
+    @_alwaysEmitIntoClient public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
+    @_alwaysEmitIntoClient public var sources: [CoreV1.VolumeProjection] { get { json[list: "sources"] } set { json[list: "sources"] = newValue } }
   }
 
   /// A view of `core.v1.QuobyteVolumeSource`.
   public struct QuobyteVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var group: String { get { json[string: "group"] } set { json[string: "group"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var registry: String { get { json[string: "registry"] } set { json[string: "registry"] = newValue } }
-    public var tenant: String { get { json[string: "tenant"] } set { json[string: "tenant"] = newValue } }
-    public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
-    public var volume: String { get { json[string: "volume"] } set { json[string: "volume"] = newValue } }
+    @_alwaysEmitIntoClient public var group: String { get { json[string: "group"] } set { json[string: "group"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var registry: String { get { json[string: "registry"] } set { json[string: "registry"] = newValue } }
+    @_alwaysEmitIntoClient public var tenant: String { get { json[string: "tenant"] } set { json[string: "tenant"] = newValue } }
+    @_alwaysEmitIntoClient public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
+    @_alwaysEmitIntoClient public var volume: String { get { json[string: "volume"] } set { json[string: "volume"] = newValue } }
   }
 
   /// A view of `core.v1.RBDPersistentVolumeSource`.
   public struct RBDPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
-    public var keyring: String { get { json[string: "keyring"] } set { json[string: "keyring"] = newValue } }
-    public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
-    public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
+    @_alwaysEmitIntoClient public var keyring: String { get { json[string: "keyring"] } set { json[string: "keyring"] = newValue } }
+    @_alwaysEmitIntoClient public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
+    @_alwaysEmitIntoClient public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
   }
 }

@@ -8,103 +8,103 @@ extension CoreV1 {
   public struct RBDVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
-    public var keyring: String { get { json[string: "keyring"] } set { json[string: "keyring"] = newValue } }
-    public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
-    public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var image: String { get { json[string: "image"] } set { json[string: "image"] = newValue } }
+    @_alwaysEmitIntoClient public var keyring: String { get { json[string: "keyring"] } set { json[string: "keyring"] = newValue } }
+    @_alwaysEmitIntoClient public var monitors: [String] { get { json[list: "monitors"] } set { json[list: "monitors"] = newValue } }
+    @_alwaysEmitIntoClient public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
   }
 
   /// A view of `core.v1.ReplicationController`.
   public struct ReplicationController: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.ReplicationControllerSpec { get { CoreV1.ReplicationControllerSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.ReplicationControllerStatus { get { CoreV1.ReplicationControllerStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.ReplicationControllerSpec { get { CoreV1.ReplicationControllerSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.ReplicationControllerStatus { get { CoreV1.ReplicationControllerStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `core.v1.ReplicationControllerCondition`.
   public struct ReplicationControllerCondition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.ReplicationControllerSpec`.
   public struct ReplicationControllerSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
-    public var selector: MapView<String> { get { json[map: "selector"] } set { json[map: "selector"] = newValue } }
-    public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
+    @_alwaysEmitIntoClient public var minReadySeconds: Int64? { get { json[optional: "minReadySeconds"] } set { json[optional: "minReadySeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MapView<String> { get { json[map: "selector"] } set { json[map: "selector"] = newValue } }
+    @_alwaysEmitIntoClient public var template: CoreV1.PodTemplateSpec { get { CoreV1.PodTemplateSpec(json[member: "template"]) } set { json[member: "template"] = newValue.json } }
   }
 
   /// A view of `core.v1.ReplicationControllerStatus`.
   public struct ReplicationControllerStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
-    public var conditions: [CoreV1.ReplicationControllerCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var fullyLabeledReplicas: Int64? { get { json[optional: "fullyLabeledReplicas"] } set { json[optional: "fullyLabeledReplicas"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
-    public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
+    @_alwaysEmitIntoClient public var availableReplicas: Int64? { get { json[optional: "availableReplicas"] } set { json[optional: "availableReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [CoreV1.ReplicationControllerCondition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var fullyLabeledReplicas: Int64? { get { json[optional: "fullyLabeledReplicas"] } set { json[optional: "fullyLabeledReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var readyReplicas: Int64? { get { json[optional: "readyReplicas"] } set { json[optional: "readyReplicas"] = newValue } }
+    @_alwaysEmitIntoClient public var replicas: Int64? { get { json[optional: "replicas"] } set { json[optional: "replicas"] = newValue } }
   }
 
   /// A view of `core.v1.ResourceClaim`.
   public struct ResourceClaim: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var request: String { get { json[string: "request"] } set { json[string: "request"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var request: String { get { json[string: "request"] } set { json[string: "request"] = newValue } }
   }
 
   /// A view of `core.v1.ResourceFieldSelector`.
   public struct ResourceFieldSelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var containerName: String { get { json[string: "containerName"] } set { json[string: "containerName"] = newValue } }
-    public var divisor: Quantity? { get { json[optional: "divisor"] } set { json[optional: "divisor"] = newValue } }
-    public var resource: String { get { json[string: "resource"] } set { json[string: "resource"] = newValue } }
+    @_alwaysEmitIntoClient public var containerName: String { get { json[string: "containerName"] } set { json[string: "containerName"] = newValue } }
+    @_alwaysEmitIntoClient public var divisor: Quantity? { get { json[optional: "divisor"] } set { json[optional: "divisor"] = newValue } }
+    @_alwaysEmitIntoClient public var resource: String { get { json[string: "resource"] } set { json[string: "resource"] = newValue } }
   }
 
   /// A view of `core.v1.ResourceHealth`.
   public struct ResourceHealth: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var health: String { get { json[string: "health"] } set { json[string: "health"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var resourceID: String { get { json[string: "resourceID"] } set { json[string: "resourceID"] = newValue } }
+    @_alwaysEmitIntoClient public var health: String { get { json[string: "health"] } set { json[string: "health"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceID: String { get { json[string: "resourceID"] } set { json[string: "resourceID"] = newValue } }
   }
 
   /// A view of `core.v1.ResourceQuota`.
   public struct ResourceQuota: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.ResourceQuotaSpec { get { CoreV1.ResourceQuotaSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.ResourceQuotaStatus { get { CoreV1.ResourceQuotaStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.ResourceQuotaSpec { get { CoreV1.ResourceQuotaSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.ResourceQuotaStatus { get { CoreV1.ResourceQuotaStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `core.v1.ResourceQuotaSpec`.
   public struct ResourceQuotaSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var hard: MapView<Quantity> { get { json[map: "hard"] } set { json[map: "hard"] = newValue } }
-    public var scopeSelector: CoreV1.ScopeSelector { get { CoreV1.ScopeSelector(json[member: "scopeSelector"]) } set { json[member: "scopeSelector"] = newValue.json } }
-    public var scopes: [String] { get { json[list: "scopes"] } set { json[list: "scopes"] = newValue } }
+    @_alwaysEmitIntoClient public var hard: MapView<Quantity> { get { json[map: "hard"] } set { json[map: "hard"] = newValue } }
+    @_alwaysEmitIntoClient public var scopeSelector: CoreV1.ScopeSelector { get { CoreV1.ScopeSelector(json[member: "scopeSelector"]) } set { json[member: "scopeSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var scopes: [String] { get { json[list: "scopes"] } set { json[list: "scopes"] = newValue } }
   }
 }

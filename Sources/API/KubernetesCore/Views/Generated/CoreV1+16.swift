@@ -8,103 +8,103 @@ extension CoreV1 {
   public struct ResourceQuotaStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var hard: MapView<Quantity> { get { json[map: "hard"] } set { json[map: "hard"] = newValue } }
-    public var used: MapView<Quantity> { get { json[map: "used"] } set { json[map: "used"] = newValue } }
+    @_alwaysEmitIntoClient public var hard: MapView<Quantity> { get { json[map: "hard"] } set { json[map: "hard"] = newValue } }
+    @_alwaysEmitIntoClient public var used: MapView<Quantity> { get { json[map: "used"] } set { json[map: "used"] = newValue } }
   }
 
   /// A view of `core.v1.ResourceRequirements`.
   public struct ResourceRequirements: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var claims: [CoreV1.ResourceClaim] { get { json[list: "claims"] } set { json[list: "claims"] = newValue } }
-    public var limits: MapView<Quantity> { get { json[map: "limits"] } set { json[map: "limits"] = newValue } }
-    public var requests: MapView<Quantity> { get { json[map: "requests"] } set { json[map: "requests"] = newValue } }
+    @_alwaysEmitIntoClient public var claims: [CoreV1.ResourceClaim] { get { json[list: "claims"] } set { json[list: "claims"] = newValue } }
+    @_alwaysEmitIntoClient public var limits: MapView<Quantity> { get { json[map: "limits"] } set { json[map: "limits"] = newValue } }
+    @_alwaysEmitIntoClient public var requests: MapView<Quantity> { get { json[map: "requests"] } set { json[map: "requests"] = newValue } }
   }
 
   /// A view of `core.v1.ResourceStatus`.
   public struct ResourceStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var resources: [CoreV1.ResourceHealth] { get { json[list: "resources"] } set { json[list: "resources"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var resources: [CoreV1.ResourceHealth] { get { json[list: "resources"] } set { json[list: "resources"] = newValue } }
   }
 
   /// A view of `core.v1.SELinuxOptions`.
   public struct SELinuxOptions: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var level: String { get { json[string: "level"] } set { json[string: "level"] = newValue } }
-    public var role: String { get { json[string: "role"] } set { json[string: "role"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
-    public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
+    @_alwaysEmitIntoClient public var level: String { get { json[string: "level"] } set { json[string: "level"] = newValue } }
+    @_alwaysEmitIntoClient public var role: String { get { json[string: "role"] } set { json[string: "role"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var user: String { get { json[string: "user"] } set { json[string: "user"] = newValue } }
   }
 
   /// A view of `core.v1.ScaleIOPersistentVolumeSource`.
   public struct ScaleIOPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var gateway: String { get { json[string: "gateway"] } set { json[string: "gateway"] = newValue } }
-    public var protectionDomain: String { get { json[string: "protectionDomain"] } set { json[string: "protectionDomain"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var sslEnabled: Bool? { get { json[optional: "sslEnabled"] } set { json[optional: "sslEnabled"] = newValue } }
-    public var storageMode: String { get { json[string: "storageMode"] } set { json[string: "storageMode"] = newValue } }
-    public var storagePool: String { get { json[string: "storagePool"] } set { json[string: "storagePool"] = newValue } }
-    public var system: String { get { json[string: "system"] } set { json[string: "system"] = newValue } }
-    public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var gateway: String { get { json[string: "gateway"] } set { json[string: "gateway"] = newValue } }
+    @_alwaysEmitIntoClient public var protectionDomain: String { get { json[string: "protectionDomain"] } set { json[string: "protectionDomain"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.SecretReference { get { CoreV1.SecretReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var sslEnabled: Bool? { get { json[optional: "sslEnabled"] } set { json[optional: "sslEnabled"] = newValue } }
+    @_alwaysEmitIntoClient public var storageMode: String { get { json[string: "storageMode"] } set { json[string: "storageMode"] = newValue } }
+    @_alwaysEmitIntoClient public var storagePool: String { get { json[string: "storagePool"] } set { json[string: "storagePool"] = newValue } }
+    @_alwaysEmitIntoClient public var system: String { get { json[string: "system"] } set { json[string: "system"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
   }
 
   /// A view of `core.v1.ScaleIOVolumeSource`.
   public struct ScaleIOVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var gateway: String { get { json[string: "gateway"] } set { json[string: "gateway"] = newValue } }
-    public var protectionDomain: String { get { json[string: "protectionDomain"] } set { json[string: "protectionDomain"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var sslEnabled: Bool? { get { json[optional: "sslEnabled"] } set { json[optional: "sslEnabled"] = newValue } }
-    public var storageMode: String { get { json[string: "storageMode"] } set { json[string: "storageMode"] = newValue } }
-    public var storagePool: String { get { json[string: "storagePool"] } set { json[string: "storagePool"] = newValue } }
-    public var system: String { get { json[string: "system"] } set { json[string: "system"] = newValue } }
-    public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var gateway: String { get { json[string: "gateway"] } set { json[string: "gateway"] = newValue } }
+    @_alwaysEmitIntoClient public var protectionDomain: String { get { json[string: "protectionDomain"] } set { json[string: "protectionDomain"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var sslEnabled: Bool? { get { json[optional: "sslEnabled"] } set { json[optional: "sslEnabled"] = newValue } }
+    @_alwaysEmitIntoClient public var storageMode: String { get { json[string: "storageMode"] } set { json[string: "storageMode"] = newValue } }
+    @_alwaysEmitIntoClient public var storagePool: String { get { json[string: "storagePool"] } set { json[string: "storagePool"] = newValue } }
+    @_alwaysEmitIntoClient public var system: String { get { json[string: "system"] } set { json[string: "system"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
   }
 
   /// A view of `core.v1.ScopeSelector`.
   public struct ScopeSelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var matchExpressions: [CoreV1.ScopedResourceSelectorRequirement] { get { json[list: "matchExpressions"] } set { json[list: "matchExpressions"] = newValue } }
+    @_alwaysEmitIntoClient public var matchExpressions: [CoreV1.ScopedResourceSelectorRequirement] { get { json[list: "matchExpressions"] } set { json[list: "matchExpressions"] = newValue } }
   }
 
   /// A view of `core.v1.ScopedResourceSelectorRequirement`.
   public struct ScopedResourceSelectorRequirement: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
-    public var scopeName: String { get { json[string: "scopeName"] } set { json[string: "scopeName"] = newValue } }
-    public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
+    @_alwaysEmitIntoClient public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
+    @_alwaysEmitIntoClient public var scopeName: String { get { json[string: "scopeName"] } set { json[string: "scopeName"] = newValue } }
+    @_alwaysEmitIntoClient public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
   }
 
   /// A view of `core.v1.SeccompProfile`.
   public struct SeccompProfile: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var localhostProfile: String { get { json[string: "localhostProfile"] } set { json[string: "localhostProfile"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var localhostProfile: String { get { json[string: "localhostProfile"] } set { json[string: "localhostProfile"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.Secret`.
   public struct Secret: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var data: MapView<String> { get { json[map: "data"] } set { json[map: "data"] = newValue } }
-    public var immutable: Bool? { get { json[optional: "immutable"] } set { json[optional: "immutable"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var stringData: MapView<String> { get { json[map: "stringData"] } set { json[map: "stringData"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var data: MapView<String> { get { json[map: "data"] } set { json[map: "data"] = newValue } }
+    @_alwaysEmitIntoClient public var immutable: Bool? { get { json[optional: "immutable"] } set { json[optional: "immutable"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var stringData: MapView<String> { get { json[map: "stringData"] } set { json[map: "stringData"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 }

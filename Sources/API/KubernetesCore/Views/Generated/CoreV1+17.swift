@@ -8,105 +8,105 @@ extension CoreV1 {
   public struct SecretEnvSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
   }
 
   /// A view of `core.v1.SecretKeySelector`.
   public struct SecretKeySelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
   }
 
   /// A view of `core.v1.SecretProjection`.
   public struct SecretProjection: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
   }
 
   /// A view of `core.v1.SecretReference`.
   public struct SecretReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
   }
 
   /// A view of `core.v1.SecretVolumeSource`.
   public struct SecretVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
-    public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
-    public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
-    public var secretName: String { get { json[string: "secretName"] } set { json[string: "secretName"] = newValue } }
+    @_alwaysEmitIntoClient public var defaultMode: Int64? { get { json[optional: "defaultMode"] } set { json[optional: "defaultMode"] = newValue } }
+    @_alwaysEmitIntoClient public var items: [CoreV1.KeyToPath] { get { json[list: "items"] } set { json[list: "items"] = newValue } }
+    @_alwaysEmitIntoClient public var optional: Bool? { get { json[optional: "optional"] } set { json[optional: "optional"] = newValue } }
+    @_alwaysEmitIntoClient public var secretName: String { get { json[string: "secretName"] } set { json[string: "secretName"] = newValue } }
   }
 
   /// A view of `core.v1.SecurityContext`.
   public struct SecurityContext: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allowPrivilegeEscalation: Bool? { get { json[optional: "allowPrivilegeEscalation"] } set { json[optional: "allowPrivilegeEscalation"] = newValue } }
-    public var appArmorProfile: CoreV1.AppArmorProfile { get { CoreV1.AppArmorProfile(json[member: "appArmorProfile"]) } set { json[member: "appArmorProfile"] = newValue.json } }
-    public var capabilities: CoreV1.Capabilities { get { CoreV1.Capabilities(json[member: "capabilities"]) } set { json[member: "capabilities"] = newValue.json } }
-    public var privileged: Bool? { get { json[optional: "privileged"] } set { json[optional: "privileged"] = newValue } }
-    public var procMount: String { get { json[string: "procMount"] } set { json[string: "procMount"] = newValue } }
-    public var readOnlyRootFilesystem: Bool? { get { json[optional: "readOnlyRootFilesystem"] } set { json[optional: "readOnlyRootFilesystem"] = newValue } }
-    public var runAsGroup: Int64? { get { json[optional: "runAsGroup"] } set { json[optional: "runAsGroup"] = newValue } }
-    public var runAsNonRoot: Bool? { get { json[optional: "runAsNonRoot"] } set { json[optional: "runAsNonRoot"] = newValue } }
-    public var runAsUser: Int64? { get { json[optional: "runAsUser"] } set { json[optional: "runAsUser"] = newValue } }
-    public var seLinuxOptions: CoreV1.SELinuxOptions { get { CoreV1.SELinuxOptions(json[member: "seLinuxOptions"]) } set { json[member: "seLinuxOptions"] = newValue.json } }
-    public var seccompProfile: CoreV1.SeccompProfile { get { CoreV1.SeccompProfile(json[member: "seccompProfile"]) } set { json[member: "seccompProfile"] = newValue.json } }
-    public var windowsOptions: CoreV1.WindowsSecurityContextOptions { get { CoreV1.WindowsSecurityContextOptions(json[member: "windowsOptions"]) } set { json[member: "windowsOptions"] = newValue.json } }
+    @_alwaysEmitIntoClient public var allowPrivilegeEscalation: Bool? { get { json[optional: "allowPrivilegeEscalation"] } set { json[optional: "allowPrivilegeEscalation"] = newValue } }
+    @_alwaysEmitIntoClient public var appArmorProfile: CoreV1.AppArmorProfile { get { CoreV1.AppArmorProfile(json[member: "appArmorProfile"]) } set { json[member: "appArmorProfile"] = newValue.json } }
+    @_alwaysEmitIntoClient public var capabilities: CoreV1.Capabilities { get { CoreV1.Capabilities(json[member: "capabilities"]) } set { json[member: "capabilities"] = newValue.json } }
+    @_alwaysEmitIntoClient public var privileged: Bool? { get { json[optional: "privileged"] } set { json[optional: "privileged"] = newValue } }
+    @_alwaysEmitIntoClient public var procMount: String { get { json[string: "procMount"] } set { json[string: "procMount"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnlyRootFilesystem: Bool? { get { json[optional: "readOnlyRootFilesystem"] } set { json[optional: "readOnlyRootFilesystem"] = newValue } }
+    @_alwaysEmitIntoClient public var runAsGroup: Int64? { get { json[optional: "runAsGroup"] } set { json[optional: "runAsGroup"] = newValue } }
+    @_alwaysEmitIntoClient public var runAsNonRoot: Bool? { get { json[optional: "runAsNonRoot"] } set { json[optional: "runAsNonRoot"] = newValue } }
+    @_alwaysEmitIntoClient public var runAsUser: Int64? { get { json[optional: "runAsUser"] } set { json[optional: "runAsUser"] = newValue } }
+    @_alwaysEmitIntoClient public var seLinuxOptions: CoreV1.SELinuxOptions { get { CoreV1.SELinuxOptions(json[member: "seLinuxOptions"]) } set { json[member: "seLinuxOptions"] = newValue.json } }
+    @_alwaysEmitIntoClient public var seccompProfile: CoreV1.SeccompProfile { get { CoreV1.SeccompProfile(json[member: "seccompProfile"]) } set { json[member: "seccompProfile"] = newValue.json } }
+    @_alwaysEmitIntoClient public var windowsOptions: CoreV1.WindowsSecurityContextOptions { get { CoreV1.WindowsSecurityContextOptions(json[member: "windowsOptions"]) } set { json[member: "windowsOptions"] = newValue.json } }
   }
 
   /// A view of `core.v1.Service`.
   public struct Service: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: CoreV1.ServiceSpec { get { CoreV1.ServiceSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: CoreV1.ServiceStatus { get { CoreV1.ServiceStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: CoreV1.ServiceSpec { get { CoreV1.ServiceSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: CoreV1.ServiceStatus { get { CoreV1.ServiceStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `core.v1.ServiceAccount`.
   public struct ServiceAccount: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var automountServiceAccountToken: Bool? { get { json[optional: "automountServiceAccountToken"] } set { json[optional: "automountServiceAccountToken"] = newValue } }
-    public var imagePullSecrets: [CoreV1.LocalObjectReference] { get { json[list: "imagePullSecrets"] } set { json[list: "imagePullSecrets"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var secrets: [CoreV1.ObjectReference] { get { json[list: "secrets"] } set { json[list: "secrets"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var automountServiceAccountToken: Bool? { get { json[optional: "automountServiceAccountToken"] } set { json[optional: "automountServiceAccountToken"] = newValue } }
+    @_alwaysEmitIntoClient public var imagePullSecrets: [CoreV1.LocalObjectReference] { get { json[list: "imagePullSecrets"] } set { json[list: "imagePullSecrets"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var secrets: [CoreV1.ObjectReference] { get { json[list: "secrets"] } set { json[list: "secrets"] = newValue } }
   }
 
   /// A view of `core.v1.ServiceAccountTokenProjection`.
   public struct ServiceAccountTokenProjection: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var audience: String { get { json[string: "audience"] } set { json[string: "audience"] = newValue } }
-    public var expirationSeconds: Int64? { get { json[optional: "expirationSeconds"] } set { json[optional: "expirationSeconds"] = newValue } }
-    public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
+    @_alwaysEmitIntoClient public var audience: String { get { json[string: "audience"] } set { json[string: "audience"] = newValue } }
+    @_alwaysEmitIntoClient public var expirationSeconds: Int64? { get { json[optional: "expirationSeconds"] } set { json[optional: "expirationSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var path: String { get { json[string: "path"] } set { json[string: "path"] = newValue } }
   }
 
   /// A view of `core.v1.ServicePort`.
   public struct ServicePort: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var appProtocol: String { get { json[string: "appProtocol"] } set { json[string: "appProtocol"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var nodePort: Int64? { get { json[optional: "nodePort"] } set { json[optional: "nodePort"] = newValue } }
-    public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
-    public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
-    public var targetPort: IntOrString? { get { json[optional: "targetPort"] } set { json[optional: "targetPort"] = newValue } }
+    @_alwaysEmitIntoClient public var appProtocol: String { get { json[string: "appProtocol"] } set { json[string: "appProtocol"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var nodePort: Int64? { get { json[optional: "nodePort"] } set { json[optional: "nodePort"] = newValue } }
+    @_alwaysEmitIntoClient public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
+    @_alwaysEmitIntoClient public var targetPort: IntOrString? { get { json[optional: "targetPort"] } set { json[optional: "targetPort"] = newValue } }
   }
 }

@@ -8,106 +8,106 @@ extension CoreV1 {
   public struct ServiceSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocateLoadBalancerNodePorts: Bool? { get { json[optional: "allocateLoadBalancerNodePorts"] } set { json[optional: "allocateLoadBalancerNodePorts"] = newValue } }
-    public var clusterIP: String { get { json[string: "clusterIP"] } set { json[string: "clusterIP"] = newValue } }
-    public var clusterIPs: [String] { get { json[list: "clusterIPs"] } set { json[list: "clusterIPs"] = newValue } }
-    public var externalIPs: [String] { get { json[list: "externalIPs"] } set { json[list: "externalIPs"] = newValue } }
-    public var externalName: String { get { json[string: "externalName"] } set { json[string: "externalName"] = newValue } }
-    public var externalTrafficPolicy: String { get { json[string: "externalTrafficPolicy"] } set { json[string: "externalTrafficPolicy"] = newValue } }
-    public var healthCheckNodePort: Int64? { get { json[optional: "healthCheckNodePort"] } set { json[optional: "healthCheckNodePort"] = newValue } }
-    public var internalTrafficPolicy: String { get { json[string: "internalTrafficPolicy"] } set { json[string: "internalTrafficPolicy"] = newValue } }
-    public var ipFamilies: [String] { get { json[list: "ipFamilies"] } set { json[list: "ipFamilies"] = newValue } }
-    public var ipFamilyPolicy: String { get { json[string: "ipFamilyPolicy"] } set { json[string: "ipFamilyPolicy"] = newValue } }
-    public var loadBalancerClass: String { get { json[string: "loadBalancerClass"] } set { json[string: "loadBalancerClass"] = newValue } }
-    public var loadBalancerIP: String { get { json[string: "loadBalancerIP"] } set { json[string: "loadBalancerIP"] = newValue } }
-    public var loadBalancerSourceRanges: [String] { get { json[list: "loadBalancerSourceRanges"] } set { json[list: "loadBalancerSourceRanges"] = newValue } }
-    public var ports: [CoreV1.ServicePort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
-    public var publishNotReadyAddresses: Bool? { get { json[optional: "publishNotReadyAddresses"] } set { json[optional: "publishNotReadyAddresses"] = newValue } }
-    public var selector: MapView<String> { get { json[map: "selector"] } set { json[map: "selector"] = newValue } }
-    public var sessionAffinity: String { get { json[string: "sessionAffinity"] } set { json[string: "sessionAffinity"] = newValue } }
-    public var sessionAffinityConfig: CoreV1.SessionAffinityConfig { get { CoreV1.SessionAffinityConfig(json[member: "sessionAffinityConfig"]) } set { json[member: "sessionAffinityConfig"] = newValue.json } }
-    public var trafficDistribution: String { get { json[string: "trafficDistribution"] } set { json[string: "trafficDistribution"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var allocateLoadBalancerNodePorts: Bool? { get { json[optional: "allocateLoadBalancerNodePorts"] } set { json[optional: "allocateLoadBalancerNodePorts"] = newValue } }
+    @_alwaysEmitIntoClient public var clusterIP: String { get { json[string: "clusterIP"] } set { json[string: "clusterIP"] = newValue } }
+    @_alwaysEmitIntoClient public var clusterIPs: [String] { get { json[list: "clusterIPs"] } set { json[list: "clusterIPs"] = newValue } }
+    @_alwaysEmitIntoClient public var externalIPs: [String] { get { json[list: "externalIPs"] } set { json[list: "externalIPs"] = newValue } }
+    @_alwaysEmitIntoClient public var externalName: String { get { json[string: "externalName"] } set { json[string: "externalName"] = newValue } }
+    @_alwaysEmitIntoClient public var externalTrafficPolicy: String { get { json[string: "externalTrafficPolicy"] } set { json[string: "externalTrafficPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var healthCheckNodePort: Int64? { get { json[optional: "healthCheckNodePort"] } set { json[optional: "healthCheckNodePort"] = newValue } }
+    @_alwaysEmitIntoClient public var internalTrafficPolicy: String { get { json[string: "internalTrafficPolicy"] } set { json[string: "internalTrafficPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var ipFamilies: [String] { get { json[list: "ipFamilies"] } set { json[list: "ipFamilies"] = newValue } }
+    @_alwaysEmitIntoClient public var ipFamilyPolicy: String { get { json[string: "ipFamilyPolicy"] } set { json[string: "ipFamilyPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var loadBalancerClass: String { get { json[string: "loadBalancerClass"] } set { json[string: "loadBalancerClass"] = newValue } }
+    @_alwaysEmitIntoClient public var loadBalancerIP: String { get { json[string: "loadBalancerIP"] } set { json[string: "loadBalancerIP"] = newValue } }
+    @_alwaysEmitIntoClient public var loadBalancerSourceRanges: [String] { get { json[list: "loadBalancerSourceRanges"] } set { json[list: "loadBalancerSourceRanges"] = newValue } }
+    @_alwaysEmitIntoClient public var ports: [CoreV1.ServicePort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var publishNotReadyAddresses: Bool? { get { json[optional: "publishNotReadyAddresses"] } set { json[optional: "publishNotReadyAddresses"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MapView<String> { get { json[map: "selector"] } set { json[map: "selector"] = newValue } }
+    @_alwaysEmitIntoClient public var sessionAffinity: String { get { json[string: "sessionAffinity"] } set { json[string: "sessionAffinity"] = newValue } }
+    @_alwaysEmitIntoClient public var sessionAffinityConfig: CoreV1.SessionAffinityConfig { get { CoreV1.SessionAffinityConfig(json[member: "sessionAffinityConfig"]) } set { json[member: "sessionAffinityConfig"] = newValue.json } }
+    @_alwaysEmitIntoClient public var trafficDistribution: String { get { json[string: "trafficDistribution"] } set { json[string: "trafficDistribution"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `core.v1.ServiceStatus`.
   public struct ServiceStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var loadBalancer: CoreV1.LoadBalancerStatus { get { CoreV1.LoadBalancerStatus(json[member: "loadBalancer"]) } set { json[member: "loadBalancer"] = newValue.json } }
+    @_alwaysEmitIntoClient public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var loadBalancer: CoreV1.LoadBalancerStatus { get { CoreV1.LoadBalancerStatus(json[member: "loadBalancer"]) } set { json[member: "loadBalancer"] = newValue.json } }
   }
 
   /// A view of `core.v1.SessionAffinityConfig`.
   public struct SessionAffinityConfig: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var clientIP: CoreV1.ClientIPConfig { get { CoreV1.ClientIPConfig(json[member: "clientIP"]) } set { json[member: "clientIP"] = newValue.json } }
+    @_alwaysEmitIntoClient public var clientIP: CoreV1.ClientIPConfig { get { CoreV1.ClientIPConfig(json[member: "clientIP"]) } set { json[member: "clientIP"] = newValue.json } }
   }
 
   /// A view of `core.v1.SleepAction`.
   public struct SleepAction: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var seconds: Int64? { get { json[optional: "seconds"] } set { json[optional: "seconds"] = newValue } }
+    @_alwaysEmitIntoClient public var seconds: Int64? { get { json[optional: "seconds"] } set { json[optional: "seconds"] = newValue } }
   }
 
   /// A view of `core.v1.StorageOSPersistentVolumeSource`.
   public struct StorageOSPersistentVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
-    public var volumeNamespace: String { get { json[string: "volumeNamespace"] } set { json[string: "volumeNamespace"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeNamespace: String { get { json[string: "volumeNamespace"] } set { json[string: "volumeNamespace"] = newValue } }
   }
 
   /// A view of `core.v1.StorageOSVolumeSource`.
   public struct StorageOSVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
-    public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
-    public var volumeNamespace: String { get { json[string: "volumeNamespace"] } set { json[string: "volumeNamespace"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var secretRef: CoreV1.LocalObjectReference { get { CoreV1.LocalObjectReference(json[member: "secretRef"]) } set { json[member: "secretRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var volumeName: String { get { json[string: "volumeName"] } set { json[string: "volumeName"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeNamespace: String { get { json[string: "volumeNamespace"] } set { json[string: "volumeNamespace"] = newValue } }
   }
 
   /// A view of `core.v1.Sysctl`.
   public struct Sysctl: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
   }
 
   /// A view of `core.v1.TCPSocketAction`.
   public struct TCPSocketAction: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var host: String { get { json[string: "host"] } set { json[string: "host"] = newValue } }
-    public var port: IntOrString? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var host: String { get { json[string: "host"] } set { json[string: "host"] = newValue } }
+    @_alwaysEmitIntoClient public var port: IntOrString? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
   }
 
   /// A view of `core.v1.Taint`.
   public struct Taint: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var timeAdded: Timestamp? { get { json[optional: "timeAdded"] } set { json[optional: "timeAdded"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var timeAdded: Timestamp? { get { json[optional: "timeAdded"] } set { json[optional: "timeAdded"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
   }
 
   /// A view of `core.v1.Toleration`.
   public struct Toleration: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
-    public var tolerationSeconds: Int64? { get { json[optional: "tolerationSeconds"] } set { json[optional: "tolerationSeconds"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerationSeconds: Int64? { get { json[optional: "tolerationSeconds"] } set { json[optional: "tolerationSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
   }
 }

@@ -8,123 +8,123 @@ extension CoreV1 {
   public struct TopologySelectorLabelRequirement: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
   }
 
   /// A view of `core.v1.TopologySelectorTerm`.
   public struct TopologySelectorTerm: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var matchLabelExpressions: [CoreV1.TopologySelectorLabelRequirement] { get { json[list: "matchLabelExpressions"] } set { json[list: "matchLabelExpressions"] = newValue } }
+    @_alwaysEmitIntoClient public var matchLabelExpressions: [CoreV1.TopologySelectorLabelRequirement] { get { json[list: "matchLabelExpressions"] } set { json[list: "matchLabelExpressions"] = newValue } }
   }
 
   /// A view of `core.v1.TopologySpreadConstraint`.
   public struct TopologySpreadConstraint: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var labelSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "labelSelector"]) } set { json[member: "labelSelector"] = newValue.json } }
-    public var matchLabelKeys: [String] { get { json[list: "matchLabelKeys"] } set { json[list: "matchLabelKeys"] = newValue } }
-    public var maxSkew: Int64? { get { json[optional: "maxSkew"] } set { json[optional: "maxSkew"] = newValue } }
-    public var minDomains: Int64? { get { json[optional: "minDomains"] } set { json[optional: "minDomains"] = newValue } }
-    public var nodeAffinityPolicy: String { get { json[string: "nodeAffinityPolicy"] } set { json[string: "nodeAffinityPolicy"] = newValue } }
-    public var nodeTaintsPolicy: String { get { json[string: "nodeTaintsPolicy"] } set { json[string: "nodeTaintsPolicy"] = newValue } }
-    public var topologyKey: String { get { json[string: "topologyKey"] } set { json[string: "topologyKey"] = newValue } }
-    public var whenUnsatisfiable: String { get { json[string: "whenUnsatisfiable"] } set { json[string: "whenUnsatisfiable"] = newValue } }
+    @_alwaysEmitIntoClient public var labelSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "labelSelector"]) } set { json[member: "labelSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var matchLabelKeys: [String] { get { json[list: "matchLabelKeys"] } set { json[list: "matchLabelKeys"] = newValue } }
+    @_alwaysEmitIntoClient public var maxSkew: Int64? { get { json[optional: "maxSkew"] } set { json[optional: "maxSkew"] = newValue } }
+    @_alwaysEmitIntoClient public var minDomains: Int64? { get { json[optional: "minDomains"] } set { json[optional: "minDomains"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeAffinityPolicy: String { get { json[string: "nodeAffinityPolicy"] } set { json[string: "nodeAffinityPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeTaintsPolicy: String { get { json[string: "nodeTaintsPolicy"] } set { json[string: "nodeTaintsPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var topologyKey: String { get { json[string: "topologyKey"] } set { json[string: "topologyKey"] = newValue } }
+    @_alwaysEmitIntoClient public var whenUnsatisfiable: String { get { json[string: "whenUnsatisfiable"] } set { json[string: "whenUnsatisfiable"] = newValue } }
   }
 
   /// A view of `core.v1.TypedLocalObjectReference`.
   public struct TypedLocalObjectReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `core.v1.TypedObjectReference`.
   public struct TypedObjectReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
+    @_alwaysEmitIntoClient public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
   }
 
   /// A view of `core.v1.Volume`.
   public struct Volume: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var awsElasticBlockStore: CoreV1.AWSElasticBlockStoreVolumeSource { get { CoreV1.AWSElasticBlockStoreVolumeSource(json[member: "awsElasticBlockStore"]) } set { json[member: "awsElasticBlockStore"] = newValue.json } }
-    public var azureDisk: CoreV1.AzureDiskVolumeSource { get { CoreV1.AzureDiskVolumeSource(json[member: "azureDisk"]) } set { json[member: "azureDisk"] = newValue.json } }
-    public var azureFile: CoreV1.AzureFileVolumeSource { get { CoreV1.AzureFileVolumeSource(json[member: "azureFile"]) } set { json[member: "azureFile"] = newValue.json } }
-    public var cephfs: CoreV1.CephFSVolumeSource { get { CoreV1.CephFSVolumeSource(json[member: "cephfs"]) } set { json[member: "cephfs"] = newValue.json } }
-    public var cinder: CoreV1.CinderVolumeSource { get { CoreV1.CinderVolumeSource(json[member: "cinder"]) } set { json[member: "cinder"] = newValue.json } }
-    public var configMap: CoreV1.ConfigMapVolumeSource { get { CoreV1.ConfigMapVolumeSource(json[member: "configMap"]) } set { json[member: "configMap"] = newValue.json } }
-    public var csi: CoreV1.CSIVolumeSource { get { CoreV1.CSIVolumeSource(json[member: "csi"]) } set { json[member: "csi"] = newValue.json } }
-    public var downwardAPI: CoreV1.DownwardAPIVolumeSource { get { CoreV1.DownwardAPIVolumeSource(json[member: "downwardAPI"]) } set { json[member: "downwardAPI"] = newValue.json } }
-    public var emptyDir: CoreV1.EmptyDirVolumeSource { get { CoreV1.EmptyDirVolumeSource(json[member: "emptyDir"]) } set { json[member: "emptyDir"] = newValue.json } }
-    public var ephemeral: CoreV1.EphemeralVolumeSource { get { CoreV1.EphemeralVolumeSource(json[member: "ephemeral"]) } set { json[member: "ephemeral"] = newValue.json } }
-    public var fc: CoreV1.FCVolumeSource { get { CoreV1.FCVolumeSource(json[member: "fc"]) } set { json[member: "fc"] = newValue.json } }
-    public var flexVolume: CoreV1.FlexVolumeSource { get { CoreV1.FlexVolumeSource(json[member: "flexVolume"]) } set { json[member: "flexVolume"] = newValue.json } }
-    public var flocker: CoreV1.FlockerVolumeSource { get { CoreV1.FlockerVolumeSource(json[member: "flocker"]) } set { json[member: "flocker"] = newValue.json } }
-    public var gcePersistentDisk: CoreV1.GCEPersistentDiskVolumeSource { get { CoreV1.GCEPersistentDiskVolumeSource(json[member: "gcePersistentDisk"]) } set { json[member: "gcePersistentDisk"] = newValue.json } }
-    public var gitRepo: CoreV1.GitRepoVolumeSource { get { CoreV1.GitRepoVolumeSource(json[member: "gitRepo"]) } set { json[member: "gitRepo"] = newValue.json } }
-    public var glusterfs: CoreV1.GlusterfsVolumeSource { get { CoreV1.GlusterfsVolumeSource(json[member: "glusterfs"]) } set { json[member: "glusterfs"] = newValue.json } }
-    public var hostPath: CoreV1.HostPathVolumeSource { get { CoreV1.HostPathVolumeSource(json[member: "hostPath"]) } set { json[member: "hostPath"] = newValue.json } }
-    public var image: CoreV1.ImageVolumeSource { get { CoreV1.ImageVolumeSource(json[member: "image"]) } set { json[member: "image"] = newValue.json } }
-    public var iscsi: CoreV1.ISCSIVolumeSource { get { CoreV1.ISCSIVolumeSource(json[member: "iscsi"]) } set { json[member: "iscsi"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var nfs: CoreV1.NFSVolumeSource { get { CoreV1.NFSVolumeSource(json[member: "nfs"]) } set { json[member: "nfs"] = newValue.json } }
-    public var persistentVolumeClaim: CoreV1.PersistentVolumeClaimVolumeSource { get { CoreV1.PersistentVolumeClaimVolumeSource(json[member: "persistentVolumeClaim"]) } set { json[member: "persistentVolumeClaim"] = newValue.json } }
-    public var photonPersistentDisk: CoreV1.PhotonPersistentDiskVolumeSource { get { CoreV1.PhotonPersistentDiskVolumeSource(json[member: "photonPersistentDisk"]) } set { json[member: "photonPersistentDisk"] = newValue.json } }
-    public var portworxVolume: CoreV1.PortworxVolumeSource { get { CoreV1.PortworxVolumeSource(json[member: "portworxVolume"]) } set { json[member: "portworxVolume"] = newValue.json } }
-    public var projected: CoreV1.ProjectedVolumeSource { get { CoreV1.ProjectedVolumeSource(json[member: "projected"]) } set { json[member: "projected"] = newValue.json } }
-    public var quobyte: CoreV1.QuobyteVolumeSource { get { CoreV1.QuobyteVolumeSource(json[member: "quobyte"]) } set { json[member: "quobyte"] = newValue.json } }
-    public var rbd: CoreV1.RBDVolumeSource { get { CoreV1.RBDVolumeSource(json[member: "rbd"]) } set { json[member: "rbd"] = newValue.json } }
-    public var scaleIO: CoreV1.ScaleIOVolumeSource { get { CoreV1.ScaleIOVolumeSource(json[member: "scaleIO"]) } set { json[member: "scaleIO"] = newValue.json } }
-    public var secret: CoreV1.SecretVolumeSource { get { CoreV1.SecretVolumeSource(json[member: "secret"]) } set { json[member: "secret"] = newValue.json } }
-    public var storageos: CoreV1.StorageOSVolumeSource { get { CoreV1.StorageOSVolumeSource(json[member: "storageos"]) } set { json[member: "storageos"] = newValue.json } }
-    public var vsphereVolume: CoreV1.VsphereVirtualDiskVolumeSource { get { CoreV1.VsphereVirtualDiskVolumeSource(json[member: "vsphereVolume"]) } set { json[member: "vsphereVolume"] = newValue.json } }
+    @_alwaysEmitIntoClient public var awsElasticBlockStore: CoreV1.AWSElasticBlockStoreVolumeSource { get { CoreV1.AWSElasticBlockStoreVolumeSource(json[member: "awsElasticBlockStore"]) } set { json[member: "awsElasticBlockStore"] = newValue.json } }
+    @_alwaysEmitIntoClient public var azureDisk: CoreV1.AzureDiskVolumeSource { get { CoreV1.AzureDiskVolumeSource(json[member: "azureDisk"]) } set { json[member: "azureDisk"] = newValue.json } }
+    @_alwaysEmitIntoClient public var azureFile: CoreV1.AzureFileVolumeSource { get { CoreV1.AzureFileVolumeSource(json[member: "azureFile"]) } set { json[member: "azureFile"] = newValue.json } }
+    @_alwaysEmitIntoClient public var cephfs: CoreV1.CephFSVolumeSource { get { CoreV1.CephFSVolumeSource(json[member: "cephfs"]) } set { json[member: "cephfs"] = newValue.json } }
+    @_alwaysEmitIntoClient public var cinder: CoreV1.CinderVolumeSource { get { CoreV1.CinderVolumeSource(json[member: "cinder"]) } set { json[member: "cinder"] = newValue.json } }
+    @_alwaysEmitIntoClient public var configMap: CoreV1.ConfigMapVolumeSource { get { CoreV1.ConfigMapVolumeSource(json[member: "configMap"]) } set { json[member: "configMap"] = newValue.json } }
+    @_alwaysEmitIntoClient public var csi: CoreV1.CSIVolumeSource { get { CoreV1.CSIVolumeSource(json[member: "csi"]) } set { json[member: "csi"] = newValue.json } }
+    @_alwaysEmitIntoClient public var downwardAPI: CoreV1.DownwardAPIVolumeSource { get { CoreV1.DownwardAPIVolumeSource(json[member: "downwardAPI"]) } set { json[member: "downwardAPI"] = newValue.json } }
+    @_alwaysEmitIntoClient public var emptyDir: CoreV1.EmptyDirVolumeSource { get { CoreV1.EmptyDirVolumeSource(json[member: "emptyDir"]) } set { json[member: "emptyDir"] = newValue.json } }
+    @_alwaysEmitIntoClient public var ephemeral: CoreV1.EphemeralVolumeSource { get { CoreV1.EphemeralVolumeSource(json[member: "ephemeral"]) } set { json[member: "ephemeral"] = newValue.json } }
+    @_alwaysEmitIntoClient public var fc: CoreV1.FCVolumeSource { get { CoreV1.FCVolumeSource(json[member: "fc"]) } set { json[member: "fc"] = newValue.json } }
+    @_alwaysEmitIntoClient public var flexVolume: CoreV1.FlexVolumeSource { get { CoreV1.FlexVolumeSource(json[member: "flexVolume"]) } set { json[member: "flexVolume"] = newValue.json } }
+    @_alwaysEmitIntoClient public var flocker: CoreV1.FlockerVolumeSource { get { CoreV1.FlockerVolumeSource(json[member: "flocker"]) } set { json[member: "flocker"] = newValue.json } }
+    @_alwaysEmitIntoClient public var gcePersistentDisk: CoreV1.GCEPersistentDiskVolumeSource { get { CoreV1.GCEPersistentDiskVolumeSource(json[member: "gcePersistentDisk"]) } set { json[member: "gcePersistentDisk"] = newValue.json } }
+    @_alwaysEmitIntoClient public var gitRepo: CoreV1.GitRepoVolumeSource { get { CoreV1.GitRepoVolumeSource(json[member: "gitRepo"]) } set { json[member: "gitRepo"] = newValue.json } }
+    @_alwaysEmitIntoClient public var glusterfs: CoreV1.GlusterfsVolumeSource { get { CoreV1.GlusterfsVolumeSource(json[member: "glusterfs"]) } set { json[member: "glusterfs"] = newValue.json } }
+    @_alwaysEmitIntoClient public var hostPath: CoreV1.HostPathVolumeSource { get { CoreV1.HostPathVolumeSource(json[member: "hostPath"]) } set { json[member: "hostPath"] = newValue.json } }
+    @_alwaysEmitIntoClient public var image: CoreV1.ImageVolumeSource { get { CoreV1.ImageVolumeSource(json[member: "image"]) } set { json[member: "image"] = newValue.json } }
+    @_alwaysEmitIntoClient public var iscsi: CoreV1.ISCSIVolumeSource { get { CoreV1.ISCSIVolumeSource(json[member: "iscsi"]) } set { json[member: "iscsi"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var nfs: CoreV1.NFSVolumeSource { get { CoreV1.NFSVolumeSource(json[member: "nfs"]) } set { json[member: "nfs"] = newValue.json } }
+    @_alwaysEmitIntoClient public var persistentVolumeClaim: CoreV1.PersistentVolumeClaimVolumeSource { get { CoreV1.PersistentVolumeClaimVolumeSource(json[member: "persistentVolumeClaim"]) } set { json[member: "persistentVolumeClaim"] = newValue.json } }
+    @_alwaysEmitIntoClient public var photonPersistentDisk: CoreV1.PhotonPersistentDiskVolumeSource { get { CoreV1.PhotonPersistentDiskVolumeSource(json[member: "photonPersistentDisk"]) } set { json[member: "photonPersistentDisk"] = newValue.json } }
+    @_alwaysEmitIntoClient public var portworxVolume: CoreV1.PortworxVolumeSource { get { CoreV1.PortworxVolumeSource(json[member: "portworxVolume"]) } set { json[member: "portworxVolume"] = newValue.json } }
+    @_alwaysEmitIntoClient public var projected: CoreV1.ProjectedVolumeSource { get { CoreV1.ProjectedVolumeSource(json[member: "projected"]) } set { json[member: "projected"] = newValue.json } }
+    @_alwaysEmitIntoClient public var quobyte: CoreV1.QuobyteVolumeSource { get { CoreV1.QuobyteVolumeSource(json[member: "quobyte"]) } set { json[member: "quobyte"] = newValue.json } }
+    @_alwaysEmitIntoClient public var rbd: CoreV1.RBDVolumeSource { get { CoreV1.RBDVolumeSource(json[member: "rbd"]) } set { json[member: "rbd"] = newValue.json } }
+    @_alwaysEmitIntoClient public var scaleIO: CoreV1.ScaleIOVolumeSource { get { CoreV1.ScaleIOVolumeSource(json[member: "scaleIO"]) } set { json[member: "scaleIO"] = newValue.json } }
+    @_alwaysEmitIntoClient public var secret: CoreV1.SecretVolumeSource { get { CoreV1.SecretVolumeSource(json[member: "secret"]) } set { json[member: "secret"] = newValue.json } }
+    @_alwaysEmitIntoClient public var storageos: CoreV1.StorageOSVolumeSource { get { CoreV1.StorageOSVolumeSource(json[member: "storageos"]) } set { json[member: "storageos"] = newValue.json } }
+    @_alwaysEmitIntoClient public var vsphereVolume: CoreV1.VsphereVirtualDiskVolumeSource { get { CoreV1.VsphereVirtualDiskVolumeSource(json[member: "vsphereVolume"]) } set { json[member: "vsphereVolume"] = newValue.json } }
   }
 
   /// A view of `core.v1.VolumeDevice`.
   public struct VolumeDevice: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var devicePath: String { get { json[string: "devicePath"] } set { json[string: "devicePath"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var devicePath: String { get { json[string: "devicePath"] } set { json[string: "devicePath"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `core.v1.VolumeMount`.
   public struct VolumeMount: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var mountPath: String { get { json[string: "mountPath"] } set { json[string: "mountPath"] = newValue } }
-    public var mountPropagation: String { get { json[string: "mountPropagation"] } set { json[string: "mountPropagation"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var recursiveReadOnly: String { get { json[string: "recursiveReadOnly"] } set { json[string: "recursiveReadOnly"] = newValue } }
-    public var subPath: String { get { json[string: "subPath"] } set { json[string: "subPath"] = newValue } }
-    public var subPathExpr: String { get { json[string: "subPathExpr"] } set { json[string: "subPathExpr"] = newValue } }
+    @_alwaysEmitIntoClient public var mountPath: String { get { json[string: "mountPath"] } set { json[string: "mountPath"] = newValue } }
+    @_alwaysEmitIntoClient public var mountPropagation: String { get { json[string: "mountPropagation"] } set { json[string: "mountPropagation"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var recursiveReadOnly: String { get { json[string: "recursiveReadOnly"] } set { json[string: "recursiveReadOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var subPath: String { get { json[string: "subPath"] } set { json[string: "subPath"] = newValue } }
+    @_alwaysEmitIntoClient public var subPathExpr: String { get { json[string: "subPathExpr"] } set { json[string: "subPathExpr"] = newValue } }
   }
 
   /// A view of `core.v1.VolumeMountStatus`.
   public struct VolumeMountStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var mountPath: String { get { json[string: "mountPath"] } set { json[string: "mountPath"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
-    public var recursiveReadOnly: String { get { json[string: "recursiveReadOnly"] } set { json[string: "recursiveReadOnly"] = newValue } }
-    public var volumeStatus: CoreV1.VolumeStatus { get { CoreV1.VolumeStatus(json[member: "volumeStatus"]) } set { json[member: "volumeStatus"] = newValue.json } }
+    @_alwaysEmitIntoClient public var mountPath: String { get { json[string: "mountPath"] } set { json[string: "mountPath"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var readOnly: Bool? { get { json[optional: "readOnly"] } set { json[optional: "readOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var recursiveReadOnly: String { get { json[string: "recursiveReadOnly"] } set { json[string: "recursiveReadOnly"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeStatus: CoreV1.VolumeStatus { get { CoreV1.VolumeStatus(json[member: "volumeStatus"]) } set { json[member: "volumeStatus"] = newValue.json } }
   }
 
   /// A view of `core.v1.VolumeNodeAffinity`.
   public struct VolumeNodeAffinity: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var required: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "required"]) } set { json[member: "required"] = newValue.json } }
+    @_alwaysEmitIntoClient public var required: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "required"]) } set { json[member: "required"] = newValue.json } }
   }
 }

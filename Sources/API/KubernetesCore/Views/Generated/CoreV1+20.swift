@@ -8,54 +8,54 @@ extension CoreV1 {
   public struct VolumeProjection: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var clusterTrustBundle: CoreV1.ClusterTrustBundleProjection { get { CoreV1.ClusterTrustBundleProjection(json[member: "clusterTrustBundle"]) } set { json[member: "clusterTrustBundle"] = newValue.json } }
-    public var configMap: CoreV1.ConfigMapProjection { get { CoreV1.ConfigMapProjection(json[member: "configMap"]) } set { json[member: "configMap"] = newValue.json } }
-    public var downwardAPI: CoreV1.DownwardAPIProjection { get { CoreV1.DownwardAPIProjection(json[member: "downwardAPI"]) } set { json[member: "downwardAPI"] = newValue.json } }
-    public var podCertificate: CoreV1.PodCertificateProjection { get { CoreV1.PodCertificateProjection(json[member: "podCertificate"]) } set { json[member: "podCertificate"] = newValue.json } }
-    public var secret: CoreV1.SecretProjection { get { CoreV1.SecretProjection(json[member: "secret"]) } set { json[member: "secret"] = newValue.json } }
-    public var serviceAccountToken: CoreV1.ServiceAccountTokenProjection { get { CoreV1.ServiceAccountTokenProjection(json[member: "serviceAccountToken"]) } set { json[member: "serviceAccountToken"] = newValue.json } }
+    @_alwaysEmitIntoClient public var clusterTrustBundle: CoreV1.ClusterTrustBundleProjection { get { CoreV1.ClusterTrustBundleProjection(json[member: "clusterTrustBundle"]) } set { json[member: "clusterTrustBundle"] = newValue.json } }
+    @_alwaysEmitIntoClient public var configMap: CoreV1.ConfigMapProjection { get { CoreV1.ConfigMapProjection(json[member: "configMap"]) } set { json[member: "configMap"] = newValue.json } }
+    @_alwaysEmitIntoClient public var downwardAPI: CoreV1.DownwardAPIProjection { get { CoreV1.DownwardAPIProjection(json[member: "downwardAPI"]) } set { json[member: "downwardAPI"] = newValue.json } }
+    @_alwaysEmitIntoClient public var podCertificate: CoreV1.PodCertificateProjection { get { CoreV1.PodCertificateProjection(json[member: "podCertificate"]) } set { json[member: "podCertificate"] = newValue.json } }
+    @_alwaysEmitIntoClient public var secret: CoreV1.SecretProjection { get { CoreV1.SecretProjection(json[member: "secret"]) } set { json[member: "secret"] = newValue.json } }
+    @_alwaysEmitIntoClient public var serviceAccountToken: CoreV1.ServiceAccountTokenProjection { get { CoreV1.ServiceAccountTokenProjection(json[member: "serviceAccountToken"]) } set { json[member: "serviceAccountToken"] = newValue.json } }
   }
 
   /// A view of `core.v1.VolumeResourceRequirements`.
   public struct VolumeResourceRequirements: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var limits: MapView<Quantity> { get { json[map: "limits"] } set { json[map: "limits"] = newValue } }
-    public var requests: MapView<Quantity> { get { json[map: "requests"] } set { json[map: "requests"] = newValue } }
+    @_alwaysEmitIntoClient public var limits: MapView<Quantity> { get { json[map: "limits"] } set { json[map: "limits"] = newValue } }
+    @_alwaysEmitIntoClient public var requests: MapView<Quantity> { get { json[map: "requests"] } set { json[map: "requests"] = newValue } }
   }
 
   /// A view of `core.v1.VolumeStatus`.
   public struct VolumeStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var image: CoreV1.ImageVolumeStatus { get { CoreV1.ImageVolumeStatus(json[member: "image"]) } set { json[member: "image"] = newValue.json } }
+    @_alwaysEmitIntoClient public var image: CoreV1.ImageVolumeStatus { get { CoreV1.ImageVolumeStatus(json[member: "image"]) } set { json[member: "image"] = newValue.json } }
   }
 
   /// A view of `core.v1.VsphereVirtualDiskVolumeSource`.
   public struct VsphereVirtualDiskVolumeSource: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
-    public var storagePolicyID: String { get { json[string: "storagePolicyID"] } set { json[string: "storagePolicyID"] = newValue } }
-    public var storagePolicyName: String { get { json[string: "storagePolicyName"] } set { json[string: "storagePolicyName"] = newValue } }
-    public var volumePath: String { get { json[string: "volumePath"] } set { json[string: "volumePath"] = newValue } }
+    @_alwaysEmitIntoClient public var fsType: String { get { json[string: "fsType"] } set { json[string: "fsType"] = newValue } }
+    @_alwaysEmitIntoClient public var storagePolicyID: String { get { json[string: "storagePolicyID"] } set { json[string: "storagePolicyID"] = newValue } }
+    @_alwaysEmitIntoClient public var storagePolicyName: String { get { json[string: "storagePolicyName"] } set { json[string: "storagePolicyName"] = newValue } }
+    @_alwaysEmitIntoClient public var volumePath: String { get { json[string: "volumePath"] } set { json[string: "volumePath"] = newValue } }
   }
 
   /// A view of `core.v1.WeightedPodAffinityTerm`.
   public struct WeightedPodAffinityTerm: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var podAffinityTerm: CoreV1.PodAffinityTerm { get { CoreV1.PodAffinityTerm(json[member: "podAffinityTerm"]) } set { json[member: "podAffinityTerm"] = newValue.json } }
-    public var weight: Int64? { get { json[optional: "weight"] } set { json[optional: "weight"] = newValue } }
+    @_alwaysEmitIntoClient public var podAffinityTerm: CoreV1.PodAffinityTerm { get { CoreV1.PodAffinityTerm(json[member: "podAffinityTerm"]) } set { json[member: "podAffinityTerm"] = newValue.json } }
+    @_alwaysEmitIntoClient public var weight: Int64? { get { json[optional: "weight"] } set { json[optional: "weight"] = newValue } }
   }
 
   /// A view of `core.v1.WindowsSecurityContextOptions`.
   public struct WindowsSecurityContextOptions: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var gmsaCredentialSpec: String { get { json[string: "gmsaCredentialSpec"] } set { json[string: "gmsaCredentialSpec"] = newValue } }
-    public var gmsaCredentialSpecName: String { get { json[string: "gmsaCredentialSpecName"] } set { json[string: "gmsaCredentialSpecName"] = newValue } }
-    public var hostProcess: Bool? { get { json[optional: "hostProcess"] } set { json[optional: "hostProcess"] = newValue } }
-    public var runAsUserName: String { get { json[string: "runAsUserName"] } set { json[string: "runAsUserName"] = newValue } }
+    @_alwaysEmitIntoClient public var gmsaCredentialSpec: String { get { json[string: "gmsaCredentialSpec"] } set { json[string: "gmsaCredentialSpec"] = newValue } }
+    @_alwaysEmitIntoClient public var gmsaCredentialSpecName: String { get { json[string: "gmsaCredentialSpecName"] } set { json[string: "gmsaCredentialSpecName"] = newValue } }
+    @_alwaysEmitIntoClient public var hostProcess: Bool? { get { json[optional: "hostProcess"] } set { json[optional: "hostProcess"] = newValue } }
+    @_alwaysEmitIntoClient public var runAsUserName: String { get { json[string: "runAsUserName"] } set { json[string: "runAsUserName"] = newValue } }
   }
 }

@@ -8,66 +8,66 @@ extension DiscoveryV1 {
   public struct Endpoint: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var addresses: [String] { get { json[list: "addresses"] } set { json[list: "addresses"] = newValue } }
-    public var conditions: DiscoveryV1.EndpointConditions { get { DiscoveryV1.EndpointConditions(json[member: "conditions"]) } set { json[member: "conditions"] = newValue.json } }
-    public var deprecatedTopology: MapView<String> { get { json[map: "deprecatedTopology"] } set { json[map: "deprecatedTopology"] = newValue } }
-    public var hints: DiscoveryV1.EndpointHints { get { DiscoveryV1.EndpointHints(json[member: "hints"]) } set { json[member: "hints"] = newValue.json } }
-    public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
-    public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
-    public var targetRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "targetRef"]) } set { json[member: "targetRef"] = newValue.json } }
-    public var zone: String { get { json[string: "zone"] } set { json[string: "zone"] = newValue } }
+    @_alwaysEmitIntoClient public var addresses: [String] { get { json[list: "addresses"] } set { json[list: "addresses"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: DiscoveryV1.EndpointConditions { get { DiscoveryV1.EndpointConditions(json[member: "conditions"]) } set { json[member: "conditions"] = newValue.json } }
+    @_alwaysEmitIntoClient public var deprecatedTopology: MapView<String> { get { json[map: "deprecatedTopology"] } set { json[map: "deprecatedTopology"] = newValue } }
+    @_alwaysEmitIntoClient public var hints: DiscoveryV1.EndpointHints { get { DiscoveryV1.EndpointHints(json[member: "hints"]) } set { json[member: "hints"] = newValue.json } }
+    @_alwaysEmitIntoClient public var hostname: String { get { json[string: "hostname"] } set { json[string: "hostname"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
+    @_alwaysEmitIntoClient public var targetRef: CoreV1.ObjectReference { get { CoreV1.ObjectReference(json[member: "targetRef"]) } set { json[member: "targetRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var zone: String { get { json[string: "zone"] } set { json[string: "zone"] = newValue } }
   }
 
   /// A view of `discovery.v1.EndpointConditions`.
   public struct EndpointConditions: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var ready: Bool? { get { json[optional: "ready"] } set { json[optional: "ready"] = newValue } }
-    public var serving: Bool? { get { json[optional: "serving"] } set { json[optional: "serving"] = newValue } }
-    public var terminating: Bool? { get { json[optional: "terminating"] } set { json[optional: "terminating"] = newValue } }
+    @_alwaysEmitIntoClient public var ready: Bool? { get { json[optional: "ready"] } set { json[optional: "ready"] = newValue } }
+    @_alwaysEmitIntoClient public var serving: Bool? { get { json[optional: "serving"] } set { json[optional: "serving"] = newValue } }
+    @_alwaysEmitIntoClient public var terminating: Bool? { get { json[optional: "terminating"] } set { json[optional: "terminating"] = newValue } }
   }
 
   /// A view of `discovery.v1.EndpointHints`.
   public struct EndpointHints: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var forNodes: [DiscoveryV1.ForNode] { get { json[list: "forNodes"] } set { json[list: "forNodes"] = newValue } }
-    public var forZones: [DiscoveryV1.ForZone] { get { json[list: "forZones"] } set { json[list: "forZones"] = newValue } }
+    @_alwaysEmitIntoClient public var forNodes: [DiscoveryV1.ForNode] { get { json[list: "forNodes"] } set { json[list: "forNodes"] = newValue } }
+    @_alwaysEmitIntoClient public var forZones: [DiscoveryV1.ForZone] { get { json[list: "forZones"] } set { json[list: "forZones"] = newValue } }
   }
 
   /// A view of `discovery.v1.EndpointPort`.
   public struct EndpointPort: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var appProtocol: String { get { json[string: "appProtocol"] } set { json[string: "appProtocol"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
-    public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
+    @_alwaysEmitIntoClient public var appProtocol: String { get { json[string: "appProtocol"] } set { json[string: "appProtocol"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var port: Int64? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
   }
 
   /// A view of `discovery.v1.EndpointSlice`.
   public struct EndpointSlice: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var addressType: String { get { json[string: "addressType"] } set { json[string: "addressType"] = newValue } }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var endpoints: [DiscoveryV1.Endpoint] { get { json[list: "endpoints"] } set { json[list: "endpoints"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var ports: [DiscoveryV1.EndpointPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var addressType: String { get { json[string: "addressType"] } set { json[string: "addressType"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var endpoints: [DiscoveryV1.Endpoint] { get { json[list: "endpoints"] } set { json[list: "endpoints"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var ports: [DiscoveryV1.EndpointPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
   }
 
   /// A view of `discovery.v1.ForNode`.
   public struct ForNode: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `discovery.v1.ForZone`.
   public struct ForZone: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 }

@@ -8,62 +8,62 @@ extension MetaV1 {
   public struct Condition: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
-    public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
-    public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
-    public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
-    public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
+    @_alwaysEmitIntoClient public var lastTransitionTime: Timestamp? { get { json[optional: "lastTransitionTime"] } set { json[optional: "lastTransitionTime"] = newValue } }
+    @_alwaysEmitIntoClient public var message: String { get { json[string: "message"] } set { json[string: "message"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var reason: String { get { json[string: "reason"] } set { json[string: "reason"] = newValue } }
+    @_alwaysEmitIntoClient public var status: String { get { json[string: "status"] } set { json[string: "status"] = newValue } }
+    @_alwaysEmitIntoClient public var type: String { get { json[string: "type"] } set { json[string: "type"] = newValue } }
   }
 
   /// A view of `meta.v1.LabelSelector`.
   public struct LabelSelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var matchExpressions: [MetaV1.LabelSelectorRequirement] { get { json[list: "matchExpressions"] } set { json[list: "matchExpressions"] = newValue } }
-    public var matchLabels: MapView<String> { get { json[map: "matchLabels"] } set { json[map: "matchLabels"] = newValue } }
+    @_alwaysEmitIntoClient public var matchExpressions: [MetaV1.LabelSelectorRequirement] { get { json[list: "matchExpressions"] } set { json[list: "matchExpressions"] = newValue } }
+    @_alwaysEmitIntoClient public var matchLabels: MapView<String> { get { json[map: "matchLabels"] } set { json[map: "matchLabels"] = newValue } }
   }
 
   /// A view of `meta.v1.LabelSelectorRequirement`.
   public struct LabelSelectorRequirement: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
-    public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
+    @_alwaysEmitIntoClient public var values: [String] { get { json[list: "values"] } set { json[list: "values"] = newValue } }
   }
 
   /// A view of `meta.v1.ManagedFieldsEntry`.
   public struct ManagedFieldsEntry: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var fieldsType: String { get { json[string: "fieldsType"] } set { json[string: "fieldsType"] = newValue } }
-    public var fieldsV1: JSONValue? { get { json[optional: "fieldsV1"] } set { json[optional: "fieldsV1"] = newValue } }
-    public var manager: String { get { json[string: "manager"] } set { json[string: "manager"] = newValue } }
-    public var operation: String { get { json[string: "operation"] } set { json[string: "operation"] = newValue } }
-    public var subresource: String { get { json[string: "subresource"] } set { json[string: "subresource"] = newValue } }
-    public var time: Timestamp? { get { json[optional: "time"] } set { json[optional: "time"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var fieldsType: String { get { json[string: "fieldsType"] } set { json[string: "fieldsType"] = newValue } }
+    @_alwaysEmitIntoClient public var fieldsV1: JSONValue? { get { json[optional: "fieldsV1"] } set { json[optional: "fieldsV1"] = newValue } }
+    @_alwaysEmitIntoClient public var manager: String { get { json[string: "manager"] } set { json[string: "manager"] = newValue } }
+    @_alwaysEmitIntoClient public var operation: String { get { json[string: "operation"] } set { json[string: "operation"] = newValue } }
+    @_alwaysEmitIntoClient public var subresource: String { get { json[string: "subresource"] } set { json[string: "subresource"] = newValue } }
+    @_alwaysEmitIntoClient public var time: Timestamp? { get { json[optional: "time"] } set { json[optional: "time"] = newValue } }
   }
 
   /// A view of `meta.v1.ObjectMeta`.
   public struct ObjectMeta: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var annotations: MapView<String> { get { json[map: "annotations"] } set { json[map: "annotations"] = newValue } }
-    public var creationTimestamp: Timestamp? { get { json[optional: "creationTimestamp"] } set { json[optional: "creationTimestamp"] = newValue } }
-    public var deletionGracePeriodSeconds: Int64? { get { json[optional: "deletionGracePeriodSeconds"] } set { json[optional: "deletionGracePeriodSeconds"] = newValue } }
-    public var deletionTimestamp: Timestamp? { get { json[optional: "deletionTimestamp"] } set { json[optional: "deletionTimestamp"] = newValue } }
-    public var finalizers: [String] { get { json[list: "finalizers"] } set { json[list: "finalizers"] = newValue } }
-    public var generateName: String { get { json[string: "generateName"] } set { json[string: "generateName"] = newValue } }
-    public var generation: Int64 { get { json[count: "generation"] } set { json[count: "generation"] = newValue } }
-    public var labels: MapView<String> { get { json[map: "labels"] } set { json[map: "labels"] = newValue } }
-    public var managedFields: [MetaV1.ManagedFieldsEntry] { get { json[list: "managedFields"] } set { json[list: "managedFields"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
-    public var ownerReferences: [OwnerReference] { get { json[list: "ownerReferences"] } set { json[list: "ownerReferences"] = newValue } }
-    public var resourceVersion: String { get { json[string: "resourceVersion"] } set { json[string: "resourceVersion"] = newValue } }
-    public var selfLink: String { get { json[string: "selfLink"] } set { json[string: "selfLink"] = newValue } }
-    public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
+    @_alwaysEmitIntoClient public var annotations: MapView<String> { get { json[map: "annotations"] } set { json[map: "annotations"] = newValue } }
+    @_alwaysEmitIntoClient public var creationTimestamp: Timestamp? { get { json[optional: "creationTimestamp"] } set { json[optional: "creationTimestamp"] = newValue } }
+    @_alwaysEmitIntoClient public var deletionGracePeriodSeconds: Int64? { get { json[optional: "deletionGracePeriodSeconds"] } set { json[optional: "deletionGracePeriodSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var deletionTimestamp: Timestamp? { get { json[optional: "deletionTimestamp"] } set { json[optional: "deletionTimestamp"] = newValue } }
+    @_alwaysEmitIntoClient public var finalizers: [String] { get { json[list: "finalizers"] } set { json[list: "finalizers"] = newValue } }
+    @_alwaysEmitIntoClient public var generateName: String { get { json[string: "generateName"] } set { json[string: "generateName"] = newValue } }
+    @_alwaysEmitIntoClient public var generation: Int64 { get { json[count: "generation"] } set { json[count: "generation"] = newValue } }
+    @_alwaysEmitIntoClient public var labels: MapView<String> { get { json[map: "labels"] } set { json[map: "labels"] = newValue } }
+    @_alwaysEmitIntoClient public var managedFields: [MetaV1.ManagedFieldsEntry] { get { json[list: "managedFields"] } set { json[list: "managedFields"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var namespace: String { get { json[string: "namespace"] } set { json[string: "namespace"] = newValue } }
+    @_alwaysEmitIntoClient public var ownerReferences: [OwnerReference] { get { json[list: "ownerReferences"] } set { json[list: "ownerReferences"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceVersion: String { get { json[string: "resourceVersion"] } set { json[string: "resourceVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var selfLink: String { get { json[string: "selfLink"] } set { json[string: "selfLink"] = newValue } }
+    @_alwaysEmitIntoClient public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
   }
 }

@@ -8,86 +8,86 @@ extension NetworkingV1 {
   public struct IPBlock: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var cidr: String { get { json[string: "cidr"] } set { json[string: "cidr"] = newValue } }
-    public var except: [String] { get { json[list: "except"] } set { json[list: "except"] = newValue } }
+    @_alwaysEmitIntoClient public var cidr: String { get { json[string: "cidr"] } set { json[string: "cidr"] = newValue } }
+    @_alwaysEmitIntoClient public var except: [String] { get { json[list: "except"] } set { json[list: "except"] = newValue } }
   }
 
   /// A view of `networking.v1.NetworkPolicy`.
   public struct NetworkPolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: NetworkingV1.NetworkPolicySpec { get { NetworkingV1.NetworkPolicySpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: NetworkingV1.NetworkPolicySpec { get { NetworkingV1.NetworkPolicySpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `networking.v1.NetworkPolicyEgressRule`.
   public struct NetworkPolicyEgressRule: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var ports: [NetworkingV1.NetworkPolicyPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
-    public var to: [NetworkingV1.NetworkPolicyPeer] { get { json[list: "to"] } set { json[list: "to"] = newValue } }
+    @_alwaysEmitIntoClient public var ports: [NetworkingV1.NetworkPolicyPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var to: [NetworkingV1.NetworkPolicyPeer] { get { json[list: "to"] } set { json[list: "to"] = newValue } }
   }
 
   /// A view of `networking.v1.NetworkPolicyIngressRule`.
   public struct NetworkPolicyIngressRule: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var from: [NetworkingV1.NetworkPolicyPeer] { get { json[list: "from"] } set { json[list: "from"] = newValue } }
-    public var ports: [NetworkingV1.NetworkPolicyPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
+    @_alwaysEmitIntoClient public var from: [NetworkingV1.NetworkPolicyPeer] { get { json[list: "from"] } set { json[list: "from"] = newValue } }
+    @_alwaysEmitIntoClient public var ports: [NetworkingV1.NetworkPolicyPort] { get { json[list: "ports"] } set { json[list: "ports"] = newValue } }
   }
 
   /// A view of `networking.v1.NetworkPolicyPeer`.
   public struct NetworkPolicyPeer: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var ipBlock: NetworkingV1.IPBlock { get { NetworkingV1.IPBlock(json[member: "ipBlock"]) } set { json[member: "ipBlock"] = newValue.json } }
-    public var namespaceSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "namespaceSelector"]) } set { json[member: "namespaceSelector"] = newValue.json } }
-    public var podSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "podSelector"]) } set { json[member: "podSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var ipBlock: NetworkingV1.IPBlock { get { NetworkingV1.IPBlock(json[member: "ipBlock"]) } set { json[member: "ipBlock"] = newValue.json } }
+    @_alwaysEmitIntoClient public var namespaceSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "namespaceSelector"]) } set { json[member: "namespaceSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var podSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "podSelector"]) } set { json[member: "podSelector"] = newValue.json } }
   }
 
   /// A view of `networking.v1.NetworkPolicyPort`.
   public struct NetworkPolicyPort: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var endPort: Int64? { get { json[optional: "endPort"] } set { json[optional: "endPort"] = newValue } }
-    public var port: IntOrString? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
-    public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
+    @_alwaysEmitIntoClient public var endPort: Int64? { get { json[optional: "endPort"] } set { json[optional: "endPort"] = newValue } }
+    @_alwaysEmitIntoClient public var port: IntOrString? { get { json[optional: "port"] } set { json[optional: "port"] = newValue } }
+    @_alwaysEmitIntoClient public var `protocol`: String { get { json[string: "protocol"] } set { json[string: "protocol"] = newValue } }
   }
 
   /// A view of `networking.v1.NetworkPolicySpec`.
   public struct NetworkPolicySpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var egress: [NetworkingV1.NetworkPolicyEgressRule] { get { json[list: "egress"] } set { json[list: "egress"] = newValue } }
-    public var ingress: [NetworkingV1.NetworkPolicyIngressRule] { get { json[list: "ingress"] } set { json[list: "ingress"] = newValue } }
-    public var podSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "podSelector"]) } set { json[member: "podSelector"] = newValue.json } }
-    public var policyTypes: [String] { get { json[list: "policyTypes"] } set { json[list: "policyTypes"] = newValue } }
+    @_alwaysEmitIntoClient public var egress: [NetworkingV1.NetworkPolicyEgressRule] { get { json[list: "egress"] } set { json[list: "egress"] = newValue } }
+    @_alwaysEmitIntoClient public var ingress: [NetworkingV1.NetworkPolicyIngressRule] { get { json[list: "ingress"] } set { json[list: "ingress"] = newValue } }
+    @_alwaysEmitIntoClient public var podSelector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "podSelector"]) } set { json[member: "podSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var policyTypes: [String] { get { json[list: "policyTypes"] } set { json[list: "policyTypes"] = newValue } }
   }
 
   /// A view of `networking.v1.ServiceCIDR`.
   public struct ServiceCIDR: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: NetworkingV1.ServiceCIDRSpec { get { NetworkingV1.ServiceCIDRSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: NetworkingV1.ServiceCIDRStatus { get { NetworkingV1.ServiceCIDRStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: NetworkingV1.ServiceCIDRSpec { get { NetworkingV1.ServiceCIDRSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: NetworkingV1.ServiceCIDRStatus { get { NetworkingV1.ServiceCIDRStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `networking.v1.ServiceCIDRSpec`.
   public struct ServiceCIDRSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var cidrs: [String] { get { json[list: "cidrs"] } set { json[list: "cidrs"] = newValue } }
+    @_alwaysEmitIntoClient public var cidrs: [String] { get { json[list: "cidrs"] } set { json[list: "cidrs"] = newValue } }
   }
 
   /// A view of `networking.v1.ServiceCIDRStatus`.
   public struct ServiceCIDRStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
   }
 }

@@ -8,26 +8,26 @@ extension NodeV1 {
   public struct Overhead: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var podFixed: MapView<Quantity> { get { json[map: "podFixed"] } set { json[map: "podFixed"] = newValue } }
+    @_alwaysEmitIntoClient public var podFixed: MapView<Quantity> { get { json[map: "podFixed"] } set { json[map: "podFixed"] = newValue } }
   }
 
   /// A view of `node.v1.RuntimeClass`.
   public struct RuntimeClass: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var handler: String { get { json[string: "handler"] } set { json[string: "handler"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var overhead: NodeV1.Overhead { get { NodeV1.Overhead(json[member: "overhead"]) } set { json[member: "overhead"] = newValue.json } }
-    public var scheduling: NodeV1.Scheduling { get { NodeV1.Scheduling(json[member: "scheduling"]) } set { json[member: "scheduling"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var handler: String { get { json[string: "handler"] } set { json[string: "handler"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var overhead: NodeV1.Overhead { get { NodeV1.Overhead(json[member: "overhead"]) } set { json[member: "overhead"] = newValue.json } }
+    @_alwaysEmitIntoClient public var scheduling: NodeV1.Scheduling { get { NodeV1.Scheduling(json[member: "scheduling"]) } set { json[member: "scheduling"] = newValue.json } }
   }
 
   /// A view of `node.v1.Scheduling`.
   public struct Scheduling: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var nodeSelector: MapView<String> { get { json[map: "nodeSelector"] } set { json[map: "nodeSelector"] = newValue } }
-    public var tolerations: [CoreV1.Toleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeSelector: MapView<String> { get { json[map: "nodeSelector"] } set { json[map: "nodeSelector"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerations: [CoreV1.Toleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
   }
 }

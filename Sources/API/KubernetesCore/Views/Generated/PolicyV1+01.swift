@@ -8,33 +8,33 @@ extension PolicyV1 {
   public struct PodDisruptionBudget: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: PolicyV1.PodDisruptionBudgetSpec { get { PolicyV1.PodDisruptionBudgetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: PolicyV1.PodDisruptionBudgetStatus { get { PolicyV1.PodDisruptionBudgetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: PolicyV1.PodDisruptionBudgetSpec { get { PolicyV1.PodDisruptionBudgetSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: PolicyV1.PodDisruptionBudgetStatus { get { PolicyV1.PodDisruptionBudgetStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `policy.v1.PodDisruptionBudgetSpec`.
   public struct PodDisruptionBudgetSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
-    public var minAvailable: IntOrString? { get { json[optional: "minAvailable"] } set { json[optional: "minAvailable"] = newValue } }
-    public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
-    public var unhealthyPodEvictionPolicy: String { get { json[string: "unhealthyPodEvictionPolicy"] } set { json[string: "unhealthyPodEvictionPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var maxUnavailable: IntOrString? { get { json[optional: "maxUnavailable"] } set { json[optional: "maxUnavailable"] = newValue } }
+    @_alwaysEmitIntoClient public var minAvailable: IntOrString? { get { json[optional: "minAvailable"] } set { json[optional: "minAvailable"] = newValue } }
+    @_alwaysEmitIntoClient public var selector: MetaV1.LabelSelector { get { MetaV1.LabelSelector(json[member: "selector"]) } set { json[member: "selector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var unhealthyPodEvictionPolicy: String { get { json[string: "unhealthyPodEvictionPolicy"] } set { json[string: "unhealthyPodEvictionPolicy"] = newValue } }
   }
 
   /// A view of `policy.v1.PodDisruptionBudgetStatus`.
   public struct PodDisruptionBudgetStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var currentHealthy: Int64? { get { json[optional: "currentHealthy"] } set { json[optional: "currentHealthy"] = newValue } }
-    public var desiredHealthy: Int64? { get { json[optional: "desiredHealthy"] } set { json[optional: "desiredHealthy"] = newValue } }
-    public var disruptedPods: MapView<Timestamp> { get { json[map: "disruptedPods"] } set { json[map: "disruptedPods"] = newValue } }
-    public var disruptionsAllowed: Int64? { get { json[optional: "disruptionsAllowed"] } set { json[optional: "disruptionsAllowed"] = newValue } }
-    public var expectedPods: Int64? { get { json[optional: "expectedPods"] } set { json[optional: "expectedPods"] = newValue } }
-    public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var currentHealthy: Int64? { get { json[optional: "currentHealthy"] } set { json[optional: "currentHealthy"] = newValue } }
+    @_alwaysEmitIntoClient public var desiredHealthy: Int64? { get { json[optional: "desiredHealthy"] } set { json[optional: "desiredHealthy"] = newValue } }
+    @_alwaysEmitIntoClient public var disruptedPods: MapView<Timestamp> { get { json[map: "disruptedPods"] } set { json[map: "disruptedPods"] = newValue } }
+    @_alwaysEmitIntoClient public var disruptionsAllowed: Int64? { get { json[optional: "disruptionsAllowed"] } set { json[optional: "disruptionsAllowed"] = newValue } }
+    @_alwaysEmitIntoClient public var expectedPods: Int64? { get { json[optional: "expectedPods"] } set { json[optional: "expectedPods"] = newValue } }
+    @_alwaysEmitIntoClient public var observedGeneration: Int64? { get { json[optional: "observedGeneration"] } set { json[optional: "observedGeneration"] = newValue } }
   }
 }

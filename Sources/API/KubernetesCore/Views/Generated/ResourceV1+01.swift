@@ -8,96 +8,96 @@ extension ResourceV1 {
   public struct AllocatedDeviceStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var data: JSONValue? { get { json[optional: "data"] } set { json[optional: "data"] = newValue } }
-    public var device: String { get { json[string: "device"] } set { json[string: "device"] = newValue } }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var networkData: ResourceV1.NetworkDeviceData { get { ResourceV1.NetworkDeviceData(json[member: "networkData"]) } set { json[member: "networkData"] = newValue.json } }
-    public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
-    public var shareID: String { get { json[string: "shareID"] } set { json[string: "shareID"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var data: JSONValue? { get { json[optional: "data"] } set { json[optional: "data"] = newValue } }
+    @_alwaysEmitIntoClient public var device: String { get { json[string: "device"] } set { json[string: "device"] = newValue } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var networkData: ResourceV1.NetworkDeviceData { get { ResourceV1.NetworkDeviceData(json[member: "networkData"]) } set { json[member: "networkData"] = newValue.json } }
+    @_alwaysEmitIntoClient public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
+    @_alwaysEmitIntoClient public var shareID: String { get { json[string: "shareID"] } set { json[string: "shareID"] = newValue } }
   }
 
   /// A view of `resource.v1.AllocationResult`.
   public struct AllocationResult: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocationTimestamp: Timestamp? { get { json[optional: "allocationTimestamp"] } set { json[optional: "allocationTimestamp"] = newValue } }
-    public var devices: ResourceV1.DeviceAllocationResult { get { ResourceV1.DeviceAllocationResult(json[member: "devices"]) } set { json[member: "devices"] = newValue.json } }
-    public var nodeSelector: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "nodeSelector"]) } set { json[member: "nodeSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var allocationTimestamp: Timestamp? { get { json[optional: "allocationTimestamp"] } set { json[optional: "allocationTimestamp"] = newValue } }
+    @_alwaysEmitIntoClient public var devices: ResourceV1.DeviceAllocationResult { get { ResourceV1.DeviceAllocationResult(json[member: "devices"]) } set { json[member: "devices"] = newValue.json } }
+    @_alwaysEmitIntoClient public var nodeSelector: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "nodeSelector"]) } set { json[member: "nodeSelector"] = newValue.json } }
   }
 
   /// A view of `resource.v1.CELDeviceSelector`.
   public struct CELDeviceSelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var expression: String { get { json[string: "expression"] } set { json[string: "expression"] = newValue } }
+    @_alwaysEmitIntoClient public var expression: String { get { json[string: "expression"] } set { json[string: "expression"] = newValue } }
   }
 
   /// A view of `resource.v1.CapacityRequestPolicy`.
   public struct CapacityRequestPolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var `default`: Quantity? { get { json[optional: "default"] } set { json[optional: "default"] = newValue } }
-    public var validRange: ResourceV1.CapacityRequestPolicyRange { get { ResourceV1.CapacityRequestPolicyRange(json[member: "validRange"]) } set { json[member: "validRange"] = newValue.json } }
-    public var validValues: [Quantity] { get { json[list: "validValues"] } set { json[list: "validValues"] = newValue } }
+    @_alwaysEmitIntoClient public var `default`: Quantity? { get { json[optional: "default"] } set { json[optional: "default"] = newValue } }
+    @_alwaysEmitIntoClient public var validRange: ResourceV1.CapacityRequestPolicyRange { get { ResourceV1.CapacityRequestPolicyRange(json[member: "validRange"]) } set { json[member: "validRange"] = newValue.json } }
+    @_alwaysEmitIntoClient public var validValues: [Quantity] { get { json[list: "validValues"] } set { json[list: "validValues"] = newValue } }
   }
 
   /// A view of `resource.v1.CapacityRequestPolicyRange`.
   public struct CapacityRequestPolicyRange: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var max: Quantity? { get { json[optional: "max"] } set { json[optional: "max"] = newValue } }
-    public var min: Quantity? { get { json[optional: "min"] } set { json[optional: "min"] = newValue } }
-    public var step: Quantity? { get { json[optional: "step"] } set { json[optional: "step"] = newValue } }
+    @_alwaysEmitIntoClient public var max: Quantity? { get { json[optional: "max"] } set { json[optional: "max"] = newValue } }
+    @_alwaysEmitIntoClient public var min: Quantity? { get { json[optional: "min"] } set { json[optional: "min"] = newValue } }
+    @_alwaysEmitIntoClient public var step: Quantity? { get { json[optional: "step"] } set { json[optional: "step"] = newValue } }
   }
 
   /// A view of `resource.v1.CapacityRequirements`.
   public struct CapacityRequirements: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var requests: MapView<Quantity> { get { json[map: "requests"] } set { json[map: "requests"] = newValue } }
+    @_alwaysEmitIntoClient public var requests: MapView<Quantity> { get { json[map: "requests"] } set { json[map: "requests"] = newValue } }
   }
 
   /// A view of `resource.v1.Counter`.
   public struct Counter: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
   }
 
   /// A view of `resource.v1.CounterSet`.
   public struct CounterSet: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var counters: MapView<ResourceV1.Counter> { get { json[map: "counters"] } set { json[map: "counters"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var counters: MapView<ResourceV1.Counter> { get { json[map: "counters"] } set { json[map: "counters"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `resource.v1.Device`.
   public struct Device: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allNodes: Bool? { get { json[optional: "allNodes"] } set { json[optional: "allNodes"] = newValue } }
-    public var allowMultipleAllocations: Bool? { get { json[optional: "allowMultipleAllocations"] } set { json[optional: "allowMultipleAllocations"] = newValue } }
-    public var attributes: MapView<ResourceV1.DeviceAttribute> { get { json[map: "attributes"] } set { json[map: "attributes"] = newValue } }
-    public var bindingConditions: [String] { get { json[list: "bindingConditions"] } set { json[list: "bindingConditions"] = newValue } }
-    public var bindingFailureConditions: [String] { get { json[list: "bindingFailureConditions"] } set { json[list: "bindingFailureConditions"] = newValue } }
-    public var bindsToNode: Bool? { get { json[optional: "bindsToNode"] } set { json[optional: "bindsToNode"] = newValue } }
-    public var capacity: MapView<ResourceV1.DeviceCapacity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
-    public var consumesCounters: [ResourceV1.DeviceCounterConsumption] { get { json[list: "consumesCounters"] } set { json[list: "consumesCounters"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var nodeAllocatableResourceMappings: MapView<ResourceV1.NodeAllocatableResourceMapping> { get { json[map: "nodeAllocatableResourceMappings"] } set { json[map: "nodeAllocatableResourceMappings"] = newValue } }
-    public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
-    public var nodeSelector: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "nodeSelector"]) } set { json[member: "nodeSelector"] = newValue.json } }
-    public var taints: [ResourceV1.DeviceTaint] { get { json[list: "taints"] } set { json[list: "taints"] = newValue } }
+    @_alwaysEmitIntoClient public var allNodes: Bool? { get { json[optional: "allNodes"] } set { json[optional: "allNodes"] = newValue } }
+    @_alwaysEmitIntoClient public var allowMultipleAllocations: Bool? { get { json[optional: "allowMultipleAllocations"] } set { json[optional: "allowMultipleAllocations"] = newValue } }
+    @_alwaysEmitIntoClient public var attributes: MapView<ResourceV1.DeviceAttribute> { get { json[map: "attributes"] } set { json[map: "attributes"] = newValue } }
+    @_alwaysEmitIntoClient public var bindingConditions: [String] { get { json[list: "bindingConditions"] } set { json[list: "bindingConditions"] = newValue } }
+    @_alwaysEmitIntoClient public var bindingFailureConditions: [String] { get { json[list: "bindingFailureConditions"] } set { json[list: "bindingFailureConditions"] = newValue } }
+    @_alwaysEmitIntoClient public var bindsToNode: Bool? { get { json[optional: "bindsToNode"] } set { json[optional: "bindsToNode"] = newValue } }
+    @_alwaysEmitIntoClient public var capacity: MapView<ResourceV1.DeviceCapacity> { get { json[map: "capacity"] } set { json[map: "capacity"] = newValue } }
+    @_alwaysEmitIntoClient public var consumesCounters: [ResourceV1.DeviceCounterConsumption] { get { json[list: "consumesCounters"] } set { json[list: "consumesCounters"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeAllocatableResourceMappings: MapView<ResourceV1.NodeAllocatableResourceMapping> { get { json[map: "nodeAllocatableResourceMappings"] } set { json[map: "nodeAllocatableResourceMappings"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeSelector: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "nodeSelector"]) } set { json[member: "nodeSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var taints: [ResourceV1.DeviceTaint] { get { json[list: "taints"] } set { json[list: "taints"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceAllocationConfiguration`.
   public struct DeviceAllocationConfiguration: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var opaque: ResourceV1.OpaqueDeviceConfiguration { get { ResourceV1.OpaqueDeviceConfiguration(json[member: "opaque"]) } set { json[member: "opaque"] = newValue.json } }
-    public var requests: [String] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
-    public var source: String { get { json[string: "source"] } set { json[string: "source"] = newValue } }
+    @_alwaysEmitIntoClient public var opaque: ResourceV1.OpaqueDeviceConfiguration { get { ResourceV1.OpaqueDeviceConfiguration(json[member: "opaque"]) } set { json[member: "opaque"] = newValue.json } }
+    @_alwaysEmitIntoClient public var requests: [String] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
+    @_alwaysEmitIntoClient public var source: String { get { json[string: "source"] } set { json[string: "source"] = newValue } }
   }
 }

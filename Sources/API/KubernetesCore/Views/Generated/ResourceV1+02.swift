@@ -8,89 +8,89 @@ extension ResourceV1 {
   public struct DeviceAllocationResult: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var config: [ResourceV1.DeviceAllocationConfiguration] { get { json[list: "config"] } set { json[list: "config"] = newValue } }
-    public var results: [ResourceV1.DeviceRequestAllocationResult] { get { json[list: "results"] } set { json[list: "results"] = newValue } }
+    @_alwaysEmitIntoClient public var config: [ResourceV1.DeviceAllocationConfiguration] { get { json[list: "config"] } set { json[list: "config"] = newValue } }
+    @_alwaysEmitIntoClient public var results: [ResourceV1.DeviceRequestAllocationResult] { get { json[list: "results"] } set { json[list: "results"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceAttribute`.
   public struct DeviceAttribute: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var bool: Bool? { get { json[optional: "bool"] } set { json[optional: "bool"] = newValue } }
-    public var bools: [Bool] { get { json[list: "bools"] } set { json[list: "bools"] = newValue } }
-    public var int: Int64? { get { json[optional: "int"] } set { json[optional: "int"] = newValue } }
-    public var ints: [Int64] { get { json[list: "ints"] } set { json[list: "ints"] = newValue } }
-    public var string: String { get { json[string: "string"] } set { json[string: "string"] = newValue } }
-    public var strings: [String] { get { json[list: "strings"] } set { json[list: "strings"] = newValue } }
-    public var version: String { get { json[string: "version"] } set { json[string: "version"] = newValue } }
-    public var versions: [String] { get { json[list: "versions"] } set { json[list: "versions"] = newValue } }
+    @_alwaysEmitIntoClient public var bool: Bool? { get { json[optional: "bool"] } set { json[optional: "bool"] = newValue } }
+    @_alwaysEmitIntoClient public var bools: [Bool] { get { json[list: "bools"] } set { json[list: "bools"] = newValue } }
+    @_alwaysEmitIntoClient public var int: Int64? { get { json[optional: "int"] } set { json[optional: "int"] = newValue } }
+    @_alwaysEmitIntoClient public var ints: [Int64] { get { json[list: "ints"] } set { json[list: "ints"] = newValue } }
+    @_alwaysEmitIntoClient public var string: String { get { json[string: "string"] } set { json[string: "string"] = newValue } }
+    @_alwaysEmitIntoClient public var strings: [String] { get { json[list: "strings"] } set { json[list: "strings"] = newValue } }
+    @_alwaysEmitIntoClient public var version: String { get { json[string: "version"] } set { json[string: "version"] = newValue } }
+    @_alwaysEmitIntoClient public var versions: [String] { get { json[list: "versions"] } set { json[list: "versions"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceCapacity`.
   public struct DeviceCapacity: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var requestPolicy: ResourceV1.CapacityRequestPolicy { get { ResourceV1.CapacityRequestPolicy(json[member: "requestPolicy"]) } set { json[member: "requestPolicy"] = newValue.json } }
-    public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var requestPolicy: ResourceV1.CapacityRequestPolicy { get { ResourceV1.CapacityRequestPolicy(json[member: "requestPolicy"]) } set { json[member: "requestPolicy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var value: Quantity? { get { json[optional: "value"] } set { json[optional: "value"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceClaim`.
   public struct DeviceClaim: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var config: [ResourceV1.DeviceClaimConfiguration] { get { json[list: "config"] } set { json[list: "config"] = newValue } }
-    public var constraints: [ResourceV1.DeviceConstraint] { get { json[list: "constraints"] } set { json[list: "constraints"] = newValue } }
-    public var requests: [ResourceV1.DeviceRequest] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
+    @_alwaysEmitIntoClient public var config: [ResourceV1.DeviceClaimConfiguration] { get { json[list: "config"] } set { json[list: "config"] = newValue } }
+    @_alwaysEmitIntoClient public var constraints: [ResourceV1.DeviceConstraint] { get { json[list: "constraints"] } set { json[list: "constraints"] = newValue } }
+    @_alwaysEmitIntoClient public var requests: [ResourceV1.DeviceRequest] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceClaimConfiguration`.
   public struct DeviceClaimConfiguration: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var opaque: ResourceV1.OpaqueDeviceConfiguration { get { ResourceV1.OpaqueDeviceConfiguration(json[member: "opaque"]) } set { json[member: "opaque"] = newValue.json } }
-    public var requests: [String] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
+    @_alwaysEmitIntoClient public var opaque: ResourceV1.OpaqueDeviceConfiguration { get { ResourceV1.OpaqueDeviceConfiguration(json[member: "opaque"]) } set { json[member: "opaque"] = newValue.json } }
+    @_alwaysEmitIntoClient public var requests: [String] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceClass`.
   public struct DeviceClass: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: ResourceV1.DeviceClassSpec { get { ResourceV1.DeviceClassSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: ResourceV1.DeviceClassSpec { get { ResourceV1.DeviceClassSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `resource.v1.DeviceClassConfiguration`.
   public struct DeviceClassConfiguration: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var opaque: ResourceV1.OpaqueDeviceConfiguration { get { ResourceV1.OpaqueDeviceConfiguration(json[member: "opaque"]) } set { json[member: "opaque"] = newValue.json } }
+    @_alwaysEmitIntoClient public var opaque: ResourceV1.OpaqueDeviceConfiguration { get { ResourceV1.OpaqueDeviceConfiguration(json[member: "opaque"]) } set { json[member: "opaque"] = newValue.json } }
   }
 
   /// A view of `resource.v1.DeviceClassSpec`.
   public struct DeviceClassSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var config: [ResourceV1.DeviceClassConfiguration] { get { json[list: "config"] } set { json[list: "config"] = newValue } }
-    public var extendedResourceName: String { get { json[string: "extendedResourceName"] } set { json[string: "extendedResourceName"] = newValue } }
-    public var selectors: [ResourceV1.DeviceSelector] { get { json[list: "selectors"] } set { json[list: "selectors"] = newValue } }
+    @_alwaysEmitIntoClient public var config: [ResourceV1.DeviceClassConfiguration] { get { json[list: "config"] } set { json[list: "config"] = newValue } }
+    @_alwaysEmitIntoClient public var extendedResourceName: String { get { json[string: "extendedResourceName"] } set { json[string: "extendedResourceName"] = newValue } }
+    @_alwaysEmitIntoClient public var selectors: [ResourceV1.DeviceSelector] { get { json[list: "selectors"] } set { json[list: "selectors"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceConstraint`.
   public struct DeviceConstraint: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var distinctAttribute: String { get { json[string: "distinctAttribute"] } set { json[string: "distinctAttribute"] = newValue } }
-    public var matchAttribute: String { get { json[string: "matchAttribute"] } set { json[string: "matchAttribute"] = newValue } }
-    public var requests: [String] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
+    @_alwaysEmitIntoClient public var distinctAttribute: String { get { json[string: "distinctAttribute"] } set { json[string: "distinctAttribute"] = newValue } }
+    @_alwaysEmitIntoClient public var matchAttribute: String { get { json[string: "matchAttribute"] } set { json[string: "matchAttribute"] = newValue } }
+    @_alwaysEmitIntoClient public var requests: [String] { get { json[list: "requests"] } set { json[list: "requests"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceCounterConsumption`.
   public struct DeviceCounterConsumption: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var counterSet: String { get { json[string: "counterSet"] } set { json[string: "counterSet"] = newValue } }
-    public var counters: MapView<ResourceV1.Counter> { get { json[map: "counters"] } set { json[map: "counters"] = newValue } }
+    @_alwaysEmitIntoClient public var counterSet: String { get { json[string: "counterSet"] } set { json[string: "counterSet"] = newValue } }
+    @_alwaysEmitIntoClient public var counters: MapView<ResourceV1.Counter> { get { json[map: "counters"] } set { json[map: "counters"] = newValue } }
   }
 }

@@ -8,103 +8,103 @@ extension ResourceV1 {
   public struct DeviceRequest: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var exactly: ResourceV1.ExactDeviceRequest { get { ResourceV1.ExactDeviceRequest(json[member: "exactly"]) } set { json[member: "exactly"] = newValue.json } }
-    public var firstAvailable: [ResourceV1.DeviceSubRequest] { get { json[list: "firstAvailable"] } set { json[list: "firstAvailable"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var exactly: ResourceV1.ExactDeviceRequest { get { ResourceV1.ExactDeviceRequest(json[member: "exactly"]) } set { json[member: "exactly"] = newValue.json } }
+    @_alwaysEmitIntoClient public var firstAvailable: [ResourceV1.DeviceSubRequest] { get { json[list: "firstAvailable"] } set { json[list: "firstAvailable"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceRequestAllocationResult`.
   public struct DeviceRequestAllocationResult: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var adminAccess: Bool? { get { json[optional: "adminAccess"] } set { json[optional: "adminAccess"] = newValue } }
-    public var bindingConditions: [String] { get { json[list: "bindingConditions"] } set { json[list: "bindingConditions"] = newValue } }
-    public var bindingFailureConditions: [String] { get { json[list: "bindingFailureConditions"] } set { json[list: "bindingFailureConditions"] = newValue } }
-    public var consumedCapacity: MapView<Quantity> { get { json[map: "consumedCapacity"] } set { json[map: "consumedCapacity"] = newValue } }
-    public var device: String { get { json[string: "device"] } set { json[string: "device"] = newValue } }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
-    public var request: String { get { json[string: "request"] } set { json[string: "request"] = newValue } }
-    public var shareID: String { get { json[string: "shareID"] } set { json[string: "shareID"] = newValue } }
-    public var tolerations: [ResourceV1.DeviceToleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
+    @_alwaysEmitIntoClient public var adminAccess: Bool? { get { json[optional: "adminAccess"] } set { json[optional: "adminAccess"] = newValue } }
+    @_alwaysEmitIntoClient public var bindingConditions: [String] { get { json[list: "bindingConditions"] } set { json[list: "bindingConditions"] = newValue } }
+    @_alwaysEmitIntoClient public var bindingFailureConditions: [String] { get { json[list: "bindingFailureConditions"] } set { json[list: "bindingFailureConditions"] = newValue } }
+    @_alwaysEmitIntoClient public var consumedCapacity: MapView<Quantity> { get { json[map: "consumedCapacity"] } set { json[map: "consumedCapacity"] = newValue } }
+    @_alwaysEmitIntoClient public var device: String { get { json[string: "device"] } set { json[string: "device"] = newValue } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var pool: String { get { json[string: "pool"] } set { json[string: "pool"] = newValue } }
+    @_alwaysEmitIntoClient public var request: String { get { json[string: "request"] } set { json[string: "request"] = newValue } }
+    @_alwaysEmitIntoClient public var shareID: String { get { json[string: "shareID"] } set { json[string: "shareID"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerations: [ResourceV1.DeviceToleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceSelector`.
   public struct DeviceSelector: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var cel: ResourceV1.CELDeviceSelector { get { ResourceV1.CELDeviceSelector(json[member: "cel"]) } set { json[member: "cel"] = newValue.json } }
+    @_alwaysEmitIntoClient public var cel: ResourceV1.CELDeviceSelector { get { ResourceV1.CELDeviceSelector(json[member: "cel"]) } set { json[member: "cel"] = newValue.json } }
   }
 
   /// A view of `resource.v1.DeviceSubRequest`.
   public struct DeviceSubRequest: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocationMode: String { get { json[string: "allocationMode"] } set { json[string: "allocationMode"] = newValue } }
-    public var capacity: ResourceV1.CapacityRequirements { get { ResourceV1.CapacityRequirements(json[member: "capacity"]) } set { json[member: "capacity"] = newValue.json } }
-    public var count: Int64? { get { json[optional: "count"] } set { json[optional: "count"] = newValue } }
-    public var deviceClassName: String { get { json[string: "deviceClassName"] } set { json[string: "deviceClassName"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var selectors: [ResourceV1.DeviceSelector] { get { json[list: "selectors"] } set { json[list: "selectors"] = newValue } }
-    public var tolerations: [ResourceV1.DeviceToleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
+    @_alwaysEmitIntoClient public var allocationMode: String { get { json[string: "allocationMode"] } set { json[string: "allocationMode"] = newValue } }
+    @_alwaysEmitIntoClient public var capacity: ResourceV1.CapacityRequirements { get { ResourceV1.CapacityRequirements(json[member: "capacity"]) } set { json[member: "capacity"] = newValue.json } }
+    @_alwaysEmitIntoClient public var count: Int64? { get { json[optional: "count"] } set { json[optional: "count"] = newValue } }
+    @_alwaysEmitIntoClient public var deviceClassName: String { get { json[string: "deviceClassName"] } set { json[string: "deviceClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var selectors: [ResourceV1.DeviceSelector] { get { json[list: "selectors"] } set { json[list: "selectors"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerations: [ResourceV1.DeviceToleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceTaint`.
   public struct DeviceTaint: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var timeAdded: Timestamp? { get { json[optional: "timeAdded"] } set { json[optional: "timeAdded"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var timeAdded: Timestamp? { get { json[optional: "timeAdded"] } set { json[optional: "timeAdded"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
   }
 
   /// A view of `resource.v1.DeviceToleration`.
   public struct DeviceToleration: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
-    public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
-    public var tolerationSeconds: Int64? { get { json[optional: "tolerationSeconds"] } set { json[optional: "tolerationSeconds"] = newValue } }
-    public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
+    @_alwaysEmitIntoClient public var effect: String { get { json[string: "effect"] } set { json[string: "effect"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var `operator`: String { get { json[string: "operator"] } set { json[string: "operator"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerationSeconds: Int64? { get { json[optional: "tolerationSeconds"] } set { json[optional: "tolerationSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var value: String { get { json[string: "value"] } set { json[string: "value"] = newValue } }
   }
 
   /// A view of `resource.v1.ExactDeviceRequest`.
   public struct ExactDeviceRequest: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var adminAccess: Bool? { get { json[optional: "adminAccess"] } set { json[optional: "adminAccess"] = newValue } }
-    public var allocationMode: String { get { json[string: "allocationMode"] } set { json[string: "allocationMode"] = newValue } }
-    public var capacity: ResourceV1.CapacityRequirements { get { ResourceV1.CapacityRequirements(json[member: "capacity"]) } set { json[member: "capacity"] = newValue.json } }
-    public var count: Int64? { get { json[optional: "count"] } set { json[optional: "count"] = newValue } }
-    public var deviceClassName: String { get { json[string: "deviceClassName"] } set { json[string: "deviceClassName"] = newValue } }
-    public var selectors: [ResourceV1.DeviceSelector] { get { json[list: "selectors"] } set { json[list: "selectors"] = newValue } }
-    public var tolerations: [ResourceV1.DeviceToleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
+    @_alwaysEmitIntoClient public var adminAccess: Bool? { get { json[optional: "adminAccess"] } set { json[optional: "adminAccess"] = newValue } }
+    @_alwaysEmitIntoClient public var allocationMode: String { get { json[string: "allocationMode"] } set { json[string: "allocationMode"] = newValue } }
+    @_alwaysEmitIntoClient public var capacity: ResourceV1.CapacityRequirements { get { ResourceV1.CapacityRequirements(json[member: "capacity"]) } set { json[member: "capacity"] = newValue.json } }
+    @_alwaysEmitIntoClient public var count: Int64? { get { json[optional: "count"] } set { json[optional: "count"] = newValue } }
+    @_alwaysEmitIntoClient public var deviceClassName: String { get { json[string: "deviceClassName"] } set { json[string: "deviceClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var selectors: [ResourceV1.DeviceSelector] { get { json[list: "selectors"] } set { json[list: "selectors"] = newValue } }
+    @_alwaysEmitIntoClient public var tolerations: [ResourceV1.DeviceToleration] { get { json[list: "tolerations"] } set { json[list: "tolerations"] = newValue } }
   }
 
   /// A view of `resource.v1.NetworkDeviceData`.
   public struct NetworkDeviceData: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var hardwareAddress: String { get { json[string: "hardwareAddress"] } set { json[string: "hardwareAddress"] = newValue } }
-    public var interfaceName: String { get { json[string: "interfaceName"] } set { json[string: "interfaceName"] = newValue } }
-    public var ips: [String] { get { json[list: "ips"] } set { json[list: "ips"] = newValue } }
+    @_alwaysEmitIntoClient public var hardwareAddress: String { get { json[string: "hardwareAddress"] } set { json[string: "hardwareAddress"] = newValue } }
+    @_alwaysEmitIntoClient public var interfaceName: String { get { json[string: "interfaceName"] } set { json[string: "interfaceName"] = newValue } }
+    @_alwaysEmitIntoClient public var ips: [String] { get { json[list: "ips"] } set { json[list: "ips"] = newValue } }
   }
 
   /// A view of `resource.v1.NodeAllocatableResourceMapping`.
   public struct NodeAllocatableResourceMapping: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocationMultiplier: Quantity? { get { json[optional: "allocationMultiplier"] } set { json[optional: "allocationMultiplier"] = newValue } }
-    public var capacityKey: String { get { json[string: "capacityKey"] } set { json[string: "capacityKey"] = newValue } }
+    @_alwaysEmitIntoClient public var allocationMultiplier: Quantity? { get { json[optional: "allocationMultiplier"] } set { json[optional: "allocationMultiplier"] = newValue } }
+    @_alwaysEmitIntoClient public var capacityKey: String { get { json[string: "capacityKey"] } set { json[string: "capacityKey"] = newValue } }
   }
 
   /// A view of `resource.v1.OpaqueDeviceConfiguration`.
   public struct OpaqueDeviceConfiguration: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var parameters: JSONValue? { get { json[optional: "parameters"] } set { json[optional: "parameters"] = newValue } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var parameters: JSONValue? { get { json[optional: "parameters"] } set { json[optional: "parameters"] = newValue } }
   }
 }

@@ -8,87 +8,87 @@ extension ResourceV1 {
   public struct ResourceClaim: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: ResourceV1.ResourceClaimSpec { get { ResourceV1.ResourceClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: ResourceV1.ResourceClaimStatus { get { ResourceV1.ResourceClaimStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: ResourceV1.ResourceClaimSpec { get { ResourceV1.ResourceClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: ResourceV1.ResourceClaimStatus { get { ResourceV1.ResourceClaimStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `resource.v1.ResourceClaimConsumerReference`.
   public struct ResourceClaimConsumerReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var resource: String { get { json[string: "resource"] } set { json[string: "resource"] = newValue } }
-    public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
+    @_alwaysEmitIntoClient public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var resource: String { get { json[string: "resource"] } set { json[string: "resource"] = newValue } }
+    @_alwaysEmitIntoClient public var uid: String { get { json[string: "uid"] } set { json[string: "uid"] = newValue } }
   }
 
   /// A view of `resource.v1.ResourceClaimSpec`.
   public struct ResourceClaimSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var devices: ResourceV1.DeviceClaim { get { ResourceV1.DeviceClaim(json[member: "devices"]) } set { json[member: "devices"] = newValue.json } }
+    @_alwaysEmitIntoClient public var devices: ResourceV1.DeviceClaim { get { ResourceV1.DeviceClaim(json[member: "devices"]) } set { json[member: "devices"] = newValue.json } }
   }
 
   /// A view of `resource.v1.ResourceClaimStatus`.
   public struct ResourceClaimStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocation: ResourceV1.AllocationResult { get { ResourceV1.AllocationResult(json[member: "allocation"]) } set { json[member: "allocation"] = newValue.json } }
-    public var devices: [ResourceV1.AllocatedDeviceStatus] { get { json[list: "devices"] } set { json[list: "devices"] = newValue } }
-    public var reservedFor: [ResourceV1.ResourceClaimConsumerReference] { get { json[list: "reservedFor"] } set { json[list: "reservedFor"] = newValue } }
+    @_alwaysEmitIntoClient public var allocation: ResourceV1.AllocationResult { get { ResourceV1.AllocationResult(json[member: "allocation"]) } set { json[member: "allocation"] = newValue.json } }
+    @_alwaysEmitIntoClient public var devices: [ResourceV1.AllocatedDeviceStatus] { get { json[list: "devices"] } set { json[list: "devices"] = newValue } }
+    @_alwaysEmitIntoClient public var reservedFor: [ResourceV1.ResourceClaimConsumerReference] { get { json[list: "reservedFor"] } set { json[list: "reservedFor"] = newValue } }
   }
 
   /// A view of `resource.v1.ResourceClaimTemplate`.
   public struct ResourceClaimTemplate: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: ResourceV1.ResourceClaimTemplateSpec { get { ResourceV1.ResourceClaimTemplateSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: ResourceV1.ResourceClaimTemplateSpec { get { ResourceV1.ResourceClaimTemplateSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `resource.v1.ResourceClaimTemplateSpec`.
   public struct ResourceClaimTemplateSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: ResourceV1.ResourceClaimSpec { get { ResourceV1.ResourceClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: ResourceV1.ResourceClaimSpec { get { ResourceV1.ResourceClaimSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `resource.v1.ResourcePool`.
   public struct ResourcePool: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var generation: Int64? { get { json[optional: "generation"] } set { json[optional: "generation"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var resourceSliceCount: Int64? { get { json[optional: "resourceSliceCount"] } set { json[optional: "resourceSliceCount"] = newValue } }
+    @_alwaysEmitIntoClient public var generation: Int64? { get { json[optional: "generation"] } set { json[optional: "generation"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceSliceCount: Int64? { get { json[optional: "resourceSliceCount"] } set { json[optional: "resourceSliceCount"] = newValue } }
   }
 
   /// A view of `resource.v1.ResourceSlice`.
   public struct ResourceSlice: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: ResourceV1.ResourceSliceSpec { get { ResourceV1.ResourceSliceSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: ResourceV1.ResourceSliceSpec { get { ResourceV1.ResourceSliceSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `resource.v1.ResourceSliceSpec`.
   public struct ResourceSliceSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allNodes: Bool? { get { json[optional: "allNodes"] } set { json[optional: "allNodes"] = newValue } }
-    public var devices: [ResourceV1.Device] { get { json[list: "devices"] } set { json[list: "devices"] = newValue } }
-    public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
-    public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
-    public var nodeSelector: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "nodeSelector"]) } set { json[member: "nodeSelector"] = newValue.json } }
-    public var perDeviceNodeSelection: Bool? { get { json[optional: "perDeviceNodeSelection"] } set { json[optional: "perDeviceNodeSelection"] = newValue } }
-    public var pool: ResourceV1.ResourcePool { get { ResourceV1.ResourcePool(json[member: "pool"]) } set { json[member: "pool"] = newValue.json } }
-    public var sharedCounters: [ResourceV1.CounterSet] { get { json[list: "sharedCounters"] } set { json[list: "sharedCounters"] = newValue } }
+    @_alwaysEmitIntoClient public var allNodes: Bool? { get { json[optional: "allNodes"] } set { json[optional: "allNodes"] = newValue } }
+    @_alwaysEmitIntoClient public var devices: [ResourceV1.Device] { get { json[list: "devices"] } set { json[list: "devices"] = newValue } }
+    @_alwaysEmitIntoClient public var driver: String { get { json[string: "driver"] } set { json[string: "driver"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeSelector: CoreV1.NodeSelector { get { CoreV1.NodeSelector(json[member: "nodeSelector"]) } set { json[member: "nodeSelector"] = newValue.json } }
+    @_alwaysEmitIntoClient public var perDeviceNodeSelection: Bool? { get { json[optional: "perDeviceNodeSelection"] } set { json[optional: "perDeviceNodeSelection"] = newValue } }
+    @_alwaysEmitIntoClient public var pool: ResourceV1.ResourcePool { get { ResourceV1.ResourcePool(json[member: "pool"]) } set { json[member: "pool"] = newValue.json } }
+    @_alwaysEmitIntoClient public var sharedCounters: [ResourceV1.CounterSet] { get { json[list: "sharedCounters"] } set { json[list: "sharedCounters"] = newValue } }
   }
 }

@@ -14,83 +14,83 @@ extension SchedulingV1alpha2 {
   public struct GangSchedulingPolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var minCount: Int64? { get { json[optional: "minCount"] } set { json[optional: "minCount"] = newValue } }
+    @_alwaysEmitIntoClient public var minCount: Int64? { get { json[optional: "minCount"] } set { json[optional: "minCount"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroup`.
   public struct PodGroup: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: SchedulingV1alpha2.PodGroupSpec { get { SchedulingV1alpha2.PodGroupSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
-    public var status: SchedulingV1alpha2.PodGroupStatus { get { SchedulingV1alpha2.PodGroupStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: SchedulingV1alpha2.PodGroupSpec { get { SchedulingV1alpha2.PodGroupSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: SchedulingV1alpha2.PodGroupStatus { get { SchedulingV1alpha2.PodGroupStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroupResourceClaim`.
   public struct PodGroupResourceClaim: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
-    public var resourceClaimTemplateName: String { get { json[string: "resourceClaimTemplateName"] } set { json[string: "resourceClaimTemplateName"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimTemplateName: String { get { json[string: "resourceClaimTemplateName"] } set { json[string: "resourceClaimTemplateName"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroupResourceClaimStatus`.
   public struct PodGroupResourceClaimStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimName: String { get { json[string: "resourceClaimName"] } set { json[string: "resourceClaimName"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroupSchedulingConstraints`.
   public struct PodGroupSchedulingConstraints: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var topology: [SchedulingV1alpha2.TopologyConstraint] { get { json[list: "topology"] } set { json[list: "topology"] = newValue } }
+    @_alwaysEmitIntoClient public var topology: [SchedulingV1alpha2.TopologyConstraint] { get { json[list: "topology"] } set { json[list: "topology"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroupSchedulingPolicy`.
   public struct PodGroupSchedulingPolicy: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var basic: SchedulingV1alpha2.BasicSchedulingPolicy { get { SchedulingV1alpha2.BasicSchedulingPolicy(json[member: "basic"]) } set { json[member: "basic"] = newValue.json } }
-    public var gang: SchedulingV1alpha2.GangSchedulingPolicy { get { SchedulingV1alpha2.GangSchedulingPolicy(json[member: "gang"]) } set { json[member: "gang"] = newValue.json } }
+    @_alwaysEmitIntoClient public var basic: SchedulingV1alpha2.BasicSchedulingPolicy { get { SchedulingV1alpha2.BasicSchedulingPolicy(json[member: "basic"]) } set { json[member: "basic"] = newValue.json } }
+    @_alwaysEmitIntoClient public var gang: SchedulingV1alpha2.GangSchedulingPolicy { get { SchedulingV1alpha2.GangSchedulingPolicy(json[member: "gang"]) } set { json[member: "gang"] = newValue.json } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroupSpec`.
   public struct PodGroupSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var disruptionMode: String { get { json[string: "disruptionMode"] } set { json[string: "disruptionMode"] = newValue } }
-    public var podGroupTemplateRef: SchedulingV1alpha2.PodGroupTemplateReference { get { SchedulingV1alpha2.PodGroupTemplateReference(json[member: "podGroupTemplateRef"]) } set { json[member: "podGroupTemplateRef"] = newValue.json } }
-    public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
-    public var priorityClassName: String { get { json[string: "priorityClassName"] } set { json[string: "priorityClassName"] = newValue } }
-    public var resourceClaims: [SchedulingV1alpha2.PodGroupResourceClaim] { get { json[list: "resourceClaims"] } set { json[list: "resourceClaims"] = newValue } }
-    public var schedulingConstraints: SchedulingV1alpha2.PodGroupSchedulingConstraints { get { SchedulingV1alpha2.PodGroupSchedulingConstraints(json[member: "schedulingConstraints"]) } set { json[member: "schedulingConstraints"] = newValue.json } }
-    public var schedulingPolicy: SchedulingV1alpha2.PodGroupSchedulingPolicy { get { SchedulingV1alpha2.PodGroupSchedulingPolicy(json[member: "schedulingPolicy"]) } set { json[member: "schedulingPolicy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var disruptionMode: String { get { json[string: "disruptionMode"] } set { json[string: "disruptionMode"] = newValue } }
+    @_alwaysEmitIntoClient public var podGroupTemplateRef: SchedulingV1alpha2.PodGroupTemplateReference { get { SchedulingV1alpha2.PodGroupTemplateReference(json[member: "podGroupTemplateRef"]) } set { json[member: "podGroupTemplateRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
+    @_alwaysEmitIntoClient public var priorityClassName: String { get { json[string: "priorityClassName"] } set { json[string: "priorityClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaims: [SchedulingV1alpha2.PodGroupResourceClaim] { get { json[list: "resourceClaims"] } set { json[list: "resourceClaims"] = newValue } }
+    @_alwaysEmitIntoClient public var schedulingConstraints: SchedulingV1alpha2.PodGroupSchedulingConstraints { get { SchedulingV1alpha2.PodGroupSchedulingConstraints(json[member: "schedulingConstraints"]) } set { json[member: "schedulingConstraints"] = newValue.json } }
+    @_alwaysEmitIntoClient public var schedulingPolicy: SchedulingV1alpha2.PodGroupSchedulingPolicy { get { SchedulingV1alpha2.PodGroupSchedulingPolicy(json[member: "schedulingPolicy"]) } set { json[member: "schedulingPolicy"] = newValue.json } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroupStatus`.
   public struct PodGroupStatus: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
-    public var resourceClaimStatuses: [SchedulingV1alpha2.PodGroupResourceClaimStatus] { get { json[list: "resourceClaimStatuses"] } set { json[list: "resourceClaimStatuses"] = newValue } }
+    @_alwaysEmitIntoClient public var conditions: [MetaV1.Condition] { get { json[list: "conditions"] } set { json[list: "conditions"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaimStatuses: [SchedulingV1alpha2.PodGroupResourceClaimStatus] { get { json[list: "resourceClaimStatuses"] } set { json[list: "resourceClaimStatuses"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.PodGroupTemplate`.
   public struct PodGroupTemplate: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var disruptionMode: String { get { json[string: "disruptionMode"] } set { json[string: "disruptionMode"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
-    public var priorityClassName: String { get { json[string: "priorityClassName"] } set { json[string: "priorityClassName"] = newValue } }
-    public var resourceClaims: [SchedulingV1alpha2.PodGroupResourceClaim] { get { json[list: "resourceClaims"] } set { json[list: "resourceClaims"] = newValue } }
-    public var schedulingConstraints: SchedulingV1alpha2.PodGroupSchedulingConstraints { get { SchedulingV1alpha2.PodGroupSchedulingConstraints(json[member: "schedulingConstraints"]) } set { json[member: "schedulingConstraints"] = newValue.json } }
-    public var schedulingPolicy: SchedulingV1alpha2.PodGroupSchedulingPolicy { get { SchedulingV1alpha2.PodGroupSchedulingPolicy(json[member: "schedulingPolicy"]) } set { json[member: "schedulingPolicy"] = newValue.json } }
+    @_alwaysEmitIntoClient public var disruptionMode: String { get { json[string: "disruptionMode"] } set { json[string: "disruptionMode"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var priority: Int64? { get { json[optional: "priority"] } set { json[optional: "priority"] = newValue } }
+    @_alwaysEmitIntoClient public var priorityClassName: String { get { json[string: "priorityClassName"] } set { json[string: "priorityClassName"] = newValue } }
+    @_alwaysEmitIntoClient public var resourceClaims: [SchedulingV1alpha2.PodGroupResourceClaim] { get { json[list: "resourceClaims"] } set { json[list: "resourceClaims"] = newValue } }
+    @_alwaysEmitIntoClient public var schedulingConstraints: SchedulingV1alpha2.PodGroupSchedulingConstraints { get { SchedulingV1alpha2.PodGroupSchedulingConstraints(json[member: "schedulingConstraints"]) } set { json[member: "schedulingConstraints"] = newValue.json } }
+    @_alwaysEmitIntoClient public var schedulingPolicy: SchedulingV1alpha2.PodGroupSchedulingPolicy { get { SchedulingV1alpha2.PodGroupSchedulingPolicy(json[member: "schedulingPolicy"]) } set { json[member: "schedulingPolicy"] = newValue.json } }
   }
 }

@@ -8,48 +8,48 @@ extension SchedulingV1alpha2 {
   public struct PodGroupTemplateReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var workload: SchedulingV1alpha2.WorkloadPodGroupTemplateReference { get { SchedulingV1alpha2.WorkloadPodGroupTemplateReference(json[member: "workload"]) } set { json[member: "workload"] = newValue.json } }
+    @_alwaysEmitIntoClient public var workload: SchedulingV1alpha2.WorkloadPodGroupTemplateReference { get { SchedulingV1alpha2.WorkloadPodGroupTemplateReference(json[member: "workload"]) } set { json[member: "workload"] = newValue.json } }
   }
 
   /// A view of `scheduling.v1alpha2.TopologyConstraint`.
   public struct TopologyConstraint: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
+    @_alwaysEmitIntoClient public var key: String { get { json[string: "key"] } set { json[string: "key"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.TypedLocalObjectReference`.
   public struct TypedLocalObjectReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var apiGroup: String { get { json[string: "apiGroup"] } set { json[string: "apiGroup"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.Workload`.
   public struct Workload: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: SchedulingV1alpha2.WorkloadSpec { get { SchedulingV1alpha2.WorkloadSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: SchedulingV1alpha2.WorkloadSpec { get { SchedulingV1alpha2.WorkloadSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `scheduling.v1alpha2.WorkloadPodGroupTemplateReference`.
   public struct WorkloadPodGroupTemplateReference: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var podGroupTemplateName: String { get { json[string: "podGroupTemplateName"] } set { json[string: "podGroupTemplateName"] = newValue } }
-    public var workloadName: String { get { json[string: "workloadName"] } set { json[string: "workloadName"] = newValue } }
+    @_alwaysEmitIntoClient public var podGroupTemplateName: String { get { json[string: "podGroupTemplateName"] } set { json[string: "podGroupTemplateName"] = newValue } }
+    @_alwaysEmitIntoClient public var workloadName: String { get { json[string: "workloadName"] } set { json[string: "workloadName"] = newValue } }
   }
 
   /// A view of `scheduling.v1alpha2.WorkloadSpec`.
   public struct WorkloadSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var controllerRef: SchedulingV1alpha2.TypedLocalObjectReference { get { SchedulingV1alpha2.TypedLocalObjectReference(json[member: "controllerRef"]) } set { json[member: "controllerRef"] = newValue.json } }
-    public var podGroupTemplates: [SchedulingV1alpha2.PodGroupTemplate] { get { json[list: "podGroupTemplates"] } set { json[list: "podGroupTemplates"] = newValue } }
+    @_alwaysEmitIntoClient public var controllerRef: SchedulingV1alpha2.TypedLocalObjectReference { get { SchedulingV1alpha2.TypedLocalObjectReference(json[member: "controllerRef"]) } set { json[member: "controllerRef"] = newValue.json } }
+    @_alwaysEmitIntoClient public var podGroupTemplates: [SchedulingV1alpha2.PodGroupTemplate] { get { json[list: "podGroupTemplates"] } set { json[list: "podGroupTemplates"] = newValue } }
   }
 }

@@ -8,84 +8,84 @@ extension StorageV1 {
   public struct CSIDriver: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: StorageV1.CSIDriverSpec { get { StorageV1.CSIDriverSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: StorageV1.CSIDriverSpec { get { StorageV1.CSIDriverSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `storage.v1.CSIDriverSpec`.
   public struct CSIDriverSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var attachRequired: Bool? { get { json[optional: "attachRequired"] } set { json[optional: "attachRequired"] = newValue } }
-    public var fsGroupPolicy: String { get { json[string: "fsGroupPolicy"] } set { json[string: "fsGroupPolicy"] = newValue } }
-    public var nodeAllocatableUpdatePeriodSeconds: Int64? { get { json[optional: "nodeAllocatableUpdatePeriodSeconds"] } set { json[optional: "nodeAllocatableUpdatePeriodSeconds"] = newValue } }
-    public var podInfoOnMount: Bool? { get { json[optional: "podInfoOnMount"] } set { json[optional: "podInfoOnMount"] = newValue } }
-    public var preventPodSchedulingIfMissing: Bool? { get { json[optional: "preventPodSchedulingIfMissing"] } set { json[optional: "preventPodSchedulingIfMissing"] = newValue } }
-    public var requiresRepublish: Bool? { get { json[optional: "requiresRepublish"] } set { json[optional: "requiresRepublish"] = newValue } }
-    public var seLinuxMount: Bool? { get { json[optional: "seLinuxMount"] } set { json[optional: "seLinuxMount"] = newValue } }
-    public var serviceAccountTokenInSecrets: Bool? { get { json[optional: "serviceAccountTokenInSecrets"] } set { json[optional: "serviceAccountTokenInSecrets"] = newValue } }
-    public var storageCapacity: Bool? { get { json[optional: "storageCapacity"] } set { json[optional: "storageCapacity"] = newValue } }
-    public var tokenRequests: [StorageV1.TokenRequest] { get { json[list: "tokenRequests"] } set { json[list: "tokenRequests"] = newValue } }
-    public var volumeLifecycleModes: [String] { get { json[list: "volumeLifecycleModes"] } set { json[list: "volumeLifecycleModes"] = newValue } }
+    @_alwaysEmitIntoClient public var attachRequired: Bool? { get { json[optional: "attachRequired"] } set { json[optional: "attachRequired"] = newValue } }
+    @_alwaysEmitIntoClient public var fsGroupPolicy: String { get { json[string: "fsGroupPolicy"] } set { json[string: "fsGroupPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeAllocatableUpdatePeriodSeconds: Int64? { get { json[optional: "nodeAllocatableUpdatePeriodSeconds"] } set { json[optional: "nodeAllocatableUpdatePeriodSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var podInfoOnMount: Bool? { get { json[optional: "podInfoOnMount"] } set { json[optional: "podInfoOnMount"] = newValue } }
+    @_alwaysEmitIntoClient public var preventPodSchedulingIfMissing: Bool? { get { json[optional: "preventPodSchedulingIfMissing"] } set { json[optional: "preventPodSchedulingIfMissing"] = newValue } }
+    @_alwaysEmitIntoClient public var requiresRepublish: Bool? { get { json[optional: "requiresRepublish"] } set { json[optional: "requiresRepublish"] = newValue } }
+    @_alwaysEmitIntoClient public var seLinuxMount: Bool? { get { json[optional: "seLinuxMount"] } set { json[optional: "seLinuxMount"] = newValue } }
+    @_alwaysEmitIntoClient public var serviceAccountTokenInSecrets: Bool? { get { json[optional: "serviceAccountTokenInSecrets"] } set { json[optional: "serviceAccountTokenInSecrets"] = newValue } }
+    @_alwaysEmitIntoClient public var storageCapacity: Bool? { get { json[optional: "storageCapacity"] } set { json[optional: "storageCapacity"] = newValue } }
+    @_alwaysEmitIntoClient public var tokenRequests: [StorageV1.TokenRequest] { get { json[list: "tokenRequests"] } set { json[list: "tokenRequests"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeLifecycleModes: [String] { get { json[list: "volumeLifecycleModes"] } set { json[list: "volumeLifecycleModes"] = newValue } }
   }
 
   /// A view of `storage.v1.CSINode`.
   public struct CSINode: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var spec: StorageV1.CSINodeSpec { get { StorageV1.CSINodeSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: StorageV1.CSINodeSpec { get { StorageV1.CSINodeSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
   }
 
   /// A view of `storage.v1.CSINodeDriver`.
   public struct CSINodeDriver: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allocatable: StorageV1.VolumeNodeResources { get { StorageV1.VolumeNodeResources(json[member: "allocatable"]) } set { json[member: "allocatable"] = newValue.json } }
-    public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
-    public var nodeID: String { get { json[string: "nodeID"] } set { json[string: "nodeID"] = newValue } }
-    public var topologyKeys: [String] { get { json[list: "topologyKeys"] } set { json[list: "topologyKeys"] = newValue } }
+    @_alwaysEmitIntoClient public var allocatable: StorageV1.VolumeNodeResources { get { StorageV1.VolumeNodeResources(json[member: "allocatable"]) } set { json[member: "allocatable"] = newValue.json } }
+    @_alwaysEmitIntoClient public var name: String { get { json[string: "name"] } set { json[string: "name"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeID: String { get { json[string: "nodeID"] } set { json[string: "nodeID"] = newValue } }
+    @_alwaysEmitIntoClient public var topologyKeys: [String] { get { json[list: "topologyKeys"] } set { json[list: "topologyKeys"] = newValue } }
   }
 
   /// A view of `storage.v1.CSINodeSpec`.
   public struct CSINodeSpec: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var drivers: [StorageV1.CSINodeDriver] { get { json[list: "drivers"] } set { json[list: "drivers"] = newValue } }
+    @_alwaysEmitIntoClient public var drivers: [StorageV1.CSINodeDriver] { get { json[list: "drivers"] } set { json[list: "drivers"] = newValue } }
   }
 
   /// A view of `storage.v1.StorageClass`.
   public struct StorageClass: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var allowVolumeExpansion: Bool? { get { json[optional: "allowVolumeExpansion"] } set { json[optional: "allowVolumeExpansion"] = newValue } }
-    public var allowedTopologies: [CoreV1.TopologySelectorTerm] { get { json[list: "allowedTopologies"] } set { json[list: "allowedTopologies"] = newValue } }
-    public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
-    public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
-    public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
-    public var mountOptions: [String] { get { json[list: "mountOptions"] } set { json[list: "mountOptions"] = newValue } }
-    public var parameters: MapView<String> { get { json[map: "parameters"] } set { json[map: "parameters"] = newValue } }
-    public var provisioner: String { get { json[string: "provisioner"] } set { json[string: "provisioner"] = newValue } }
-    public var reclaimPolicy: String { get { json[string: "reclaimPolicy"] } set { json[string: "reclaimPolicy"] = newValue } }
-    public var volumeBindingMode: String { get { json[string: "volumeBindingMode"] } set { json[string: "volumeBindingMode"] = newValue } }
+    @_alwaysEmitIntoClient public var allowVolumeExpansion: Bool? { get { json[optional: "allowVolumeExpansion"] } set { json[optional: "allowVolumeExpansion"] = newValue } }
+    @_alwaysEmitIntoClient public var allowedTopologies: [CoreV1.TopologySelectorTerm] { get { json[list: "allowedTopologies"] } set { json[list: "allowedTopologies"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var mountOptions: [String] { get { json[list: "mountOptions"] } set { json[list: "mountOptions"] = newValue } }
+    @_alwaysEmitIntoClient public var parameters: MapView<String> { get { json[map: "parameters"] } set { json[map: "parameters"] = newValue } }
+    @_alwaysEmitIntoClient public var provisioner: String { get { json[string: "provisioner"] } set { json[string: "provisioner"] = newValue } }
+    @_alwaysEmitIntoClient public var reclaimPolicy: String { get { json[string: "reclaimPolicy"] } set { json[string: "reclaimPolicy"] = newValue } }
+    @_alwaysEmitIntoClient public var volumeBindingMode: String { get { json[string: "volumeBindingMode"] } set { json[string: "volumeBindingMode"] = newValue } }
   }
 
   /// A view of `storage.v1.TokenRequest`.
   public struct TokenRequest: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var audience: String { get { json[string: "audience"] } set { json[string: "audience"] = newValue } }
-    public var expirationSeconds: Int64? { get { json[optional: "expirationSeconds"] } set { json[optional: "expirationSeconds"] = newValue } }
+    @_alwaysEmitIntoClient public var audience: String { get { json[string: "audience"] } set { json[string: "audience"] = newValue } }
+    @_alwaysEmitIntoClient public var expirationSeconds: Int64? { get { json[optional: "expirationSeconds"] } set { json[optional: "expirationSeconds"] = newValue } }
   }
 
   /// A view of `storage.v1.VolumeNodeResources`.
   public struct VolumeNodeResources: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    public var count: Int64? { get { json[optional: "count"] } set { json[optional: "count"] = newValue } }
+    @_alwaysEmitIntoClient public var count: Int64? { get { json[optional: "count"] } set { json[optional: "count"] = newValue } }
   }
 }
