@@ -276,7 +276,9 @@ install_program() {
 # thousands of lines hide them. Fails if a test was skipped and TAFFRAIL_SKIP_NOTHING is set.
 summarize_tests() {
   local failed skipped
-  failed=$(grep -a -A3 -E '✘ .* recorded an issue' "$1" | grep -avE '^(--$|[◇✔])' | head -n 60 | cut -c1-600) || true
+  # The first issue of each test, with its comments.
+  failed=$(awk '/^[^ ]+ Test .* recorded an issue/ { left = seen[$3]++ ? 0 : 4; if (left) print; next }
+    /^(◇|✔|✘)/ { left = 0 } left && left-- { print }' "$1" | head -n 100 | cut -c1-600) || true
   skipped=$(grep -aE '^[^ ]+ (Test|Suite) .* skipped(: .*|\.)$' "$1") || true
   [ -z "$failed" ] || printf '\nFailed (all output is in %s):\n%s\n' "$1" "$failed"
   [ -z "$skipped" ] || printf '\nSkipped:\n%s\n' "$skipped"

@@ -8,7 +8,7 @@ extension ClusterTests {
   @Suite struct ClientTests {
     @Test(
       .enabled(
-        if: PythonClients.isRequired || PythonClients() != nil,
+        if: PythonClients() != nil,
         "needs kubectl, and the Python clients that tools/test installs"),
       .timeLimit(.minutes(10)))
     func pythonAndAnOperatorOutliveLeaders() throws {

@@ -88,9 +88,4 @@ struct PythonClients {
       Shell().run(["which", "kubectl"]).status == 0
     else { return nil }
   }
-
-  /// Whether the test may be skipped without them.
-  static var isRequired: Bool {
-    ProcessInfo.processInfo.environment["TAFFRAIL_SKIP_NOTHING"] != nil
-  }
 }

@@ -10,11 +10,14 @@ struct KubectlTourTests {
   static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("KubectlTour")
 
+  /// `tools/test` installs the two newer versions. The oldest is added where a machine has it.
+  static let versions: [String] = (kubectl("1.27") == nil ? [] : ["1.27"]) + ["1.30", "1.33"]
+
   @Test(
     .enabled(
-      if: KubectlTourTests.kubectl("1.27") != nil && KubectlTourTests.kubectl("1.33") != nil,
-      "kubectl.1.27, kubectl.1.30 and kubectl.1.33 must lie beside kubectl"),
-    arguments: ["1.27", "1.30", "1.33"])
+      if: versions.allSatisfy { kubectl($0) != nil },
+      "needs kubectl.1.30 and kubectl.1.33; tools/test installs them with micromamba"),
+    arguments: versions)
   func everythingAnswersAsTheTranscriptSays(version: String) async throws {
     let kubectl = try #require(Self.kubectl(version))
     let folder = try TemporaryDirectory()
@@ -90,13 +93,15 @@ struct KubectlTourTests {
     return (status, try String(contentsOfFile: output, encoding: .utf8))
   }
 
-  /// Where the kubectl of a version lies: beside the one in use.
+  /// Where the kubectl of a version lies: in PATH, or beside a kubectl there.
   static func kubectl(_ version: String) -> String? {
     let paths = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
     for path in paths {
       let found = URL(fileURLWithPath: "\(path)/kubectl").resolvingSymlinksInPath()
-      let candidate = found.deletingLastPathComponent().path + "/kubectl.\(version)"
-      if FileManager.default.isExecutableFile(atPath: candidate) { return candidate }
+      for directory in [String(path), found.deletingLastPathComponent().path] {
+        let candidate = "\(directory)/kubectl.\(version)"
+        if FileManager.default.isExecutableFile(atPath: candidate) { return candidate }
+      }
     }
     return nil
   }
