@@ -23,8 +23,9 @@ struct LinkTests {
   }
 
   @Test(arguments: [
-    ("Docs/api.md", true), ("Docs/api.md#request-bodies", true), ("#example", true),
-    ("Docs/missing.md", false), ("Docs/api.md#missing", false), ("#missing", false),
+    ("Docs/reference/api.md", true), ("Docs/reference/api.md#request-bodies", true),
+    ("#example", true), ("Docs/missing.md", false),
+    ("Docs/reference/api.md#missing", false), ("#missing", false),
   ])
   func missingFilesAndHeadingsAreDetected(link: String, isValid: Bool) throws {
     #expect(try Self.resolves(link, from: Self.root.appendingPathComponent("README.md")) == isValid)
