@@ -5,6 +5,7 @@ import Testing
 struct LinkTests {
   private static let root: URL = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent()
+  private static let index: String = "Docs/README.md"
 
   @Test func relativeLinksResolve() throws {
     for page in try ["README.md"] + Self.manualPages() {
@@ -15,11 +16,17 @@ struct LinkTests {
     }
   }
 
-  @Test func readmeLinksToEveryPage() throws {
-    let links = try MarkdownPage(Self.root.appendingPathComponent("README.md")).relativeLinks
-    let pages = try Self.manualPages()
+  @Test func indexLinksToEveryPage() throws {
+    let links = try MarkdownPage(Self.root.appendingPathComponent(Self.index)).relativeLinks
+    let pages = try Self.manualPages().filter { $0 != Self.index }
+    let missing = Set(pages).subtracting(links.map { "Docs/\($0)" })
     #expect(!pages.isEmpty)
-    #expect(Set(pages).subtracting(links) == [], "Add these pages to the table in README.md")
+    #expect(missing == [], "Add these pages to Docs/README.md")
+  }
+
+  @Test func readmeLinksToTheIndex() throws {
+    let links = try MarkdownPage(Self.root.appendingPathComponent("README.md")).relativeLinks
+    #expect(links.contains(Self.index))
   }
 
   @Test(arguments: [
