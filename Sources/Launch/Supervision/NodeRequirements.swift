@@ -5,7 +5,7 @@ import PodNetwork
 public enum NodeRequirements {
   static let programs = [
     "containerd", "containerd-shim-runc-v2", "ctr", "runc", "nft", "ip", "nsenter", "sysctl",
-    "unshare",
+    "unshare", "bridge", "ss",
   ]
   static let searchPath =
     (ProcessInfo.processInfo.environment["PATH"] ?? "")
@@ -46,6 +46,7 @@ public enum NodeRequirements {
       ("the program containerd", "containerd"), ("the program ctr", "containerd"),
       ("the program runc", "runc"), ("the program nft", "nftables"), ("the program ip", "iproute2"),
       ("the program nsenter", "util-linux"), ("the program unshare", "util-linux"),
+      ("the program bridge", "iproute2"), ("the program ss", "iproute2"),
       ("the program sysctl", "procps"), ("the CNI plugin", "containernetworking-plugins"),
     ]
     let packages = Set(providers.filter { prefix, _ in missing.contains { $0.hasPrefix(prefix) } }.map(\.1))

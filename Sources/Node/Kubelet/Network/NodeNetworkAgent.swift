@@ -122,7 +122,10 @@ struct NodeNetworkAgent: Sendable {
     ]
     annotations[NodeAnnotation.fixedPodRange] = settings.fixedPodRange?.description
     // Only the default is written: repeating a cached value could undo the user's change.
-    if Self.isNew(node), node.meta.annotation(NodeAnnotation.forcesVXLAN) == nil {
+    // Nodes with fixed ranges share a bridge that carries pod addresses, so they need no tunnel.
+    if settings.fixedPodRange == nil, Self.isNew(node),
+      node.meta.annotation(NodeAnnotation.forcesVXLAN) == nil
+    {
       annotations[NodeAnnotation.forcesVXLAN] = "true"
     }
     guard annotations.contains(where: { node.meta.annotation($0.key) != $0.value }) else { return }
