@@ -31,7 +31,7 @@ struct BackupCommand: AsyncParsableCommand {
 
   struct Make: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Write a backup.",
+      commandName: "make", abstract: "Write a backup.",
       discussion: """
         If the target is a directory or ends in /, the file is named after its revision. Keep an \
         incremental backup (--since) in the same directory as its base.

@@ -20,7 +20,7 @@ struct BenchCommand: AsyncParsableCommand {
 
   struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Run the selected benchmarks.")
+      commandName: "run", abstract: "Run the selected benchmarks.")
 
     @Argument(help: "Benchmark suite to run.")
     var part: Part = .all

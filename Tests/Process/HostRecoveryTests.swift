@@ -8,7 +8,9 @@ struct HostRecoveryTests {
   private static let configMaps: String = "/api/v1/namespaces/default/configmaps"
 
   /// Starts three servers and a worker at consecutive addresses; `running` gets them in order.
-  private func form(from number: Int, _ folder: TemporaryDirectory, _ running: inout [ServerProcess])
+  private func form(
+    from number: Int, _ folder: TemporaryDirectory, _ running: inout [ServerProcess]
+  )
     async throws -> [LoopbackHost]
   {
     let hosts = try ["one", "two", "three", "worker"].enumerated().map {

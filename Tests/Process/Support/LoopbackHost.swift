@@ -9,7 +9,9 @@ struct LoopbackHost {
   let home: String
   private let ports: [Int]
 
-  init(_ name: String, _ number: Int, in folder: TemporaryDirectory, directory: String? = nil) throws {
+  init(_ name: String, _ number: Int, in folder: TemporaryDirectory, directory: String? = nil)
+    throws
+  {
     self.name = name
     address = "127.0.0.\(number)"
     home = "\(folder.path)/\(directory ?? name)"

@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 import SecretEncryption
 
-/// Encrypts and authenticates the objects of one stream, as `Docs/backup-s3.md` describes.
+/// Encrypts and authenticates the objects of one stream, as `Docs/operate/backup-s3.md` describes.
 public struct StreamCipher: Sendable {
   enum Failure: Error, Hashable {
     case corrupt

@@ -35,7 +35,9 @@ final class HostService: Sendable {
   private let settings: Mutex<Settings>
 
   /// Returns nil unless the server runs on a host.
-  init?(configuration: ClusterConfiguration, home: TaffrailHome, store: any ServerStore, logger: Logger)
+  init?(
+    configuration: ClusterConfiguration, home: TaffrailHome, store: any ServerStore, logger: Logger
+  )
     throws
   {
     guard let host = configuration.host else { return nil }

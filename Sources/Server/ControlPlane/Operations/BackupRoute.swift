@@ -23,7 +23,9 @@ final class BackupRoute: Sendable {
   }
 
   var route: NonResourceRoute {
-    NonResourceRoute(.get, ClusterBackup.path, isLongRunning: true) { try await self.respond(to: $0) }
+    NonResourceRoute(.get, ClusterBackup.path, isLongRunning: true) {
+      try await self.respond(to: $0)
+    }
   }
 
   private func respond(to request: NonResourceRequest) async throws -> NonResourceResponse {
