@@ -2,6 +2,7 @@ import ConnectionSupport
 import Foundation
 import NIOConcurrencyHelpers
 import NIOCore
+import TestSupport
 import Testing
 
 @Suite(.serialized) struct OpenFileLimitTests {
@@ -19,11 +20,17 @@ import Testing
     return try #require(Int(text.prefix(while: \.isNumber)))
   }
 
-  private func connect(_ count: Int, port: Int) async throws -> [RawConnection] {
+  /// Starts connections without suspending. The peer listener closes a silent one after 5 seconds,
+  /// so on a busy machine awaited connections would never be open all at once.
+  private func connect(_ count: Int, port: Int) throws -> [Int32] {
     OpenFileLimit.raise()
-    var connections: [RawConnection] = []
-    for _ in 0..<count { connections.append(try await RawConnection(port: port, .none)) }
-    return connections
+    let address = try SocketAddress(ipAddress: "127.0.0.1", port: port)
+    let type = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
+    return (0..<count).map { _ in
+      let descriptor = socket(AF_INET, type, 0)
+      _ = address.withSockAddr { Glibc.connect(descriptor, $0, socklen_t($1)) }
+      return descriptor
+    }
   }
 
   @Test func endpointRelays600WatchesUnderSoftLimitOf1024() async throws {
@@ -70,11 +77,15 @@ import Testing
       (endpoint, try await port(of: endpoint), "the endpoint is saturated: rejecting connections"),
       (server, try home.server(1).peerPort, "the peer listener is saturated: cannot accept"),
     ] {
-      // The peer listener's backlog takes those that exceed the server's descriptors.
-      let connections = try await connect(process === server ? 400 : 100, port: port)
-      try await process.printed(line)
+      // Each batch fits the listener's backlog, and replaces the oldest once there are plenty.
+      var descriptors: [Int32] = []
+      defer { for descriptor in descriptors { close(descriptor) } }
+      try await eventually("\(line) in: \(process.output)") {
+        descriptors += try connect(50, port: port)
+        while descriptors.count > 1_000 { close(descriptors.removeFirst()) }
+        return process.output.contains(line)
+      }
       #expect(process.output.contains("ulimit -Hn"))
-      for connection in connections { connection.close() }
     }
     try await home.client(1).untilReady(server)
   }
