@@ -171,7 +171,7 @@ precompile_headers() {
     "$1" "${flags[@]}" -fpch-instantiate-templates -x c++-header "$root/tools/build/prefix.h" -o "$2"
 }
 
-# build_product NAME FLAG...: builds one product.
+# build_product NAME: builds one product for release.
 build_product() {
   local toolchain wrapped="$root/.build/toolchain" header="$root/.build/prefix.pch"
   toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
@@ -185,16 +185,20 @@ build_product() {
   TAFFRAIL_COMMIT=$(source_commit) SWIFT_DETERMINISTIC_HASHING=1 \
     SWIFT_DRIVER_SWIFT_FRONTEND_EXEC="$wrapped/bin/swift-frontend" \
     GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000 \
-    swift build --product "$@" -Xcxx -include-pch -Xcxx "$header"
+    swift build --product "$1" "${release_flags[@]}" -Xcxx -include-pch -Xcxx "$header"
 }
 
 # build_program [release|debug]: builds taffrail. The release build contains the Swift runtime, so it
 # also runs on machines without a toolchain.
 build_program() {
-  local build=${1:-release} flags=(-c debug)
+  local build=${1:-release}
   local program="$root/.build/$build/taffrail"
-  [ "$build" = debug ] || flags=("${release_flags[@]}")
-  build_product taffrail "${flags[@]}" || return
+  if [ "$build" = debug ]; then
+    # The precompiled header suits only optimized code.
+    TAFFRAIL_COMMIT=$(source_commit) SWIFT_DETERMINISTIC_HASHING=1 swift build --product taffrail || return
+  else
+    build_product taffrail || return
+  fi
   # Linux maps a freshly written file in large folios, which costs each process 25 MB. Drop the file
   # from the page cache.
   sync "$program"
