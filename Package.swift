@@ -444,7 +444,7 @@ let testTargets: [Target] = [
   tests("Tools/StoreSimulationTests", ["EventLog", "StoreSimulation"]),
   tests("Tools/TimelineUITests", ["JSONDocument", "Keyspace", "LogHistory", "TimelineUI"]),
 
-  tests("Documentation"),
+  tests("Documentation", ["ChildProcesses", "TestSupport"]),
   // These two run the built executable. A dependency on its target would give the test bundle the
   // executable's linker settings.
   tests(

@@ -1,0 +1,40 @@
+import ChildProcesses
+import Foundation
+import TestSupport
+import Testing
+
+/// Checks the scripts that decide whether a change passes.
+struct ToolTests {
+  private func bash(_ script: String, _ arguments: String...) throws -> ChildProcess.Result {
+    try ChildProcess.run(
+      ["bash", "-c", script, Repository.root.path] + arguments, joinsErrors: true)
+  }
+
+  @Test(arguments: [("Store", 0), ("API", 0), ("Server", 1)])
+  func aModuleMayNotImportALaterGroup(group: String, status: Int) throws {
+    let manifest = """
+      {"targets": [
+        {"name": "A", "path": "Sources/API/A", "dependencies": [{"byName": ["B", null]}]},
+        {"name": "B", "path": "Sources/\(group)/B", "dependencies": []}]}
+      """
+    let result = try bash(#""$0/tools/check-imports" <<<"$1""#, manifest)
+    #expect(Int(result.exit.status) == status, "\(result.outputText)")
+    #expect(result.outputText.contains("depends on B") == (status != 0))
+  }
+
+  private static let outputs: [(line: String, skipNothing: String, status: Int)] = [
+    ("➜ Test a() skipped: \"needs helm\"", "1", 1), ("➜ Suite S skipped.", "1", 1),
+    ("➜ Test a() skipped.", "", 0), ("✔ Test skipped() passed after 1 seconds.", "1", 0),
+  ]
+
+  /// Takes an index, so that the lines do not appear in the output of this run.
+  @Test(arguments: 0..<4) func aSkippedTestFailsInCI(index: Int) throws {
+    let example = Self.outputs[index]
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let log = directory.path + "/log"
+    try (example.line + "\n").write(toFile: log, atomically: true, encoding: .utf8)
+    let script = #"source "$0/tools/lib.sh"; TAFFRAIL_SKIP_NOTHING=$2 summarize_tests "$1""#
+    #expect(Int(try bash(script, log, example.skipNothing).exit.status) == example.status)
+  }
+}
