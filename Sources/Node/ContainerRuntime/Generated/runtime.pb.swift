@@ -497,75 +497,95 @@ public nonisolated struct Runtime_V1_LinuxPodSandboxConfig: @unchecked Sendable 
   fileprivate var _storage = _StorageClass.defaultInstance
 }
 
-public nonisolated struct Runtime_V1_LinuxSandboxSecurityContext: Sendable {
+public nonisolated struct Runtime_V1_LinuxSandboxSecurityContext: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   public var namespaceOptions: Runtime_V1_NamespaceOption {
-    get {_namespaceOptions ?? Runtime_V1_NamespaceOption()}
-    set {_namespaceOptions = newValue}
+    get {_storage._namespaceOptions ?? Runtime_V1_NamespaceOption()}
+    set {_uniqueStorage()._namespaceOptions = newValue}
   }
   /// Returns true if `namespaceOptions` has been explicitly set.
-  public var hasNamespaceOptions: Bool {self._namespaceOptions != nil}
+  public var hasNamespaceOptions: Bool {_storage._namespaceOptions != nil}
   /// Clears the value of `namespaceOptions`. Subsequent reads from it will return its default value.
-  public mutating func clearNamespaceOptions() {self._namespaceOptions = nil}
+  public mutating func clearNamespaceOptions() {_uniqueStorage()._namespaceOptions = nil}
+
+  public var selinuxOptions: Runtime_V1_SELinuxOption {
+    get {_storage._selinuxOptions ?? Runtime_V1_SELinuxOption()}
+    set {_uniqueStorage()._selinuxOptions = newValue}
+  }
+  /// Returns true if `selinuxOptions` has been explicitly set.
+  public var hasSelinuxOptions: Bool {_storage._selinuxOptions != nil}
+  /// Clears the value of `selinuxOptions`. Subsequent reads from it will return its default value.
+  public mutating func clearSelinuxOptions() {_uniqueStorage()._selinuxOptions = nil}
 
   public var runAsUser: Runtime_V1_Int64Value {
-    get {_runAsUser ?? Runtime_V1_Int64Value()}
-    set {_runAsUser = newValue}
+    get {_storage._runAsUser ?? Runtime_V1_Int64Value()}
+    set {_uniqueStorage()._runAsUser = newValue}
   }
   /// Returns true if `runAsUser` has been explicitly set.
-  public var hasRunAsUser: Bool {self._runAsUser != nil}
+  public var hasRunAsUser: Bool {_storage._runAsUser != nil}
   /// Clears the value of `runAsUser`. Subsequent reads from it will return its default value.
-  public mutating func clearRunAsUser() {self._runAsUser = nil}
+  public mutating func clearRunAsUser() {_uniqueStorage()._runAsUser = nil}
 
   public var runAsGroup: Runtime_V1_Int64Value {
-    get {_runAsGroup ?? Runtime_V1_Int64Value()}
-    set {_runAsGroup = newValue}
+    get {_storage._runAsGroup ?? Runtime_V1_Int64Value()}
+    set {_uniqueStorage()._runAsGroup = newValue}
   }
   /// Returns true if `runAsGroup` has been explicitly set.
-  public var hasRunAsGroup: Bool {self._runAsGroup != nil}
+  public var hasRunAsGroup: Bool {_storage._runAsGroup != nil}
   /// Clears the value of `runAsGroup`. Subsequent reads from it will return its default value.
-  public mutating func clearRunAsGroup() {self._runAsGroup = nil}
+  public mutating func clearRunAsGroup() {_uniqueStorage()._runAsGroup = nil}
 
-  public var readonlyRootfs: Bool = false
+  public var readonlyRootfs: Bool {
+    get {_storage._readonlyRootfs}
+    set {_uniqueStorage()._readonlyRootfs = newValue}
+  }
 
-  public var supplementalGroups: [Int64] = []
+  public var supplementalGroups: [Int64] {
+    get {_storage._supplementalGroups}
+    set {_uniqueStorage()._supplementalGroups = newValue}
+  }
 
-  public var supplementalGroupsPolicy: Runtime_V1_SupplementalGroupsPolicy = .merge
+  public var supplementalGroupsPolicy: Runtime_V1_SupplementalGroupsPolicy {
+    get {_storage._supplementalGroupsPolicy}
+    set {_uniqueStorage()._supplementalGroupsPolicy = newValue}
+  }
 
-  public var privileged: Bool = false
+  public var privileged: Bool {
+    get {_storage._privileged}
+    set {_uniqueStorage()._privileged = newValue}
+  }
 
   public var seccomp: Runtime_V1_SecurityProfile {
-    get {_seccomp ?? Runtime_V1_SecurityProfile()}
-    set {_seccomp = newValue}
+    get {_storage._seccomp ?? Runtime_V1_SecurityProfile()}
+    set {_uniqueStorage()._seccomp = newValue}
   }
   /// Returns true if `seccomp` has been explicitly set.
-  public var hasSeccomp: Bool {self._seccomp != nil}
+  public var hasSeccomp: Bool {_storage._seccomp != nil}
   /// Clears the value of `seccomp`. Subsequent reads from it will return its default value.
-  public mutating func clearSeccomp() {self._seccomp = nil}
+  public mutating func clearSeccomp() {_uniqueStorage()._seccomp = nil}
 
   public var apparmor: Runtime_V1_SecurityProfile {
-    get {_apparmor ?? Runtime_V1_SecurityProfile()}
-    set {_apparmor = newValue}
+    get {_storage._apparmor ?? Runtime_V1_SecurityProfile()}
+    set {_uniqueStorage()._apparmor = newValue}
   }
   /// Returns true if `apparmor` has been explicitly set.
-  public var hasApparmor: Bool {self._apparmor != nil}
+  public var hasApparmor: Bool {_storage._apparmor != nil}
   /// Clears the value of `apparmor`. Subsequent reads from it will return its default value.
-  public mutating func clearApparmor() {self._apparmor = nil}
+  public mutating func clearApparmor() {_uniqueStorage()._apparmor = nil}
 
-  public var seccompProfilePath: String = String()
+  public var seccompProfilePath: String {
+    get {_storage._seccompProfilePath}
+    set {_uniqueStorage()._seccompProfilePath = newValue}
+  }
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
-  fileprivate var _namespaceOptions: Runtime_V1_NamespaceOption? = nil
-  fileprivate var _runAsUser: Runtime_V1_Int64Value? = nil
-  fileprivate var _runAsGroup: Runtime_V1_Int64Value? = nil
-  fileprivate var _seccomp: Runtime_V1_SecurityProfile? = nil
-  fileprivate var _apparmor: Runtime_V1_SecurityProfile? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 public nonisolated struct Runtime_V1_NamespaceOption: Sendable {
@@ -669,9 +689,43 @@ public nonisolated struct Runtime_V1_LinuxContainerResources: Sendable {
 
   public var cpusetMems: String = String()
 
+  public var hugepageLimits: [Runtime_V1_HugepageLimit] = []
+
   public var unified: Dictionary<String,String> = [:]
 
   public var memorySwapLimitInBytes: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+public nonisolated struct Runtime_V1_HugepageLimit: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  public var pageSize: String = String()
+
+  public var limit: UInt64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+public nonisolated struct Runtime_V1_SELinuxOption: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  public var user: String = String()
+
+  public var role: String = String()
+
+  public var type: String = String()
+
+  public var level: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1473,6 +1527,15 @@ public nonisolated struct Runtime_V1_LinuxContainerSecurityContext: @unchecked S
   public var hasNamespaceOptions: Bool {_storage._namespaceOptions != nil}
   /// Clears the value of `namespaceOptions`. Subsequent reads from it will return its default value.
   public mutating func clearNamespaceOptions() {_uniqueStorage()._namespaceOptions = nil}
+
+  public var selinuxOptions: Runtime_V1_SELinuxOption {
+    get {_storage._selinuxOptions ?? Runtime_V1_SELinuxOption()}
+    set {_uniqueStorage()._selinuxOptions = newValue}
+  }
+  /// Returns true if `selinuxOptions` has been explicitly set.
+  public var hasSelinuxOptions: Bool {_storage._selinuxOptions != nil}
+  /// Clears the value of `selinuxOptions`. Subsequent reads from it will return its default value.
+  public mutating func clearSelinuxOptions() {_uniqueStorage()._selinuxOptions = nil}
 
   public var runAsUser: Runtime_V1_Int64Value {
     get {_storage._runAsUser ?? Runtime_V1_Int64Value()}
@@ -3104,78 +3167,139 @@ nonisolated extension Runtime_V1_LinuxPodSandboxConfig: SwiftProtobuf.Message, S
 
 nonisolated extension Runtime_V1_LinuxSandboxSecurityContext: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".LinuxSandboxSecurityContext"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}namespace_options\0\u{4}\u{2}run_as_user\0\u{3}readonly_rootfs\0\u{3}supplemental_groups\0\u{1}privileged\0\u{3}seccomp_profile_path\0\u{3}run_as_group\0\u{1}seccomp\0\u{1}apparmor\0\u{3}supplemental_groups_policy\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}namespace_options\0\u{3}selinux_options\0\u{3}run_as_user\0\u{3}readonly_rootfs\0\u{3}supplemental_groups\0\u{1}privileged\0\u{3}seccomp_profile_path\0\u{3}run_as_group\0\u{1}seccomp\0\u{1}apparmor\0\u{3}supplemental_groups_policy\0")
+
+  fileprivate class _StorageClass {
+    var _namespaceOptions: Runtime_V1_NamespaceOption? = nil
+    var _selinuxOptions: Runtime_V1_SELinuxOption? = nil
+    var _runAsUser: Runtime_V1_Int64Value? = nil
+    var _runAsGroup: Runtime_V1_Int64Value? = nil
+    var _readonlyRootfs: Bool = false
+    var _supplementalGroups: [Int64] = []
+    var _supplementalGroupsPolicy: Runtime_V1_SupplementalGroupsPolicy = .merge
+    var _privileged: Bool = false
+    var _seccomp: Runtime_V1_SecurityProfile? = nil
+    var _apparmor: Runtime_V1_SecurityProfile? = nil
+    var _seccompProfilePath: String = String()
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _namespaceOptions = source._namespaceOptions
+      _selinuxOptions = source._selinuxOptions
+      _runAsUser = source._runAsUser
+      _runAsGroup = source._runAsGroup
+      _readonlyRootfs = source._readonlyRootfs
+      _supplementalGroups = source._supplementalGroups
+      _supplementalGroupsPolicy = source._supplementalGroupsPolicy
+      _privileged = source._privileged
+      _seccomp = source._seccomp
+      _apparmor = source._apparmor
+      _seccompProfilePath = source._seccompProfilePath
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._namespaceOptions) }()
-      case 3: try { try decoder.decodeSingularMessageField(value: &self._runAsUser) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.readonlyRootfs) }()
-      case 5: try { try decoder.decodeRepeatedInt64Field(value: &self.supplementalGroups) }()
-      case 6: try { try decoder.decodeSingularBoolField(value: &self.privileged) }()
-      case 7: try { try decoder.decodeSingularStringField(value: &self.seccompProfilePath) }()
-      case 8: try { try decoder.decodeSingularMessageField(value: &self._runAsGroup) }()
-      case 9: try { try decoder.decodeSingularMessageField(value: &self._seccomp) }()
-      case 10: try { try decoder.decodeSingularMessageField(value: &self._apparmor) }()
-      case 11: try { try decoder.decodeSingularEnumField(value: &self.supplementalGroupsPolicy) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._namespaceOptions) }()
+        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._selinuxOptions) }()
+        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._runAsUser) }()
+        case 4: try { try decoder.decodeSingularBoolField(value: &_storage._readonlyRootfs) }()
+        case 5: try { try decoder.decodeRepeatedInt64Field(value: &_storage._supplementalGroups) }()
+        case 6: try { try decoder.decodeSingularBoolField(value: &_storage._privileged) }()
+        case 7: try { try decoder.decodeSingularStringField(value: &_storage._seccompProfilePath) }()
+        case 8: try { try decoder.decodeSingularMessageField(value: &_storage._runAsGroup) }()
+        case 9: try { try decoder.decodeSingularMessageField(value: &_storage._seccomp) }()
+        case 10: try { try decoder.decodeSingularMessageField(value: &_storage._apparmor) }()
+        case 11: try { try decoder.decodeSingularEnumField(value: &_storage._supplementalGroupsPolicy) }()
+        default: break
+        }
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._namespaceOptions {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    try { if let v = self._runAsUser {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    } }()
-    if self.readonlyRootfs != false {
-      try visitor.visitSingularBoolField(value: self.readonlyRootfs, fieldNumber: 4)
-    }
-    if !self.supplementalGroups.isEmpty {
-      try visitor.visitPackedInt64Field(value: self.supplementalGroups, fieldNumber: 5)
-    }
-    if self.privileged != false {
-      try visitor.visitSingularBoolField(value: self.privileged, fieldNumber: 6)
-    }
-    if !self.seccompProfilePath.isEmpty {
-      try visitor.visitSingularStringField(value: self.seccompProfilePath, fieldNumber: 7)
-    }
-    try { if let v = self._runAsGroup {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
-    } }()
-    try { if let v = self._seccomp {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
-    } }()
-    try { if let v = self._apparmor {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-    } }()
-    if self.supplementalGroupsPolicy != .merge {
-      try visitor.visitSingularEnumField(value: self.supplementalGroupsPolicy, fieldNumber: 11)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._namespaceOptions {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      try { if let v = _storage._selinuxOptions {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+      } }()
+      try { if let v = _storage._runAsUser {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      } }()
+      if _storage._readonlyRootfs != false {
+        try visitor.visitSingularBoolField(value: _storage._readonlyRootfs, fieldNumber: 4)
+      }
+      if !_storage._supplementalGroups.isEmpty {
+        try visitor.visitPackedInt64Field(value: _storage._supplementalGroups, fieldNumber: 5)
+      }
+      if _storage._privileged != false {
+        try visitor.visitSingularBoolField(value: _storage._privileged, fieldNumber: 6)
+      }
+      if !_storage._seccompProfilePath.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._seccompProfilePath, fieldNumber: 7)
+      }
+      try { if let v = _storage._runAsGroup {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+      } }()
+      try { if let v = _storage._seccomp {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+      } }()
+      try { if let v = _storage._apparmor {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+      } }()
+      if _storage._supplementalGroupsPolicy != .merge {
+        try visitor.visitSingularEnumField(value: _storage._supplementalGroupsPolicy, fieldNumber: 11)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Runtime_V1_LinuxSandboxSecurityContext, rhs: Runtime_V1_LinuxSandboxSecurityContext) -> Bool {
-    if lhs._namespaceOptions != rhs._namespaceOptions {return false}
-    if lhs._runAsUser != rhs._runAsUser {return false}
-    if lhs._runAsGroup != rhs._runAsGroup {return false}
-    if lhs.readonlyRootfs != rhs.readonlyRootfs {return false}
-    if lhs.supplementalGroups != rhs.supplementalGroups {return false}
-    if lhs.supplementalGroupsPolicy != rhs.supplementalGroupsPolicy {return false}
-    if lhs.privileged != rhs.privileged {return false}
-    if lhs._seccomp != rhs._seccomp {return false}
-    if lhs._apparmor != rhs._apparmor {return false}
-    if lhs.seccompProfilePath != rhs.seccompProfilePath {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._namespaceOptions != rhs_storage._namespaceOptions {return false}
+        if _storage._selinuxOptions != rhs_storage._selinuxOptions {return false}
+        if _storage._runAsUser != rhs_storage._runAsUser {return false}
+        if _storage._runAsGroup != rhs_storage._runAsGroup {return false}
+        if _storage._readonlyRootfs != rhs_storage._readonlyRootfs {return false}
+        if _storage._supplementalGroups != rhs_storage._supplementalGroups {return false}
+        if _storage._supplementalGroupsPolicy != rhs_storage._supplementalGroupsPolicy {return false}
+        if _storage._privileged != rhs_storage._privileged {return false}
+        if _storage._seccomp != rhs_storage._seccomp {return false}
+        if _storage._apparmor != rhs_storage._apparmor {return false}
+        if _storage._seccompProfilePath != rhs_storage._seccompProfilePath {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3297,7 +3421,7 @@ nonisolated extension Runtime_V1_SecurityProfile.ProfileType: SwiftProtobuf._Pro
 
 nonisolated extension Runtime_V1_LinuxContainerResources: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".LinuxContainerResources"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cpu_period\0\u{3}cpu_quota\0\u{3}cpu_shares\0\u{3}memory_limit_in_bytes\0\u{3}oom_score_adj\0\u{3}cpuset_cpus\0\u{3}cpuset_mems\0\u{2}\u{2}unified\0\u{3}memory_swap_limit_in_bytes\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cpu_period\0\u{3}cpu_quota\0\u{3}cpu_shares\0\u{3}memory_limit_in_bytes\0\u{3}oom_score_adj\0\u{3}cpuset_cpus\0\u{3}cpuset_mems\0\u{3}hugepage_limits\0\u{1}unified\0\u{3}memory_swap_limit_in_bytes\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3312,6 +3436,7 @@ nonisolated extension Runtime_V1_LinuxContainerResources: SwiftProtobuf.Message,
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.oomScoreAdj) }()
       case 6: try { try decoder.decodeSingularStringField(value: &self.cpusetCpus) }()
       case 7: try { try decoder.decodeSingularStringField(value: &self.cpusetMems) }()
+      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.hugepageLimits) }()
       case 9: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.unified) }()
       case 10: try { try decoder.decodeSingularInt64Field(value: &self.memorySwapLimitInBytes) }()
       default: break
@@ -3341,6 +3466,9 @@ nonisolated extension Runtime_V1_LinuxContainerResources: SwiftProtobuf.Message,
     if !self.cpusetMems.isEmpty {
       try visitor.visitSingularStringField(value: self.cpusetMems, fieldNumber: 7)
     }
+    if !self.hugepageLimits.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.hugepageLimits, fieldNumber: 8)
+    }
     if !self.unified.isEmpty {
       try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.unified, fieldNumber: 9)
     }
@@ -3358,8 +3486,89 @@ nonisolated extension Runtime_V1_LinuxContainerResources: SwiftProtobuf.Message,
     if lhs.oomScoreAdj != rhs.oomScoreAdj {return false}
     if lhs.cpusetCpus != rhs.cpusetCpus {return false}
     if lhs.cpusetMems != rhs.cpusetMems {return false}
+    if lhs.hugepageLimits != rhs.hugepageLimits {return false}
     if lhs.unified != rhs.unified {return false}
     if lhs.memorySwapLimitInBytes != rhs.memorySwapLimitInBytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Runtime_V1_HugepageLimit: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".HugepageLimit"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}page_size\0\u{1}limit\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.pageSize) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.limit) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.pageSize.isEmpty {
+      try visitor.visitSingularStringField(value: self.pageSize, fieldNumber: 1)
+    }
+    if self.limit != 0 {
+      try visitor.visitSingularUInt64Field(value: self.limit, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Runtime_V1_HugepageLimit, rhs: Runtime_V1_HugepageLimit) -> Bool {
+    if lhs.pageSize != rhs.pageSize {return false}
+    if lhs.limit != rhs.limit {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Runtime_V1_SELinuxOption: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".SELinuxOption"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}user\0\u{1}role\0\u{1}type\0\u{1}level\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.user) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.role) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.type) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.level) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.user.isEmpty {
+      try visitor.visitSingularStringField(value: self.user, fieldNumber: 1)
+    }
+    if !self.role.isEmpty {
+      try visitor.visitSingularStringField(value: self.role, fieldNumber: 2)
+    }
+    if !self.type.isEmpty {
+      try visitor.visitSingularStringField(value: self.type, fieldNumber: 3)
+    }
+    if !self.level.isEmpty {
+      try visitor.visitSingularStringField(value: self.level, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Runtime_V1_SELinuxOption, rhs: Runtime_V1_SELinuxOption) -> Bool {
+    if lhs.user != rhs.user {return false}
+    if lhs.role != rhs.role {return false}
+    if lhs.type != rhs.type {return false}
+    if lhs.level != rhs.level {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4807,12 +5016,13 @@ nonisolated extension Runtime_V1_LinuxContainerConfig: SwiftProtobuf.Message, Sw
 
 nonisolated extension Runtime_V1_LinuxContainerSecurityContext: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".LinuxContainerSecurityContext"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}capabilities\0\u{1}privileged\0\u{3}namespace_options\0\u{4}\u{2}run_as_user\0\u{3}run_as_username\0\u{3}readonly_rootfs\0\u{3}supplemental_groups\0\u{3}apparmor_profile\0\u{3}seccomp_profile_path\0\u{3}no_new_privs\0\u{3}run_as_group\0\u{3}masked_paths\0\u{3}readonly_paths\0\u{1}seccomp\0\u{1}apparmor\0\u{3}supplemental_groups_policy\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}capabilities\0\u{1}privileged\0\u{3}namespace_options\0\u{3}selinux_options\0\u{3}run_as_user\0\u{3}run_as_username\0\u{3}readonly_rootfs\0\u{3}supplemental_groups\0\u{3}apparmor_profile\0\u{3}seccomp_profile_path\0\u{3}no_new_privs\0\u{3}run_as_group\0\u{3}masked_paths\0\u{3}readonly_paths\0\u{1}seccomp\0\u{1}apparmor\0\u{3}supplemental_groups_policy\0")
 
   fileprivate class _StorageClass {
     var _capabilities: Runtime_V1_Capability? = nil
     var _privileged: Bool = false
     var _namespaceOptions: Runtime_V1_NamespaceOption? = nil
+    var _selinuxOptions: Runtime_V1_SELinuxOption? = nil
     var _runAsUser: Runtime_V1_Int64Value? = nil
     var _runAsGroup: Runtime_V1_Int64Value? = nil
     var _runAsUsername: String = String()
@@ -4839,6 +5049,7 @@ nonisolated extension Runtime_V1_LinuxContainerSecurityContext: SwiftProtobuf.Me
       _capabilities = source._capabilities
       _privileged = source._privileged
       _namespaceOptions = source._namespaceOptions
+      _selinuxOptions = source._selinuxOptions
       _runAsUser = source._runAsUser
       _runAsGroup = source._runAsGroup
       _runAsUsername = source._runAsUsername
@@ -4873,6 +5084,7 @@ nonisolated extension Runtime_V1_LinuxContainerSecurityContext: SwiftProtobuf.Me
         case 1: try { try decoder.decodeSingularMessageField(value: &_storage._capabilities) }()
         case 2: try { try decoder.decodeSingularBoolField(value: &_storage._privileged) }()
         case 3: try { try decoder.decodeSingularMessageField(value: &_storage._namespaceOptions) }()
+        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._selinuxOptions) }()
         case 5: try { try decoder.decodeSingularMessageField(value: &_storage._runAsUser) }()
         case 6: try { try decoder.decodeSingularStringField(value: &_storage._runAsUsername) }()
         case 7: try { try decoder.decodeSingularBoolField(value: &_storage._readonlyRootfs) }()
@@ -4906,6 +5118,9 @@ nonisolated extension Runtime_V1_LinuxContainerSecurityContext: SwiftProtobuf.Me
       }
       try { if let v = _storage._namespaceOptions {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      } }()
+      try { if let v = _storage._selinuxOptions {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
       } }()
       try { if let v = _storage._runAsUser {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
@@ -4958,6 +5173,7 @@ nonisolated extension Runtime_V1_LinuxContainerSecurityContext: SwiftProtobuf.Me
         if _storage._capabilities != rhs_storage._capabilities {return false}
         if _storage._privileged != rhs_storage._privileged {return false}
         if _storage._namespaceOptions != rhs_storage._namespaceOptions {return false}
+        if _storage._selinuxOptions != rhs_storage._selinuxOptions {return false}
         if _storage._runAsUser != rhs_storage._runAsUser {return false}
         if _storage._runAsGroup != rhs_storage._runAsGroup {return false}
         if _storage._runAsUsername != rhs_storage._runAsUsername {return false}
