@@ -36,6 +36,8 @@ extension ClusterConfiguration {
     var name: ConfigurationReader.Found<String>
     var podRange: ConfigurationReader.Found<IPRange>?
     var labels: [String: String]
+    var taints: [String]
+    var kubeletConfig: String?
   }
 
   private static func readNode(
@@ -45,7 +47,7 @@ extension ClusterConfiguration {
     guard
       let section = reader.section(
         element.value, path: element.key, line: element.line,
-        allowed: ["name", "podRange", "labels"])
+        allowed: ["name", "podRange", "labels", "taints", "kubeletConfig"])
     else { return nil }
     let name = reader.value(
       section, "name",
@@ -66,8 +68,33 @@ extension ClusterConfiguration {
     if let entry = section.entries["labels"] {
       labels = readLabels(entry, reader: &reader)
     }
+    let taints = readTaints(section, reader: &reader)
+    let file = reader.value(
+      section, "kubeletConfig", expected: "the path of a KubeletConfiguration file", required: false
+    ) { $0.isEmpty ? nil : $0 }
     guard let name else { return nil }
-    return Draft(name: name, podRange: range, labels: labels)
+    return Draft(
+      name: name, podRange: range, labels: labels, taints: taints, kubeletConfig: file?.value)
+  }
+
+  private static func readTaints(
+    _ section: ConfigurationReader.Section, reader: inout ConfigurationReader
+  ) -> [String] {
+    let expected = "a list such as [dedicated=db:NoSchedule]"
+    var taints: [String] = []
+    for element in reader.elements(section, "taints", expected: expected, required: false) {
+      guard let text = element.value.scalar?.string else {
+        reader.report(element, "expected a string such as dedicated=db:NoSchedule")
+        continue
+      }
+      do {
+        _ = try NodeRegistration.taints(parsing: taints + [text])
+        taints.append(text)
+      } catch {
+        reader.report(element, "\(error)")
+      }
+    }
+    return taints
   }
 
   private static func readLabels(
@@ -131,7 +158,9 @@ extension ClusterConfiguration {
         continue
       }
       nodes.append(
-        Node(name: draft.name.value, address: address, podRange: range, labels: draft.labels))
+        Node(
+          name: draft.name.value, address: address, podRange: range, labels: draft.labels,
+          taints: draft.taints, kubeletConfig: draft.kubeletConfig))
     }
     return nodes
   }

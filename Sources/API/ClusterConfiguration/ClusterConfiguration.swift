@@ -18,6 +18,10 @@ public struct ClusterConfiguration: Sendable, Hashable {
     /// From the file, or the first free /24 of the cluster's `podRange` after its first.
     public var podRange: IPRange
     public var labels: [String: String]
+    /// Each as `KEY[=VALUE]:EFFECT`.
+    public var taints: [String] = []
+    /// The path of a KubeletConfiguration file, as written: relative to the configuration file.
+    public var kubeletConfig: String?
   }
 
   /// How much history the log keeps; the older goes when either limit is passed.

@@ -141,7 +141,7 @@ extension ClusterConfiguration {
     [
       "localhost", "127.0.0.1", server.apiAddress.host, endpointAddress.host,
       bridgeAddress.description, kubernetesServiceAddress.description,
-    ] + CertificateProfile.kubernetesServiceNames
+    ] + CertificateProfile.kubernetesServiceNames + settings.customDomainNames
   }
 }
 

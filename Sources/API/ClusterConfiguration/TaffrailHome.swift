@@ -37,6 +37,8 @@ public struct TaffrailHome: Sendable, Hashable {
   public var imagesFolder: String { "\(path)/images" }
   /// How the nodes of this cluster reach registries; see `NodeRuntime.registryFolders`.
   public var registriesFolder: String { "\(path)/certs.d" }
+  /// Drop-in files for the configuration of the nodes' containerd.
+  public var containerdDropInDirectory: String { "\(path)/containerd.d" }
   /// The configuration that the running processes were started with.
   public var runningConfiguration: String { "\(runFolder)/cluster.conf" }
   public func nodeFolder(_ name: String) -> String { "\(path)/nodes/\(name)" }

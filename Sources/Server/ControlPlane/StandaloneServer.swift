@@ -78,7 +78,7 @@ public struct StandaloneServer: Sendable {
     try FileManager.default.createDirectory(
       atPath: dataDirectory, withIntermediateDirectories: true)
     let keys = try StandalonePKI.ensure(
-      directory: "\(dataDirectory)/pki", hosts: [host],
+      directory: "\(dataDirectory)/pki", hosts: [host] + settings.customDomainNames,
       lifetimeSeconds: settings.certificateLifetimeSeconds)
     let renewer = CertificateRenewer(reporting: keys.certificates, logger: logger)
     keys.serviceAccountKeys.completeInBackground(logger: logger)

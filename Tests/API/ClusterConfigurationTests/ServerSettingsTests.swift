@@ -20,7 +20,8 @@ struct ServerSettingsTests {
     let values = [
       "controllers": "*,-job", "disableAdmissionPlugins": "Priority,it's: #odd",
       "allowPrivileged": "false", "nodeGracePeriod": "90s", "defaultToleration": "0s",
-      "loadBalancer": "false", "drills": "true", "backups.interval": "36h", "backups.keep": "2",
+      "loadBalancer": "false", "clusterDomain": "corp.example",
+      "drills": "true", "backups.interval": "36h", "backups.keep": "2",
       "backups.directory": "null", "backups.passphraseFile": "/a b/'\"#: c",
       "backups.s3.url": "s3://bucket/a b/c", "backups.s3.endpoint": "https://[::1]:9000",
       "backups.s3.region": "auto", "backups.s3.credentialsFile": "s3", "backups.s3.caFile": "/ca",
@@ -38,6 +39,7 @@ struct ServerSettingsTests {
       #expect(try Self.parse(expected.yaml) == expected)
     }
     #expect(!ServerSettings.hostDefaults.yaml.contains("s3"))
+    #expect(!ServerSettings.hostDefaults.yaml.contains("clusterDomain"))
     #expect(settings.backups.s3.endpoint.map { "\($0.host) \($0.port)" } == "::1 9000")
   }
 
@@ -53,6 +55,11 @@ struct ServerSettingsTests {
 
   @Test(arguments: [
     ("nodeGracePeriod: 5s", "c:7: nodeGracePeriod: \"5s\" is not allowed; expected a duration"),
+    ("clusterDomain: Corp.example", "a lowercase DNS name"),
+    ("clusterDomain: corp.example.", "a lowercase DNS name"),
+    ("clusterDomain: 10.0.0.1", "a lowercase DNS name"),
+    ("nodes: [{name: a, taints: [a=b]}]", "nodes[0].taints[0]: the taint \"a=b\" is invalid"),
+    ("nodes: [{name: a, taints: ['a:NoExecute', 'a=b:NoExecute']}]", "is given twice"),
     ("backups: {kep: 1}", "backups.kep: unknown key; did you mean keep?"),
     ("backups: {keep: 0}", "a number from 1 to 1000"), ("backups: 12h", "expected a mapping"),
     ("backups: {s3: {ur: x}}", "backups.s3.ur: unknown key; did you mean url?"),

@@ -28,7 +28,7 @@ extension ClusterPKI {
       let names =
         ["localhost", "127.0.0.1", host.address, host.name]
         + ["\(configuration.kubernetesServiceAddress)"] + CertificateProfile.kubernetesServiceNames
-        + host.alternativeNames
+        + configuration.settings.customDomainNames + host.alternativeNames
       servers.append(
         Server(
           id: id, api: set.add("server-\(id)-api", .apiServer(hosts: names), by: authority),

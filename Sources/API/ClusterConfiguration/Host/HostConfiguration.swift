@@ -30,6 +30,15 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
   public var kubeReserved: String?
   public var systemReserved: String?
   public var evictionHard: String?
+  public var nodeLabels: [String: String]?
+  /// Each as `KEY[=VALUE]:EFFECT`. They apply when the Node is first registered.
+  public var nodeTaints: [String]?
+  /// The absolute path of a KubeletConfiguration file.
+  public var kubeletConfig: String?
+  /// The CRI socket of an external runtime, as `unix:///PATH`; nil to run containerd.
+  public var containerRuntimeEndpoint: String?
+  /// The directory from which the external runtime reads CNI configuration.
+  public var cniConfDir: String?
 
   public init(
     name: String, address: String, serverID: Int? = nil, runsNode: Bool = true,

@@ -43,6 +43,10 @@ struct ServerSetting: Sendable {
     flag(
       "loadBalancer", \.loadBalancer,
       "Give Services of type LoadBalancer the addresses of the nodes that serve them."),
+    scalar(
+      "clusterDomain", \.clusterDomain, "DNS domain of Services and pods.",
+      expected: "a lowercase DNS name of at most 120 characters, such as cluster.local",
+      form: .quoted, parse: { isClusterDomain($0) ? $0 : nil }, format: { $0 }),
     flag(
       "drills", \.drills,
       "Let administrators kill or pause this server with `taffrail cluster kill-leader`."),
@@ -193,6 +197,13 @@ struct ServerSetting: Sendable {
 
   private static func number(_ value: Int?, in range: ClosedRange<Int>) -> Int? {
     value.flatMap { range.contains($0) ? $0 : nil }
+  }
+
+  /// The length leaves room for `SERVICE.NAMESPACE.svc.` in a name of 253 characters.
+  private static func isClusterDomain(_ text: String) -> Bool {
+    let labels = text.split(separator: ".", omittingEmptySubsequences: false)
+    return text.utf8.count <= 120 && labels.allSatisfy(DNSLabel.isValid)
+      && labels.last?.allSatisfy(\.isNumber) == false
   }
 
   private static func isPrintable(_ text: String) -> Bool {

@@ -19,6 +19,9 @@ extension ServerSettings {
     // Earlier builds reject these keys, and may share the settings during an upgrade.
     let omitsS3 = backups.s3 == S3Settings()
     for setting in ServerSetting.all where !(omitsS3 && setting.key.hasPrefix("backups.s3.")) {
+      if setting.key == "clusterDomain", clusterDomain == ServerSettings().clusterDomain {
+        continue
+      }
       let wanted = Array(setting.components.dropLast())
       if wanted.isEmpty || wanted.first != sections.first { lines.append("") }
       for depth in wanted.indices where !sections.starts(with: wanted[...depth]) {

@@ -44,6 +44,8 @@ public struct ServerSettings: Sendable, Hashable {
   public var defaultTolerationSeconds: Int = 300
   /// Whether Services of type LoadBalancer get the addresses of nodes.
   public var loadBalancer: Bool = true
+  /// The DNS domain of Services and pods.
+  public var clusterDomain: String = "cluster.local"
   /// Whether an administrator may kill or pause the server through the API.
   public var drills: Bool = false
   public var backups: Backups = Backups()
@@ -64,6 +66,13 @@ public struct ServerSettings: Sendable, Hashable {
     var settings = ServerSettings()
     settings.backups.intervalSeconds = 12 * 3_600
     return settings
+  }
+
+  /// The names that the API server's certificate needs if `clusterDomain` is not the default.
+  public var customDomainNames: [String] {
+    ["kubernetes.default.svc.\(clusterDomain)"].filter {
+      !CertificateProfile.kubernetesServiceNames.contains($0)
+    }
   }
 
   /// Returns the members of `known` that `controllers` enables. A list that only disables
