@@ -1,4 +1,5 @@
 import APIRegistry
+import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
 import SwiftASN1
@@ -8,24 +9,7 @@ import X509
 enum NodeRestriction {
   enum Operation: Sendable { case create, update, delete }
 
-  /// Labels of Kubernetes' own domains that a node may give itself.
-  private static let ownLabels: Set<String> = [
-    "kubernetes.io/hostname", "kubernetes.io/arch", "kubernetes.io/os",
-    "beta.kubernetes.io/arch", "beta.kubernetes.io/os", "beta.kubernetes.io/instance-type",
-    "node.kubernetes.io/instance-type", "failure-domain.beta.kubernetes.io/region",
-    "failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/region",
-    "topology.kubernetes.io/zone",
-  ]
-
-  static func isOwn(label: String) -> Bool {
-    guard let slash = label.firstIndex(of: "/") else { return true }
-    let domain = String(label[..<slash])
-    func isWithin(_ parents: [String]) -> Bool {
-      parents.contains { domain == $0 || domain.hasSuffix("." + $0) }
-    }
-    if !isWithin(["kubernetes.io", "k8s.io"]) || ownLabels.contains(label) { return true }
-    return isWithin(["kubelet.kubernetes.io", "node.kubernetes.io"])
-  }
+  static func isOwn(label: String) -> Bool { NodeRegistration.kubeletMaySet(label: label) }
 
   /// Why a node may not do this to a Node object; nil if it may.
   static func refusal(
