@@ -7,6 +7,7 @@ import KubernetesCore
 /// Reads and writes the API objects that describe a cluster's hosts.
 struct HostObjects: Sendable {
   static let namespace: String = "kube-system"
+  static let controlPlaneLabel: String = "node-role.kubernetes.io/control-plane"
 
   let client: any KubernetesClient
 
@@ -60,6 +61,17 @@ struct HostObjects: Sendable {
   }
 
   func node(name: String) async throws -> JSONValue? { try await get(.nodes, name, in: nil) }
+
+  /// Gives a server's Node the role label, which NodeRestriction denies to its kubelet. Does
+  /// nothing if the Node is not registered or has the label with any value.
+  func labelControlPlane(node name: String) async throws {
+    guard let node = try await node(name: name), node.meta.label(Self.controlPlaneLabel) == nil
+    else { return }
+    var patch: JSONValue = [:]
+    patch.set("true", at: "metadata", "labels", Self.controlPlaneLabel)
+    _ = try await client.patch(
+      .nodes, namespace: nil, name: name, patch: patch, type: .merge, subresource: nil)
+  }
 
   func nodeNames() async throws -> Set<String> {
     let list = try await client.list(.nodes, namespace: nil, options: ListOptions())

@@ -114,11 +114,20 @@ extension HostService {
       let node = CoreV1.Node(try await objects.node(name: request.name) ?? .null)
       response.nodeNotReady = node.notReadyReason()
     }
+    if [.status, .sync].contains(request.action) { await labelNode(of: record.host, objects) }
     if request.action == .sync, let keys = request.keys {
       guard keys.isValid else { throw EnrollmentError(400, "the public keys are not P-256 keys") }
       response.certificates = try sign(keys, for: record.host)
     }
     return response
+  }
+
+  /// A failure does not fail the request; the host's next sync tries again.
+  private func labelNode(of host: HostConfiguration, _ objects: HostObjects) async {
+    guard host.runsNode, host.serverID != nil, directory.serverID(of: host) != nil else { return }
+    do { try await objects.labelControlPlane(node: host.name) } catch {
+      logger.warning("cannot label the Node \(host.name) as control plane; retrying: \(error)")
+    }
   }
 
   /// Adds a new server as a learner, which Raft promotes once it has caught up. This happens once,
