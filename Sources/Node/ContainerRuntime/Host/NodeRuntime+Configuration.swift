@@ -31,7 +31,7 @@ extension NodeRuntime {
       ]
 
       [grpc]
-        address = \(ConfigurationFile.quoted(socketPath))
+        address = \(ConfigurationFile.quoted(ownSocketPath))
 
       [plugins."io.containerd.nri.v1.nri"]
         disable = true
@@ -43,6 +43,7 @@ extension NodeRuntime {
         sandbox_image = \(ConfigurationFile.quoted(Self.sandboxImage))
         restrict_oom_score_adj = \(!canLowerOOMScores)
         disable_apparmor = \(!AppArmor.isEnabled)
+        disable_hugetlb_controller = false
         netns_mounts_under_state_dir = true
         enable_unprivileged_ports = true
         enable_unprivileged_icmp = true

@@ -9,6 +9,8 @@ extension NodeRuntime {
   /// socket and configuration in their command lines), mounts below the node's folders, cgroups,
   /// and records of the CNI plugins.
   ///
+  /// An external runtime keeps running; call `ExternalRuntime.removePods` first.
+  ///
   /// - Parameter removingState: whether the folder goes as well, with the logs of the node's pods;
   ///   otherwise images, logs and volumes stay, and a new `prepare()` starts from them. A host
   ///   always keeps its volumes.
@@ -20,24 +22,29 @@ extension NodeRuntime {
     // containerd first: it would answer the death of a container.
     end(processes(withArguments: ["--config", configurationPath]))
     end(cgroupProcesses())
-    end(processes(withArguments: ["-address", socketPath]))
+    end(processes(withArguments: ["-address", ownSocketPath]))
     removeShimSockets()
     try unmount()
     removeSlices()
     removeCgroups()
     removeNetworkRecords()
+    external?.removeNetwork(named: networkName)
     try remove(runDirectory)
     // Succeeds for the cluster's last node.
     rmdir("/run/taffrail-\(cluster)")
     // What the containers were is gone with them; images would be kept, but containerd's
     // records of containers and snapshots would point to nothing that runs.
     if removingState {
-      let pods = try? FileManager.default.contentsOfDirectory(atPath: "\(kubeletDirectory)/pods")
-      PodLogs().remove(pods: Set(pods ?? []))
+      PodLogs().remove(pods: podUIDs)
       for path in statePaths { try remove(path) }
     } else {
       try remove(ipamDirectory)
     }
+  }
+
+  /// The UIDs of the pods that have a directory on this node.
+  public var podUIDs: Set<String> {
+    Set((try? FileManager.default.contentsOfDirectory(atPath: "\(kubeletDirectory)/pods")) ?? [])
   }
 
   /// The node's directory or, on a host, everything in it except the volumes, which may also be a

@@ -5,7 +5,10 @@ extension NodeRuntime {
   public var containerdRoot: String { "\(directory)/containerd" }
 
   /// The next step for corruption that `repairState` does not detect.
-  public var stateRemedy: String { Self.stateRemedy(kubeletDirectory: kubeletDirectory) }
+  public var stateRemedy: String {
+    external.map { "check the service that listens on \($0.socketPath)" }
+      ?? Self.stateRemedy(kubeletDirectory: kubeletDirectory)
+  }
 
   /// The same for a kubelet, which knows only its own directory.
   public static func stateRemedy(kubeletDirectory: String) -> String {
@@ -22,6 +25,7 @@ extension NodeRuntime {
   ///
   /// - Returns: A message for the log if the state was quarantined.
   public func repairState() async throws -> String? {
+    guard external == nil else { return nil }
     let files = FileManager.default
     guard files.fileExists(atPath: containerdRoot) else {
       if files.fileExists(atPath: runDirectory) { try await destroy(removingState: false) }

@@ -27,6 +27,10 @@ public struct NodeRuntime: Sendable, Hashable {
   /// Folders that say how registries are reached, first match first: in each, `HOST/hosts.toml`
   /// and certificates as containerd reads them, at every pull.
   public var registryFolders: [String]
+  /// The directory whose `*.toml` files are merged into containerd's configuration.
+  public var dropInDirectory: String?
+  /// The runtime that the node uses in place of its own containerd.
+  public var external: ExternalRuntime?
 
   public static let sandboxImage = "docker.io/taffrail/pause:1"
 
@@ -72,7 +76,7 @@ public struct NodeRuntime: Sendable, Hashable {
   }
 
   public var configurationPath: String { "\(directory)/containerd.toml" }
-  public var cniDirectory: String { "\(directory)/cni" }
+  public var cniDirectory: String { external?.cniDirectory ?? "\(directory)/cni" }
   public var ipamDirectory: String { "\(directory)/ipam" }
   public var kubeletDirectory: String { "\(directory)/kubelet" }
 
@@ -87,7 +91,8 @@ public struct NodeRuntime: Sendable, Hashable {
     return "\(directory)/run/containerd.sock.ttrpc".utf8.count <= 100
       ? "\(directory)/run" : "/run/taffrail-\(cluster)/\(node)"
   }
-  public var socketPath: String { "\(runDirectory)/containerd.sock" }
+  public var socketPath: String { external?.socketPath ?? ownSocketPath }
+  var ownSocketPath: String { "\(runDirectory)/containerd.sock" }
   /// As the kubelet's `--runtime`.
   public var endpoint: String { "unix://\(socketPath)" }
 
@@ -111,12 +116,18 @@ public struct NodeRuntime: Sendable, Hashable {
   }
 
   /// Writes the configuration; harmless when repeated.
-  public func prepare() throws {
+  ///
+  /// - Returns: One message for each drop-in file or key that is ignored.
+  @discardableResult
+  public func prepare() throws -> [String] {
     let files = FileManager.default
     for folder in [directory, runDirectory, cniDirectory, kubeletDirectory] {
       try files.createDirectory(atPath: folder, withIntermediateDirectories: true)
     }
-    try ConfigurationFile.write(containerdConfiguration, to: configurationPath)
+    guard external == nil else { return [] }
+    let merged = configurationWithDropIns()
+    try ConfigurationFile.write(merged.text, to: configurationPath)
+    return merged.warnings
   }
 
   /// Waits until containerd serves its API.
@@ -137,12 +148,17 @@ public struct NodeRuntime: Sendable, Hashable {
   }
 
   /// Loads image tars that containerd does not hold yet.
-  public func importImages(_ tars: [String]) async throws {
+  ///
+  /// - Returns: The output of `ctr`.
+  @discardableResult
+  public func importImages(_ tars: [String]) async throws -> String {
+    var output = ""
     for tar in tars {
-      try await CommandRunner.check(
+      output += try await CommandRunner.check(
         Command([
           "ctr", "--address", socketPath, "--namespace", "k8s.io", "images", "import", tar,
         ]))
     }
+    return output
   }
 }

@@ -34,6 +34,33 @@ public struct SystemdSlice: Sendable, Hashable {
       Command(["systemctl", "set-property", "--runtime", "--", unit] + properties))
   }
 
+  /// Keeps systemd from stopping the slice and its descendants when the host shuts down, so that
+  /// the kubelet can stop the pods in order. Lasts until the next boot or `remove()`.
+  ///
+  /// - Throws: If a drop-in file cannot be written or systemd does not reload.
+  public func exemptFromShutdown() async throws {
+    let written = try writeShutdownDropIns(in: Self.dropInDirectory)
+    guard !written.isEmpty else { return }
+    do { try await CommandRunner.check(Command(["systemctl", "daemon-reload"])) } catch {
+      // Without the files, the next start reloads again.
+      for path in written { unlink(path) }
+      throw error
+    }
+  }
+
+  /// - Returns: The paths of the files that did not exist.
+  func writeShutdownDropIns(in directory: String) throws -> [String] {
+    // A name that ends in a dash applies to every unit with that prefix.
+    try [unit, "\(stem)-.slice"].compactMap { name in
+      let path = "\(directory)/\(name).d/10-taffrail-shutdown.conf"
+      guard access(path, F_OK) != 0 else { return nil }
+      try FileManager.default.createDirectory(
+        atPath: "\(directory)/\(name).d", withIntermediateDirectories: true)
+      try ConfigurationFile.write("[Unit]\nDefaultDependencies=no\n", to: path)
+      return path
+    }
+  }
+
   /// Stops the slice and its descendants, killing their processes, and drops their properties.
   /// Blocks until systemd has finished. The root slice is never stopped.
   public func remove() {

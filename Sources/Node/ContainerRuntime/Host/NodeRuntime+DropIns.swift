@@ -1,0 +1,40 @@
+import Foundation
+import PodNetwork
+
+extension NodeRuntime {
+  /// Returns containerd's configuration with the drop-in files, in the order of their names. An
+  /// invalid file is skipped with a warning, so that it cannot keep the node from starting.
+  func configurationWithDropIns() -> (text: String, warnings: [String]) {
+    var text = containerdConfiguration
+    var warnings: [String] = []
+    guard let directory = dropInDirectory else { return (text, warnings) }
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    for name in names.sorted() where name.hasSuffix(".toml") && !name.hasPrefix(".") {
+      let path = "\(directory)/\(name)"
+      do {
+        guard let dropIn = try? String(contentsOfFile: path, encoding: .utf8) else {
+          throw ContainerdDropIn.Invalid(description: "it is not a readable UTF-8 file")
+        }
+        let merged = try ContainerdDropIn.merge(dropIn, into: text, runDirectory: runDirectory)
+        try validate(configuration: merged.text)
+        text = merged.text
+        warnings += merged.ignoredKeys.map { "\(path): \($0) cannot be overridden; remove the key" }
+      } catch {
+        warnings.append("skipping \(path): \(error); correct the file and restart")
+      }
+    }
+    return (text, warnings)
+  }
+
+  /// Has containerd decode the configuration, which finds values of the wrong type.
+  private func validate(configuration: String) throws {
+    let path = "\(runDirectory)/candidate.toml"
+    defer { unlink(path) }
+    try ConfigurationFile.write(configuration, to: path)
+    let result = CommandRunner.runBlocking(
+      Command(["containerd", "--config", path, "config", "dump"]))
+    guard result.status == 1 else { return }
+    throw ContainerdDropIn.Invalid(
+      description: String(result.errors.split(separator: "\n").last ?? "containerd rejects it"))
+  }
+}
