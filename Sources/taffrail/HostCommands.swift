@@ -4,6 +4,7 @@ import ClusterTools
 import Foundation
 import HostAgent
 import HostEnrollment
+import Supervision
 
 /// The options that `init` and `join` share.
 struct HostArguments: ParsableArguments {
@@ -33,6 +34,26 @@ struct HostArguments: ParsableArguments {
   var proxyPort: Int?
   @Option(help: ArgumentHelp("Port of the kubelet (default: 10250).", valueName: "port"))
   var kubeletPort: Int?
+  @Option(help: ArgumentHelp("Label of this host's Node. Repeatable.", valueName: "KEY=VALUE"))
+  var nodeLabel: [String] = []
+  @Option(
+    help: ArgumentHelp(
+      "Taint with which the Node is first registered. Repeatable.", valueName: "KEY=VALUE:EFFECT"))
+  var nodeTaint: [String] = []
+  @Option(
+    help: ArgumentHelp(
+      "KubeletConfiguration file, read at every start of the service.", valueName: "file"))
+  var kubeletConfig: String?
+  @Option(
+    help: ArgumentHelp(
+      "CRI socket of an existing runtime, as unix:///PATH (default: run containerd).",
+      valueName: "url"))
+  var containerRuntimeEndpoint: String?
+  @Option(
+    help: ArgumentHelp(
+      "CNI configuration directory of the existing runtime (default: /etc/cni/net.d).",
+      valueName: "directory"))
+  var cniConfDir: String?
 
   var options: HostOptions {
     var options = HostOptions()
@@ -40,6 +61,10 @@ struct HostArguments: ParsableArguments {
     (options.runsNode, options.starts) = (!noNode, !noStart)
     (options.apiPort, options.peerPort) = (apiPort, peerPort)
     (options.proxyPort, options.kubeletPort) = (proxyPort, kubeletPort)
+    (options.node.labels, options.node.taints) = (nodeLabel, nodeTaint)
+    options.node.kubeletConfig = kubeletConfig
+    options.node.runtimeEndpoint = containerRuntimeEndpoint
+    options.node.cniDirectory = cniConfDir
     return options
   }
 }
@@ -89,6 +114,8 @@ struct RunCommand: AsyncParsableCommand {
     discussion: """
       Supervises the host's server, containerd and kubelet, and proxies 127.0.0.1:6443 to the live \
       API servers. taffrail.service runs this command. Containers keep running when it stops.
+
+      On SIGPWR, or on SIGTERM while systemd shuts the host down, it stops the pods first.
       """)
 
   @OptionGroup var logFormat: LogFormatOptions
@@ -104,7 +131,10 @@ struct RunCommand: AsyncParsableCommand {
     logFormat.apply()
     try await HostRun.run(
       home: .host(), storedView: { ClusterView(replicaDirectory: $0) },
-      log: logFormat.lines(of: "taffrail.host"), waitForStop: { await Signals.waitForStop() })
+      log: logFormat.lines(of: "taffrail.host"),
+      waitForStop: {
+        await StopReason.of(signal: Signals.waitForFirst(of: [SIGTERM, SIGINT, SIGPWR]))
+      })
   }
 }
 

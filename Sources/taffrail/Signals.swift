@@ -6,22 +6,28 @@ enum Signals {
   /// Returns at the first SIGTERM or SIGINT. A second one ends the process at once, for what
   /// hangs while it stops.
   static func waitForStop() async {
+    _ = await waitForFirst(of: [SIGTERM, SIGINT])
+  }
+
+  /// Returns the first of `numbers` that arrives. A second signal ends the process at once.
+  static func waitForFirst(of numbers: [Int32]) async -> Int32 {
     signal(SIGPIPE, SIG_IGN)
-    let sources = [SIGTERM, SIGINT].map { number in
+    let sources = numbers.map { number in
       signal(number, SIG_IGN)
       return DispatchSource.makeSignalSource(signal: number, queue: .global())
     }
-    await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+    let first = await withCheckedContinuation { (continuation: CheckedContinuation<Int32, Never>) in
       let once = Once()
-      for source in sources {
+      for (number, source) in zip(numbers, sources) {
         source.setEventHandler {
-          if once.claim() { continuation.resume() } else { _exit(130) }
+          if once.claim() { continuation.resume(returning: number) } else { _exit(130) }
         }
         source.resume()
       }
     }
     // A source that nobody holds is cancelled, and then no signal would ever arrive.
     withExtendedLifetime(sources) {}
+    return first
   }
 
   /// Runs `work`, cancels it when the process is told to stop, and ends the process when what is

@@ -14,7 +14,7 @@ extension ConfiguredHost {
 
   /// Returns nil if the host runs no node.
   ///
-  /// - Throws: If a kubelet setting in the host file is invalid.
+  /// - Throws: If a kubelet setting in the host file or its KubeletConfiguration is invalid.
   func nodePlan() throws -> NodePlan? {
     guard host.runsNode else { return nil }
     guard let address = IPAddress(ipv4: host.address) else {
@@ -22,14 +22,21 @@ extension ConfiguredHost {
     }
     let credentials = NodeCredentials(host: host, home: home)
     var plan = NodePlan(
-      runtime: .host(node: host.name, home: home.path), address: address, cluster: configuration,
+      runtime: try host.runtime(in: home), address: address, cluster: configuration,
       kubeconfig: credentials.kubeconfig,
       serving: (credentials.serving.certificate, credentials.serving.key),
       authority: home.authorityFile)
     let reserved = host.serverID == nil ? "cpu=100m,memory=256Mi" : "cpu=250m,memory=768Mi"
     plan.kubelet.port = host.ports.kubelet
-    plan.kubelet.kubeReserved = try ResourceReservation(parsing: host.kubeReserved ?? reserved)
-    plan.kubelet.systemReserved = try ResourceReservation(parsing: host.systemReserved ?? "")
+    plan.kubelet.kubeReserved = try ResourceReservation(parsing: reserved)
+    try plan.configure(
+      file: host.kubeletConfig, labels: host.nodeLabels ?? [:], taints: host.nodeTaints ?? [])
+    if let reserved = host.kubeReserved {
+      plan.kubelet.kubeReserved = try ResourceReservation(parsing: reserved)
+    }
+    if let reserved = host.systemReserved {
+      plan.kubelet.systemReserved = try ResourceReservation(parsing: reserved)
+    }
     if let thresholds = host.evictionHard {
       plan.kubelet.evictionThresholds = try EvictionThresholds(parsing: thresholds)
     }

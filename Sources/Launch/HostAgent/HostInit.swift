@@ -57,6 +57,7 @@ public struct HostInit: Sendable {
       throw OperationError("this host is the worker of a cluster; repeat `taffrail join` instead")
     }
     let host = try options.updating(current, isServer: true, on: .current)
+    for note in try options.node.notes(for: host, isRepeated: true) { progress.note(note) }
     if existing == nil { try JSONFile.write(current, to: home.hostFile) }
     let configured = try repair.load()
     guard !hasCustomSettings || configured.view.settings == settings else {
@@ -89,6 +90,7 @@ public struct HostInit: Sendable {
     var first = try options.resolve(on: machine)
     first.serverID = 1
     let host = first
+    for note in try options.node.notes(for: host, isRepeated: false) { progress.note(note) }
     let view = ClusterView(settings: settings, servers: [host.server].compactMap { $0 })
     let configuration = try ClusterConfiguration(host: host, view: view, home: home)
     try await progress.step("Checking this host") {
@@ -97,7 +99,7 @@ public struct HostInit: Sendable {
       {
         throw OperationError("\(overlap); choose another with --pod-range or --service-range")
       }
-      try Preflight.check(host, isServer: true, starts: options.starts, home: home)
+      try await Preflight.check(host, isServer: true, starts: options.starts, home: home)
     }
     try await progress.step("Writing keys and configuration to \(home.path)") {
       let directory = try HostDirectory(locking: home)

@@ -44,8 +44,11 @@ public struct HostJoin: Sendable {
     let host = try await progress.step("Checking this host") {
       guard directory == nil else { return try repeatedConfiguration(on: machine) }
       let host = try options.resolve(on: machine)
-      try Preflight.check(host, isServer: isServer, starts: options.starts, home: home)
+      try await Preflight.check(host, isServer: isServer, starts: options.starts, home: home)
       return host
+    }
+    for note in try options.node.notes(for: host, isRepeated: directory != nil) {
+      progress.note(note)
     }
     let authority = try await progress.step("Verifying the CA of https://\(server)") {
       try await EnrollmentClient.discover(server, token: token)

@@ -13,6 +13,7 @@ public struct HostOptions: Sendable {
   public var peerPort: Int?
   public var proxyPort: Int?
   public var kubeletPort: Int?
+  public var node: NodeOptions = NodeOptions()
   /// Whether to start the service and wait for the host to become ready.
   public var starts: Bool = true
 
@@ -25,7 +26,7 @@ public struct HostOptions: Sendable {
     guard let address = address ?? machine.defaultAddress else {
       throw OperationError("this host has no default route; give its IPv4 address with --address")
     }
-    var host = applied(to: HostConfiguration(name: machine.name.lowercased(), address: address))
+    var host = try applied(to: HostConfiguration(name: machine.name.lowercased(), address: address))
     if proxyPort == nil {
       // On 127.0.0.1 the API server and the proxy cannot share a port number.
       host.ports.proxy = host.ports.api &+ (address == "127.0.0.1" ? 1 : 0)
@@ -37,11 +38,11 @@ public struct HostOptions: Sendable {
 
   /// Returns the configuration of an existing host with the options applied.
   ///
-  /// - Throws: `OperationError` if they change its name, its role or whether it runs a node.
+  /// - Throws: `OperationError` if they change its name, role or runtime, or whether it runs a node.
   func updating(_ existing: HostConfiguration, isServer: Bool, on machine: Machine) throws
     -> HostConfiguration
   {
-    let host = applied(to: existing)
+    let host = try applied(to: existing)
     guard (existing.serverID != nil) == isServer, host.name == existing.name,
       host.runsNode == existing.runsNode
     else {
@@ -49,6 +50,11 @@ public struct HostOptions: Sendable {
         "this host is already the \(existing.serverID == nil ? "worker" : "server") \(existing.name)"
           + "\(existing.runsNode ? "" : ", without a node"); its name and role cannot change in "
           + "place, so repeat the command with those")
+    }
+    guard try host.externalRuntime() == existing.externalRuntime() else {
+      throw OperationError(
+        "the container runtime of a host cannot change in place; drain the node, run `taffrail "
+          + "reset`, which keeps the volumes, and add the host again")
     }
     if let error = host.validationError { throw OperationError(error) }
     if host.address != existing.address { try machine.require(address: host.address) }
@@ -69,7 +75,7 @@ public struct HostOptions: Sendable {
     return host
   }
 
-  private func applied(to base: HostConfiguration) -> HostConfiguration {
+  private func applied(to base: HostConfiguration) throws -> HostConfiguration {
     var host = base
     host.name = name ?? host.name
     host.address = address ?? host.address
@@ -79,7 +85,7 @@ public struct HostOptions: Sendable {
     host.ports.peer = peerPort ?? host.ports.peer
     host.ports.proxy = proxyPort ?? host.ports.proxy
     host.ports.kubelet = kubeletPort ?? host.ports.kubelet
-    return host
+    return try node.applied(to: host)
   }
 }
 

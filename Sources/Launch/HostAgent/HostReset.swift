@@ -87,7 +87,9 @@ public struct HostReset: Sendable {
   }
 
   private func tearDownNode(_ host: HostConfiguration?) async throws {
-    let runtime = NodeRuntime.host(node: host?.name ?? "unknown", home: home.path)
+    let runtime =
+      (try? host?.runtime(in: home)) ?? .host(node: host?.name ?? "unknown", home: home.path)
+    try await removeExternalPods(runtime)
     let hadNode =
       host?.runsNode ?? FileManager.default.fileExists(atPath: runtime.configurationPath)
     try await progress.step("Removing containers and network configuration") {
@@ -99,6 +101,18 @@ public struct HostReset: Sendable {
           "cleanup is incomplete; run `taffrail reset` again after resolving:\n"
             + failures.joined(separator: "\n"))
       }
+    }
+  }
+
+  /// A runtime that is down does not stop the reset, which kills the pods through their cgroups.
+  private func removeExternalPods(_ runtime: NodeRuntime) async throws {
+    guard let external = runtime.external else { return }
+    do {
+      try await progress.step("Removing pods from \(runtime.endpoint)") {
+        try await external.removePods(uids: runtime.podUIDs)
+      }
+    } catch let error as ExternalRuntime.Unusable {
+      progress.note("Warning: \(error), and remove this node's pods with `crictl rmp`.")
     }
   }
 

@@ -7,12 +7,13 @@ import Synchronization
 
 /// `taffrail run`: runs a host's processes, and restarts them when its configuration changes.
 public enum HostRun {
-  /// Runs until `waitForStop` returns. Containers keep running afterwards.
+  /// Runs until `waitForStop` returns. Containers keep running unless the host shuts down.
   ///
   /// - Throws: An error that names what keeps the host from starting.
   public static func run(
     home: TaffrailHome, storedView: @escaping StoredViewReader,
-    log: @escaping @Sendable (String) -> Void, waitForStop: @escaping @Sendable () async -> Void
+    log: @escaping @Sendable (String) -> Void,
+    waitForStop: @escaping @Sendable () async -> StopReason
   ) async throws {
     let repair = HostRepair(home: home, storedView: storedView, log: log)
     if !HostPause.isRequested(home) { _ = try repair.load() }
@@ -63,22 +64,24 @@ public enum HostRun {
 /// Records that the process was asked to stop.
 final class StopSignal: Sendable {
   private final class Flag: Sendable {
-    let value: Atomic<Bool> = Atomic(false)
+    let value: Mutex<StopReason?> = Mutex(nil)
   }
 
   private let flag: Flag
   private let task: Task<Void, Never>
 
-  init(_ wait: @escaping @Sendable () async -> Void) {
+  init(_ wait: @escaping @Sendable () async -> StopReason) {
     let flag = Flag()
     self.flag = flag
     task = Task {
-      await wait()
-      flag.value.store(true, ordering: .releasing)
+      let reason = await wait()
+      flag.value.withLock { $0 = reason }
     }
   }
 
-  var isSet: Bool { flag.value.load(ordering: .acquiring) }
+  /// Nil until the process is asked to stop.
+  var reason: StopReason? { flag.value.withLock { $0 } }
+  var isSet: Bool { reason != nil }
 
   func wait() async { await task.value }
 }

@@ -37,9 +37,12 @@ struct HostSession: Sendable {
     var plan = configured.serverPlan(executable: Supervisor.ownExecutable())
     do { plan.node = try configured.nodePlan() } catch {
       // The server still starts: the cluster's quorum may depend on it.
-      log("the node does not start: \(error); correct \(home.hostFile) and restart the service")
+      let files = [home.hostFile, host.kubeletConfig].compactMap { $0 }.joined(separator: " or ")
+      log("the node does not start: \(error); correct \(files) and restart the service")
     }
-    let response = await HostRunner(home: home, plans: [plan], log: log).run {
+    var runner = HostRunner(home: home, plans: [plan], log: log)
+    runner.stopReason = { stop.reason ?? .service }
+    let response = await runner.run {
       await waitForEnd(stop) {
         await HostSync(configured, proxy: proxy, observations: observations, log: log).run()
       }

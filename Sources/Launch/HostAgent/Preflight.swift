@@ -5,18 +5,20 @@ import Supervision
 enum Preflight {
   /// - Throws: An error that lists everything that would keep a new host from running.
   static func check(_ host: HostConfiguration, isServer: Bool, starts: Bool, home: TaffrailHome)
-    throws
+    async throws
   {
     try HostDirectory.checkAvailable(home)
     var errors = portConflicts(host, isServer: isServer)
     if let error = missingPrerequisites(host) { errors.append(error) }
+    do { try await host.externalRuntime()?.checkAvailable() } catch { errors.append("\(error)") }
     if starts, let error = SystemService(home: home).unavailability { errors.append(error) }
     guard errors.isEmpty else { throw OperationError(errors.joined(separator: "\n")) }
   }
 
   /// Describes what the host lacks to run a node; nil if nothing, or if it runs none.
   static func missingPrerequisites(_ host: HostConfiguration) -> String? {
-    let missing = host.runsNode ? NodeRequirements.missing() : []
+    let runsContainerd = host.containerRuntimeEndpoint == nil
+    let missing = host.runsNode ? NodeRequirements.missing(runsContainerd: runsContainerd) : []
     guard !missing.isEmpty else { return nil }
     return "this host \(NodeRequirements.advice(missing))\nTo run no pods on it, use --no-node."
   }

@@ -28,15 +28,20 @@ public struct SystemService: Sendable {
     Documentation=man:taffrail(1)
     Wants=network-online.target
     After=network-online.target time-sync.target
+    # At shutdown, these must run until the pods have stopped.
+    After=dbus.service containerd.service crio.service
     StartLimitIntervalSec=0
 
     [Service]
     \(try environment(home: home))
+    EnvironmentFile=-/etc/default/taffrail
     ExecStart=\(try quoted(executable)) run
     Restart=always
     RestartSec=2
     # Containers keep running while the service restarts.
     KillMode=process
+    # At shutdown, pods get up to 10 minutes to stop.
+    TimeoutStopSec=11min
     Delegate=yes
     OOMScoreAdjust=-999
     OOMPolicy=continue

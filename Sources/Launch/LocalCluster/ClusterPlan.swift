@@ -34,13 +34,20 @@ public struct ClusterPlan: Sendable {
   }
 
   /// One plan for each server, and one for each node in its network namespace.
-  var hosts: [HostPlan] {
+  ///
+  /// - Parameter report: Takes the error of each node that is left out for an invalid setting.
+  func hosts(report: (String) -> Void) -> [HostPlan] {
     let servers = configuration.servers.map { server in
       HostPlan(
         executable: executable,
         server: HostPlan.Server(id: server.id, configurationFile: configurationPath))
     }
-    let nodes = runsContainers ? configuration.nodes.compactMap(plan(of:)) : []
+    let nodes = (runsContainers ? configuration.nodes : []).compactMap { node -> NodePlan? in
+      do { return try plan(of: node) } catch {
+        report("node \(node.name) cannot start: \(error)")
+        return nil
+      }
+    }
     return servers + nodes.map { HostPlan(executable: executable, node: $0) }
   }
 
@@ -91,13 +98,15 @@ public struct ClusterPlan: Sendable {
 
   public static func runtime(of node: ClusterConfiguration.Node, home: TaffrailHome) -> NodeRuntime
   {
-    NodeRuntime(
+    var runtime = NodeRuntime(
       cluster: ClusterIdentifier.make(home: home.path), node: node.name,
       directory: home.nodeFolder(node.name),
       registryFolders: [home.registriesFolder, "/etc/containerd/certs.d"])
+    runtime.dropInDirectory = home.containerdDropInDirectory
+    return runtime
   }
 
-  private func plan(of node: ClusterConfiguration.Node) -> NodePlan? {
+  private func plan(of node: ClusterConfiguration.Node) throws -> NodePlan? {
     guard let keys = pki.node(named: node.name) else { return nil }
     let runtime = Self.runtime(of: node, home: home)
     var plan = NodePlan(
@@ -105,13 +114,40 @@ public struct ClusterPlan: Sendable {
       serving: (keys.serving.certificate, keys.serving.key), authority: pki.authority)
     // `ClusterStart` writes them once for all nodes.
     plan.generatesBuiltInImages = false
-    plan.kubelet.labels = node.labels
     plan.kubelet.resolverPath = resolver.path
     // The machine routes this range to the node before the kubelet starts.
     plan.kubelet.podRange = node.podRange.description
     plan.kubelet.network?.fixedPodRange = node.podRange
     plan.kubelet.network?.kernelSettingsFile = "\(runtime.runDirectory)/kernel-settings"
+    let directory = (configurationPath as NSString).deletingLastPathComponent
+    let file = node.kubeletConfig.map { $0.hasPrefix("/") ? $0 : "\(directory)/\($0)" }
+    try plan.configure(file: file, labels: node.labels, taints: node.taints)
     return plan
+  }
+
+  /// Returns the warnings of the nodes' KubeletConfiguration files.
+  ///
+  /// - Throws: `OperationError` with each node that has an invalid setting.
+  func checkNodes() throws -> [String] {
+    var errors: [String] = []
+    let warnings = hosts { errors.append($0) }.flatMap { $0.node?.warnings ?? [] }
+    guard errors.isEmpty else { throw OperationError(errors.joined(separator: "\n")) }
+    var seen: Set<String> = []
+    return warnings.filter { seen.insert($0).inserted }
+  }
+
+  /// Returns the runtimes of the nodes that run in `home`.
+  ///
+  /// - Throws: `OperationError` if the cluster is not running or has only hollow nodes.
+  public static func runningRuntimes(home: TaffrailHome) throws -> [NodeRuntime] {
+    guard ProcessIdentity.running(pidFile: home.pidFile("supervisor")) != nil else {
+      throw OperationError("the cluster in \(home.path) is not running; run `taffrail up` first")
+    }
+    let nodes = try ClusterConfiguration.load(path: home.runningConfiguration).nodes
+    guard !nodes.isEmpty else {
+      throw OperationError("the cluster has no node that runs containers; add one under `nodes`")
+    }
+    return nodes.map { runtime(of: $0, home: home) }
   }
 
   /// Removes the nodes' containers, mounts and network; harmless when there are none.

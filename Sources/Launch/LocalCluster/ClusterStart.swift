@@ -42,6 +42,11 @@ public struct ClusterStart: Sendable {
     let missing = configuration.nodes.isEmpty ? [] : NodeRequirements.missing()
     let runsContainers = missing.isEmpty && !configuration.nodes.isEmpty
     for warning in configuration.warnings { progress.note(warning) }
+    let plan = ClusterPlan(
+      configuration: configuration, home: home,
+      pki: ClusterPKI.layout(configuration: configuration, home: home), executable: executable,
+      runsContainers: runsContainers)
+    for warning in try plan.checkNodes() { progress.note("warning: \(warning)") }
     try await progress.step("Keys and certificates in \(home.path)") {
       try home.prepare()
       try ClusterPKI.ensure(configuration: configuration, home: home)
@@ -95,6 +100,8 @@ public struct ClusterStart: Sendable {
         progress.note("\(ready) of \(expected) nodes are Ready; the logs are in \(home.logsFolder)")
       }
     }
+    // Nodes import the images directory only when they start.
+    if let images, runsContainers, started == nil { try await importImages(from: images) }
     await nameMissingServers(kubeConfiguration)
     return !missing.isEmpty
   }
@@ -139,6 +146,16 @@ public struct ClusterStart: Sendable {
         let isStarted = FileManager.default.fileExists(atPath: home.logFile(name))
         progress.note(isStarted ? "\(error)" : "Server \(server.id) was not started.")
       }
+    }
+  }
+
+  private func importImages(from directory: String) async throws {
+    let load = ImageLoad(
+      runtimes: try ClusterPlan.runningRuntimes(home: home), scratchDirectory: home.path,
+      progress: progress)
+    let names = try FileManager.default.contentsOfDirectory(atPath: directory)
+    for name in names.sorted() where name.hasSuffix(".tar") {
+      try await load.run(source: "\(directory)/\(name)")
     }
   }
 

@@ -3,25 +3,28 @@ import PodNetwork
 
 /// What this machine must offer for nodes that run containers.
 public enum NodeRequirements {
-  static let programs = [
-    "containerd", "containerd-shim-runc-v2", "ctr", "runc", "nft", "ip", "nsenter", "sysctl",
-    "unshare", "bridge", "ss",
+  static let runtimePrograms: [String] = ["containerd", "containerd-shim-runc-v2", "ctr", "runc"]
+  static let networkPrograms: [String] = [
+    "nft", "ip", "nsenter", "sysctl", "unshare", "bridge", "ss",
   ]
+  static let programs = runtimePrograms + networkPrograms
   static let searchPath =
     (ProcessInfo.processInfo.environment["PATH"] ?? "")
     + ":/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin"
 
   /// What is missing, one phrase each; empty where nodes can run containers.
-  public static func missing() -> [String] {
+  ///
+  /// - Parameter runsContainerd: False for a node with an external runtime.
+  public static func missing(runsContainerd: Bool = true) -> [String] {
     guard geteuid() == 0 else { return ["root privileges"] }
     let status = FileManager.default.contents(atPath: "/proc/self/status") ?? Data()
     return missing(
       capabilities: capabilities(status: String(decoding: status, as: UTF8.self)),
-      isExecutable: { access($0, X_OK) == 0 })
+      runsContainerd: runsContainerd, isExecutable: { access($0, X_OK) == 0 })
   }
 
   static func missing(
-    capabilities: UInt64, isExecutable: (String) -> Bool
+    capabilities: UInt64, runsContainerd: Bool = true, isExecutable: (String) -> Bool
   ) -> [String] {
     var missing: [String] = []
     // Numbers of linux/capability.h.
@@ -30,9 +33,12 @@ public enum NodeRequirements {
       missing.append("the capability \(name)")
     }
     let folders = searchPath.split(separator: ":")
-    for program in programs where !folders.contains(where: { isExecutable("\($0)/\(program)") }) {
+    let required = runsContainerd ? programs : networkPrograms
+    for program in required where !folders.contains(where: { isExecutable("\($0)/\(program)") }) {
       missing.append("the program \(program)")
     }
+    // An external runtime has its own plugin directory.
+    guard runsContainerd else { return missing }
     let pluginFolder = CNIPlugins.directory(isExecutable: isExecutable)
     for plugin in CNIPlugins.names where !isExecutable("\(pluginFolder)/\(plugin)") {
       missing.append("the CNI plugin \(pluginFolder)/\(plugin)")

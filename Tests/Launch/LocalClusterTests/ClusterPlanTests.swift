@@ -45,7 +45,7 @@ struct ClusterPlanTests {
   @Test func controlPlaneIsServersAndEndpoint() throws {
     let folder = try TemporaryDirectory()
     let plan = try plan(folder, runsContainers: true)
-    let servers = plan.hosts.compactMap(\.serverProcess)
+    let servers = plan.hosts { _ in }.compactMap(\.serverProcess)
     #expect(servers.map(\.name) == ["server-1", "server-2", "server-3"])
     #expect(plan.endpoint.command.dropFirst() == ["endpoint", "--config", "/etc/t/cluster.conf"])
     #expect(
@@ -56,17 +56,36 @@ struct ClusterPlanTests {
     #expect(try self.plan(folder, runsContainers: false).hollowNodeCount == 3)
   }
 
+  @Test func nodeSettingsAreCheckedAndFilesAreRelativeToTheConfiguration() throws {
+    let folder = try TemporaryDirectory()
+    let home = TaffrailHome(path: folder.path)
+    var configuration = try testConfiguration(path: folder.path + "/cluster.conf", nodes: true)
+    configuration.nodes[0].kubeletConfig = "kubelet.yaml"
+    let plan = ClusterPlan(
+      configuration: configuration, home: home,
+      pki: ClusterPKI.layout(configuration: configuration, home: home), executable: "/t",
+      runsContainers: true)
+    #expect(throws: OperationError.self) { try plan.checkNodes() }
+    try "{apiVersion: kubelet.config.k8s.io/v1beta1, kind: KubeletConfiguration, maxPods: 7}"
+      .write(toFile: folder.path + "/kubelet.yaml", atomically: false, encoding: .utf8)
+    #expect(try plan.checkNodes().isEmpty)
+    let node = plan.hosts { Issue.record("\($0)") }.last?.node
+    #expect(node?.kubelet.maximumPods == 7)
+    #expect(node?.runtime.dropInDirectory == folder.path + "/containerd.d")
+  }
+
   @Test func agentsAndRuntimesRunInsideTheirNode() throws {
     let folder = try TemporaryDirectory()
     let plan = try plan(folder, runsContainers: true)
-    let node = try #require(plan.hosts.last?.node)
+    let node = try #require(plan.hosts(report: { _ in }).last?.node)
     let agent = node.kubeletProcess(executable: plan.executable)
-    let runtime = node.containerdProcess
+    let runtime = node.containerdProcess()
     // The kubelet sets up the pod network as on a host, and must not touch the machine's record.
     let network = try #require(node.kubelet.network)
     #expect(network.fixedPodRange == plan.network.nodes.first?.podRange)
     #expect(network.kernelSettingsFile.hasPrefix(node.runtime.runDirectory))
-    #expect(try self.plan(folder, runsContainers: false).hosts.allSatisfy { $0.node == nil })
+    let hollow = try self.plan(folder, runsContainers: false).hosts { _ in }
+    #expect(hollow.allSatisfy { $0.node == nil })
     #expect(agent.command.first == "nsenter")
     #expect(runtime.command.first == "nsenter")
     #expect(agent.command[1] == runtime.command[1])

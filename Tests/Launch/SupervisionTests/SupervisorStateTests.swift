@@ -29,6 +29,31 @@ struct SupervisorStateTests {
     #expect(state.nextDeadlineMilliseconds == nil)
   }
 
+  @Test(arguments: [(StopReason.service, 15, 10_000), (.hostShutdown, 30, 40_000)])
+  func onlyAHostShutdownWaitsForPods(reason: StopReason, signal: Int32, deadline: Int64) {
+    var (state, kubelet) = (SupervisorState(), agent)
+    kubelet.shutdownTimeoutMilliseconds = 40_000
+    _ = state.add(runtime, adopted: process(1), nowMilliseconds: 0)
+    _ = state.add(kubelet, adopted: process(2), nowMilliseconds: 0)
+    #expect(
+      effects(state.stop(reason, nowMilliseconds: 0)) == [
+        .signal(name: kubelet.name, process: process(2), number: signal)
+      ])
+    #expect(state.nextDeadlineMilliseconds == deadline)
+    #expect(
+      effects(state.exited(kubelet.name, process(2), reason: "", nowMilliseconds: 1)) == [
+        .signal(name: runtime.name, process: process(1), number: 15)
+      ])
+  }
+
+  @Test(arguments: [
+    (15, "stopping\n", StopReason.hostShutdown), (30, "", .hostShutdown),
+    (15, "running\n", .service), (15, "degraded\n", .service), (2, "", .service),
+  ])
+  func stopReasons(signal: Int32, state: String, expected: StopReason) {
+    #expect(StopReason.of(signal: signal, systemState: state) == expected)
+  }
+
   @Test func firstRestartComesWithinATenthOfASecond() {
     var state = SupervisorState()
     _ = state.add(server, adopted: nil, nowMilliseconds: 0)

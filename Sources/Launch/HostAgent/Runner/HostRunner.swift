@@ -18,6 +18,8 @@ public struct HostRunner: Sendable {
   public var sharedProcesses: [ProcessSpecification] = []
   /// Creates the network namespaces of the nodes. Retried until it succeeds.
   public var prepareNodes: @Sendable () async throws -> Void = {}
+  /// Asked once, when the processes are about to be stopped.
+  public var stopReason: @Sendable () -> StopReason = { .service }
 
   public init(home: TaffrailHome, plans: [HostPlan], log: @escaping @Sendable (String) -> Void) {
     self.home = home
@@ -48,7 +50,7 @@ public struct HostRunner: Sendable {
     upkeep.cancel()
     // An image import hangs if containerd stops under it, so it gets time to finish first.
     await nodes.ended(withinMilliseconds: Self.importWaitMilliseconds)
-    supervisor.stop()
+    supervisor.stop(stopReason())
     await supervisor.waitUntilFinished()
     await upkeep.value
     return value
@@ -67,17 +69,36 @@ public struct HostRunner: Sendable {
   /// Starts containerd and the kubelet, and imports the images.
   private func start(_ node: NodePlan, executable: String, _ supervisor: Supervisor) async {
     let runtime = node.runtime
+    for warning in node.warnings { log("warning: \(warning)") }
     await retrying("directory setup for \(runtime.node)") {
       DiskReserve(kubeletDirectory: runtime.kubeletDirectory).releaseStep()
       if let message = try await runtime.repairState() { log(message) }
-      try runtime.prepare()
+      for warning in try runtime.prepare() { log(warning) }
     }
+    await exemptPodsFromShutdown(runtime)
     guard !Task.isCancelled else { return }
-    supervisor.add(node.containerdProcess)
+    if let external = runtime.external {
+      var name = ""
+      await retrying("connecting to the container runtime") { name = try await external.name() }
+      guard !Task.isCancelled else { return }
+      guard name == "containerd" else {
+        log("the runtime is \(name), so no image archives are imported")
+        return supervisor.add(node.kubeletProcess(executable: executable))
+      }
+    } else {
+      supervisor.add(node.containerdProcess())
+    }
     let images = ImageImport(
       runtime: runtime, directory: home.imagesFolder, includesBuiltIn: node.generatesBuiltInImages,
       log: log)
     await images.run { supervisor.add(node.kubeletProcess(executable: executable)) }
+  }
+
+  private func exemptPodsFromShutdown(_ runtime: NodeRuntime) async {
+    guard runtime.placement == .host, CgroupDriver.isSystemdRunning else { return }
+    do { try await SystemdSlice(path: runtime.cgroupParent).exemptFromShutdown() } catch {
+      log("systemd may kill pods at shutdown without their grace period: \(error)")
+    }
   }
 
   private func retrying(_ step: String, _ body: () async throws -> Void) async {

@@ -25,6 +25,10 @@ public struct ProcessSpecification: Sendable, Hashable {
   public var stage: Stage
   /// The program and its arguments.
   public var command: [String]
+  /// Variables that are set in addition to the supervisor's own.
+  public var environment: [String: String] = [:]
+  /// If set, a host shutdown stops the process with SIGPWR, and allows it this long to exit.
+  public var shutdownTimeoutMilliseconds: Int64?
 
   public init(name: String, stage: Stage, command: [String]) {
     precondition(!command.isEmpty)

@@ -42,8 +42,8 @@ public final class Supervisor: Sendable {
   }
 
   /// Begins to end everything.
-  public func stop() {
-    condition.withLock { perform(state.stop(nowMilliseconds: now)) }
+  public func stop(_ reason: StopReason = .service) {
+    condition.withLock { perform(state.stop(reason, nowMilliseconds: now)) }
   }
 
   /// Returns when everything has ended after `stop`.
@@ -75,6 +75,9 @@ public final class Supervisor: Sendable {
       switch action {
       case .launch(let specification):
         launch(specification)
+      case .signal(_, let process, SupervisorState.powerFailure):
+        // The kubelet goes on working, and needs its helpers.
+        process.signal(SupervisorState.powerFailure)
       case .signal(_, let process, let number):
         // Its whole session, so that no helper of its own stays behind; containers have sessions
         // of their own.
@@ -94,7 +97,7 @@ public final class Supervisor: Sendable {
     do {
       let started = try SupervisedProcess(
         specification.command, logFile: home.logFile(name),
-        environment: ["TAFFRAIL_HOME": home.path])
+        environment: specification.environment.merging(["TAFFRAIL_HOME": home.path]) { $1 })
       let process = started.identity
       do {
         try AtomicFile.write(process.text, to: home.pidFile(name), mode: 0o644)

@@ -24,6 +24,7 @@ public struct SupervisorState: Sendable {
   public static let healthyMilliseconds: Int64 = 10_000
   static let terminate: Int32 = 15
   static let kill: Int32 = 9
+  static let powerFailure: Int32 = 30
 
   private enum Phase: Sendable, Hashable {
     case waiting(untilMilliseconds: Int64)
@@ -42,6 +43,7 @@ public struct SupervisorState: Sendable {
   }
 
   private var entries: [Entry] = []
+  private var stopReason: StopReason = .service
   public private(set) var isStopping = false
   public private(set) var isFinished = false
 
@@ -145,13 +147,15 @@ public struct SupervisorState: Sendable {
   }
 
   /// Ends everything, stage by stage; `finished` comes when all is over.
-  public mutating func stop(nowMilliseconds now: Int64) -> [Action] {
+  public mutating func stop(_ reason: StopReason = .service, nowMilliseconds now: Int64) -> [Action] {
     guard !isStopping else { return [] }
     isStopping = true
+    stopReason = reason
     for index in entries.indices {
       if case .waiting = entries[index].phase { entries[index].phase = .stopped }
     }
-    return [.report("stopping")] + stopCurrentStage(now)
+    let line = reason == .hostShutdown ? "the host is shutting down; stopping pods" : "stopping"
+    return [.report(line)] + stopCurrentStage(now)
   }
 
   // MARK: Steps
@@ -184,11 +188,12 @@ public struct SupervisorState: Sendable {
     var actions: [Action] = []
     for index in alive where entries[index].specification.stage == stage {
       guard case .running(let process, _) = entries[index].phase else { continue }
+      let specification = entries[index].specification
+      let grace = stopReason == .hostShutdown ? specification.shutdownTimeoutMilliseconds : nil
       entries[index].phase = .stopping(
-        process, killAtMilliseconds: now + stage.stopTimeoutMilliseconds)
-      actions.append(
-        .signal(
-          name: entries[index].specification.name, process: process, number: Self.terminate))
+        process, killAtMilliseconds: now + (grace ?? stage.stopTimeoutMilliseconds))
+      let number = grace == nil ? Self.terminate : Self.powerFailure
+      actions.append(.signal(name: specification.name, process: process, number: number))
     }
     return actions
   }
