@@ -1,5 +1,6 @@
 import JSONDocument
 import Testing
+import YAMLDocument
 
 @testable import APIRegistry
 @testable import APIServer

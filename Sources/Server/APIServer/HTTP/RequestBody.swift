@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesCore
 import KubernetesSchema
 import NIOCore
+import YAMLDocument
 import Yams
 
 /// Reads the body of a request, JSON or YAML, into a tree.

@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesCore
 import KubernetesRules
 import NIOHTTP1
+import YAMLDocument
 
 extension RequestDecoder {
   /// Decodes a patch, and records its duplicate and unknown fields in the call's context.

@@ -1,7 +1,7 @@
 import JSONDocument
 
 /// What a plain word stands for in YAML 1.1, as Go's reader takes it.
-enum YAMLScalar {
+package enum YAMLScalar {
   static func value(_ text: String) throws(YAMLReader.Failure) -> JSONValue {
     switch text {
     case "", "~", "null", "Null", "NULL": return .null
@@ -17,7 +17,7 @@ enum YAMLScalar {
   }
 
   /// Whether a text would be read as something else if it stood without quotes.
-  static func isWord(_ text: String) -> Bool {
+  package static func isWord(_ text: String) -> Bool {
     guard let value = try? value(text) else { return false }
     return value == .string(text)
   }

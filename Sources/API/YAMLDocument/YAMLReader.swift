@@ -7,17 +7,17 @@ import KubernetesCore
 /// Reads the first document of a YAML text, as the YAML 1.1 that upstream takes: `yes` and `on` are
 /// booleans, `010` is eight, aliases stand for what they name, of keys that are there twice the
 /// last counts.
-struct YAMLReader: ~Copyable {
-  struct Document: Sendable {
-    var value: JSONValue
+package struct YAMLReader: ~Copyable {
+  package struct Document: Sendable {
+    package var value: JSONValue
     /// A line for each key that a mapping has more than once, in upstream's words.
-    var repeated: [String]
+    package var repeated: [String]
   }
 
   /// What is wrong with a text, e.g. `line 3: did not find expected key`.
-  struct Failure: Error, Sendable, CustomStringConvertible {
-    var message: String
-    var description: String { "yaml: \(message)" }
+  package struct Failure: Error, Sendable, CustomStringConvertible {
+    package var message: String
+    package var description: String { "yaml: \(message)" }
   }
 
   /// As deep as JSON may be.
@@ -60,7 +60,7 @@ struct YAMLReader: ~Copyable {
     parser.deallocate()
   }
 
-  static func read(_ bytes: some Collection<UInt8>) throws(Failure) -> Document {
+  package static func read(_ bytes: some Collection<UInt8>) throws(Failure) -> Document {
     let result: Result<Document, Failure> = Array(bytes).withUnsafeBufferPointer { buffer in
       var reader = YAMLReader()
       yaml_parser_set_encoding(reader.parser, YAML_UTF8_ENCODING)
