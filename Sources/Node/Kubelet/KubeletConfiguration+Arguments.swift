@@ -2,8 +2,11 @@ import KubernetesCore
 import PodNetwork
 
 extension KubeletConfiguration {
-  /// The arguments that give `taffrail kubelet` this configuration.
+  /// The arguments that give `taffrail kubelet` this configuration. A flag overrides the file, so
+  /// one that would repeat the file is omitted.
   public var arguments: [String] {
+    let disabled = disabledServices.map(\.rawValue).sorted()
+    let impliedResolver = file?.resolverPath ?? ResolverConfiguration.path
     let options: [(name: String, value: String?)] = [
       ("--name", nodeName),
       ("--address", address),
@@ -16,7 +19,10 @@ extension KubeletConfiguration {
       ("--serving-key", servingKey),
       ("--client-ca", clientAuthority),
       ("--node-labels", labels.isEmpty ? nil : Self.list(labels, joinedBy: "=")),
-      ("--max-pods", String(maximumPods)),
+      ("--config", filePath),
+      ("--register-with-taints", taints == file?.taints ?? [] ? nil : Self.list(taints)),
+      ("--disable", disabled.isEmpty ? nil : disabled.joined(separator: ",")),
+      ("--max-pods", maximumPods == file?.maximumPods ? nil : String(maximumPods)),
       ("--pod-cidr", podRange.isEmpty ? nil : podRange),
       ("--cluster-cidr", clusterPodRange),
       ("--service-cidr", network?.serviceRange.description),
@@ -27,13 +33,13 @@ extension KubeletConfiguration {
       ("--cluster-dns", clusterDNS),
       ("--cluster-domain", clusterDomain),
       // Without this flag, the kubelet looks for the upstream list of a resolver on loopback.
-      ("--resolv-conf", resolverPath == ResolverConfiguration.path ? nil : resolverPath),
-      ("--kube-reserved", Self.list(kubeReserved)),
-      ("--system-reserved", Self.list(systemReserved)),
+      ("--resolv-conf", resolverPath == impliedResolver ? nil : resolverPath),
+      ("--kube-reserved", Self.list(kubeReserved, overriding: file?.kubeReserved)),
+      ("--system-reserved", Self.list(systemReserved, overriding: file?.systemReserved)),
       // The default thresholds have caps, which the flag cannot express.
       (
         "--eviction-hard",
-        evictionThresholds == .standard
+        evictionThresholds == file?.evictionThresholds ?? .standard
           ? nil : Self.list(evictionThresholds.upstream, joinedBy: "<")
       ),
     ]
@@ -41,8 +47,15 @@ extension KubeletConfiguration {
       + (servesDNS ? ["--serve-dns"] : [])
   }
 
-  private static func list(_ reservation: ResourceReservation) -> String? {
-    reservation.amounts.isEmpty
+  private static func list(_ taints: [CoreV1.Taint]) -> String {
+    taints.map { "\($0.key)\($0.value.isEmpty ? "" : "=")\($0.value):\($0.effect)" }
+      .joined(separator: ",")
+  }
+
+  private static func list(_ reservation: ResourceReservation, overriding file: ResourceReservation?)
+    -> String?
+  {
+    reservation == file ?? ResourceReservation()
       ? nil : list(reservation.amounts.mapValues(\.description), joinedBy: "=")
   }
 

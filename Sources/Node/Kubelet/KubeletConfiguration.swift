@@ -40,6 +40,24 @@ public struct KubeletConfiguration: Sendable {
   /// Resources for the kubelet, containerd and a server on the same host.
   public var kubeReserved: ResourceReservation = ResourceReservation()
   public var evictionThresholds: EvictionThresholds = .standard
+  /// The taints of a Node that this kubelet creates. An existing Node keeps its own.
+  public var taints: [CoreV1.Taint] = []
+  /// The node services that this kubelet does not run.
+  public var disabledServices: Set<NodeServiceName> = []
+  /// The path of the KubeletConfiguration file; `apply` sets it.
+  public var filePath: String?
+  /// The applied file. `arguments` omits the flags that would repeat it.
+  var file: KubeletConfigurationFile?
+
+  // Only the file sets these.
+  /// Sysctl names with dots as separators; a final `*` makes one a prefix.
+  public internal(set) var allowedUnsafeSysctls: [String] = []
+  /// The absolute path of a static pod manifest, or of a directory of them.
+  public internal(set) var staticPodPath: String?
+  public internal(set) var shutdown: ShutdownPolicy = .standard
+  var logRotation: LogRotationPolicy = LogRotationPolicy()
+  var imageCollection: ImageCollection.Policy = ImageCollection.Policy()
+  var eviction: EvictionPolicy = EvictionPolicy()
 
   public init(
     nodeName: String, address: String, kubeconfig: String, rootDirectory: String,

@@ -39,10 +39,10 @@ struct ContainerLogFilesTests {
     defer { TestFolder.remove(folder) }
     for number in 1...7 {
       try Self.write("\(number)", log.path)
-      try await log.rotate(now: Sample.at(Int64(number)), maximumBytes: 1 << 20) {
+      try await log.rotate(now: Sample.at(Int64(number)), policy: .init(maximumBytes: 1 << 20)) {
         Issue.record("it is small yet")
       }
-      try await log.rotate(now: Sample.at(Int64(number)), maximumBytes: 10) {
+      try await log.rotate(now: Sample.at(Int64(number)), policy: .init(maximumBytes: 10)) {
         #expect(FileManager.default.createFile(atPath: log.path, contents: nil))
       }
     }
@@ -59,7 +59,7 @@ struct ContainerLogFilesTests {
     let (log, folder) = try Self.log()
     defer { TestFolder.remove(folder) }
     TestFolder.remove(folder)
-    try await log.rotate(now: Sample.at(1)) { try Self.write("reopened", log.path) }
+    try await log.rotate(now: Sample.at(1), policy: .init()) { try Self.write("reopened", log.path) }
     #expect(try await Self.read(log) == "reopened\n")
   }
 
@@ -68,7 +68,9 @@ struct ContainerLogFilesTests {
     defer { TestFolder.remove(folder) }
     try Self.write("1", log.path)
     await #expect(throws: CancellationError.self) {
-      try await log.rotate(now: Sample.at(1), maximumBytes: 1) { throw CancellationError() }
+      try await log.rotate(now: Sample.at(1), policy: .init(maximumBytes: 1)) {
+        throw CancellationError()
+      }
     }
     #expect(log.files == [log.path] && FileManager.default.fileExists(atPath: log.path))
   }

@@ -32,21 +32,44 @@ enum EvictionSignal: String, Sendable, CaseIterable {
     }
   }
 
+  /// The signals that a threshold can name.
+  static let configurable: [EvictionSignal] = allCases.filter { $0 != .allocatableMemory }
+
+  /// The signal whose settings apply to this one.
+  var configured: EvictionSignal { self == .allocatableMemory ? .memory : self }
+
   var condition: PressureCondition { resource == .memory ? .memory : .disk }
 }
 
-/// The hard eviction thresholds of a node, as in `memory.available<100Mi,nodefs.available<10%`.
+/// An amount for each eviction signal, as in `memory.available<100Mi,nodefs.available<10%`.
 public struct EvictionThresholds: Sendable, Hashable {
   /// A threshold that is crossed.
   struct Shortage: Sendable, Hashable {
     var signal: EvictionSignal
     var threshold: Int64
     var available: Int64
+    /// The cap on an evicted pod's termination grace period; 0 for a hard threshold.
+    var graceSeconds: Int64 = 0
   }
 
-  private enum Threshold: Sendable, Hashable {
+  /// A quantity, or a share of the capacity.
+  enum Threshold: Sendable, Hashable {
     case amount(Int64)
     case percent(Double, atMost: Int64? = nil)
+
+    init(parsing text: String) throws(KubeletSettingError) {
+      if text.hasSuffix("%"), let percent = Double(text.dropLast()), (0...100).contains(percent) {
+        self = .percent(percent)
+      } else if let amount = Quantity(parsing: text), !amount.isNegative {
+        self = .amount(amount.value)
+      } else {
+        throw KubeletSettingError(
+          "'\(text)' is neither a quantity such as 500Mi nor a percentage such as 10%")
+      }
+    }
+
+    /// As upstream, 0% and 100% both turn a signal off.
+    var isOff: Bool { self == .percent(0) || self == .percent(100) }
 
     func amount(of capacity: Int64) -> Int64 {
       switch self {
@@ -57,7 +80,7 @@ public struct EvictionThresholds: Sendable, Hashable {
     }
   }
 
-  private var thresholds: [EvictionSignal: Threshold] = [:]
+  private(set) var thresholds: [EvictionSignal: Threshold] = [:]
 
   /// Upstream's defaults, with the percentages capped. Without the caps, a node with 90 GiB free on
   /// a 1 TiB disk would evict every pod.
@@ -67,11 +90,11 @@ public struct EvictionThresholds: Sendable, Hashable {
     .nodeFSInodes: .percent(5, atMost: 50_000), .imageFSInodes: .percent(5, atMost: 50_000),
   ])
 
-  private init(thresholds: [EvictionSignal: Threshold]) { self.thresholds = thresholds }
+  init(thresholds: [EvictionSignal: Threshold] = [:]) { self.thresholds = thresholds }
 
   /// Parses a comma-separated list. Signals that it omits have no threshold.
   public init(parsing text: String) throws(KubeletSettingError) {
-    let known = EvictionSignal.allCases.filter { $0 != .allocatableMemory }
+    let known = EvictionSignal.configurable
     for entry in text.split(separator: ",") {
       let parts = entry.filter { $0 != " " }.split(separator: "<", omittingEmptySubsequences: false)
       guard parts.count == 2 else {
@@ -81,32 +104,32 @@ public struct EvictionThresholds: Sendable, Hashable {
         let names = known.map(\.rawValue).joined(separator: ", ")
         throw KubeletSettingError("unknown signal '\(parts[0])'; use one of \(names)")
       }
-      if parts[1].hasSuffix("%"), let percent = Double(parts[1].dropLast()),
-        (0...100).contains(percent)
-      {
-        // As upstream, 0% and 100% both turn the signal off.
-        thresholds[signal] = percent == 0 || percent == 100 ? nil : .percent(percent)
-      } else if let amount = Quantity(parsing: String(parts[1])), !amount.isNegative {
-        thresholds[signal] = .amount(amount.value)
-      } else {
-        throw KubeletSettingError(
-          "'\(parts[1])' is neither a quantity such as 500Mi nor a percentage such as 10%")
-      }
+      let threshold = try Threshold(parsing: String(parts[1]))
+      thresholds[signal] = threshold.isOff ? nil : threshold
     }
   }
 
   /// Returns a signal's threshold for a capacity; 0 if it has none.
   func amount(_ signal: EvictionSignal, capacity: Int64) -> Int64 {
-    thresholds[signal == .allocatableMemory ? .memory : signal]?.amount(of: capacity) ?? 0
+    thresholds[signal.configured]?.amount(of: capacity) ?? 0
   }
 
   /// Returns the crossed thresholds, most urgent first. A capacity of 0 means that the file system
   /// does not count the resource, as btrfs does not count inodes.
-  func shortages(_ observations: [EvictionSignal: EvictionSignal.Observation]) -> [Shortage] {
+  ///
+  /// - Parameters:
+  ///   - observations: the current value of each signal.
+  ///   - margins: the amount by which a signal must exceed its threshold to count as resolved.
+  func shortages(
+    _ observations: [EvictionSignal: EvictionSignal.Observation],
+    margins: [EvictionSignal: Int64] = [:]
+  ) -> [Shortage] {
     EvictionSignal.allCases.compactMap { signal in
       guard let observed = observations[signal], observed.capacity > 0 else { return nil }
       let threshold = amount(signal, capacity: observed.capacity)
-      guard max(observed.available, 0) < threshold else { return nil }
+      guard threshold > 0, max(observed.available, 0) - (margins[signal] ?? 0) < threshold else {
+        return nil
+      }
       return Shortage(signal: signal, threshold: threshold, available: max(observed.available, 0))
     }
   }

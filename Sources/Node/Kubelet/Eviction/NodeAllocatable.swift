@@ -32,9 +32,12 @@ public struct ResourceReservation: Sendable, Hashable {
 
   /// Creates an empty reservation.
   public init() {}
+
+  init(amounts: [String: Quantity]) { self.amounts = amounts }
 }
 
-/// The share of a node that pods may request: capacity less reservations and eviction thresholds.
+/// The share of a node that pods may request: capacity less reservations, hard eviction thresholds
+/// and, for memory, huge pages.
 struct NodeAllocatable: Sendable {
   /// Capacity less reservations, which the cgroup of all pods enforces.
   struct PodCapacity: Sendable, Hashable {
@@ -62,7 +65,8 @@ struct NodeAllocatable: Sendable {
     for (name, signal) in [("memory", EvictionSignal.memory), ("ephemeral-storage", .nodeFS)] {
       let threshold = configuration.evictionThresholds.amount(
         signal, capacity: capacity[name]?.value ?? 0)
-      let bytes = max(unreserved(name).value - threshold, 0)
+      let hugePages = signal == .memory ? facts.hugePageBytes.values.reduce(0, +) : 0
+      let bytes = max(max(unreserved(name).value - threshold, 0) - hugePages, 0)
       resources[name] = Quantity(bytes - bytes % 1024, format: .binary)
     }
     self.capacity = capacity

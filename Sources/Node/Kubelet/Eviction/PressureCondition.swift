@@ -40,16 +40,18 @@ enum PressureCondition: String, Sendable, CaseIterable {
 /// The pressure conditions of a node. A condition stays true for a transition period after its
 /// last shortage, so that the scheduler does not refill a node that hovers around a threshold.
 struct PressureHistory: Sendable {
-  /// Upstream's default `evictionPressureTransitionPeriod`.
-  static let transitionPeriod: Duration = .seconds(300)
-
+  private let transitionPeriod: Duration
   private var lastSeen: [PressureCondition: Duration] = [:]
+
+  init(transitionPeriod: Duration = EvictionPolicy().transitionPeriod) {
+    self.transitionPeriod = transitionPeriod
+  }
 
   /// Records the shortages at `now`, a monotonic time, and returns the conditions that are true.
   mutating func record(_ shortages: [EvictionThresholds.Shortage], now: Duration)
     -> Set<PressureCondition>
   {
     for shortage in shortages { lastSeen[shortage.signal.condition] = now }
-    return Set(lastSeen.filter { now - $0.value < Self.transitionPeriod }.keys)
+    return Set(lastSeen.filter { now - $0.value < transitionPeriod }.keys)
   }
 }

@@ -7,7 +7,7 @@ final class PressureMonitor: Sendable {
   private let cgroups: NodeCgroups
   private let podMemoryLimit: Int64?
   private let start: ContinuousClock.Instant = .now
-  private let history: Mutex<PressureHistory> = Mutex(PressureHistory())
+  private let tracker: Mutex<ShortageTracker>
   /// A path on the runtime's image file system; nil until the runtime has reported it.
   let imageDirectory: Mutex<String?> = Mutex(nil)
 
@@ -15,12 +15,14 @@ final class PressureMonitor: Sendable {
     self.configuration = configuration
     self.cgroups = cgroups
     podMemoryLimit = allocatable.podCapacity.memoryBytes
+    tracker = Mutex(
+      ShortageTracker(hard: configuration.evictionThresholds, policy: configuration.eviction))
   }
 
-  /// Returns the crossed thresholds, most urgent first, and the node conditions that are true.
+  /// Returns the shortages that call for eviction, most urgent first, and the true node conditions.
   func observe() -> (shortages: [EvictionThresholds.Shortage], conditions: Set<PressureCondition>) {
-    let shortages = configuration.evictionThresholds.shortages(observations())
-    return (shortages, history.withLock { $0.record(shortages, now: .now - start) })
+    // Reading under the lock keeps concurrent callers from recording out of order.
+    tracker.withLock { $0.record(observations(), now: .now - start) }
   }
 
   private func observations() -> [EvictionSignal: EvictionSignal.Observation] {

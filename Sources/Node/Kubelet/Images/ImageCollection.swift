@@ -3,12 +3,17 @@ import PodNetwork
 
 /// Which images go when the disk that holds them is full. Pure.
 struct ImageCollection: Sendable {
-  /// Upstream's defaults, in percent of the disk: removal begins at the first, and ends when the
-  /// second is reached.
-  static let highPercent: Int64 = 85
-  static let lowPercent: Int64 = 80
-  /// An image that came this recently may be wanted by a container that is yet to start.
-  static let minimumAgeSeconds: Int64 = 120
+  /// The image GC settings, with upstream's defaults.
+  struct Policy: Sendable, Hashable {
+    /// The disk usage at which removal begins; 100 turns removal by usage off.
+    var highPercent: Int64 = 85
+    /// The disk usage at which removal ends.
+    var lowPercent: Int64 = 80
+    /// The age below which an image stays, since a container that is yet to start may need it.
+    var minimumAge: Duration = .seconds(120)
+    /// The time after which an unused image is removed whatever the disk usage; zero for no limit.
+    var maximumAge: Duration = .zero
+  }
 
   struct Disk: Sendable, Hashable {
     var capacityBytes: Int64
@@ -20,7 +25,10 @@ struct ImageCollection: Sendable {
     var usedAt: Int64
   }
 
+  private let policy: Policy
   private var uses: [String: Use] = [:]
+
+  init(policy: Policy = Policy()) { self.policy = policy }
 
   /// Takes note of what is there and what of it containers use, now.
   ///
@@ -37,16 +45,24 @@ struct ImageCollection: Sendable {
 
   /// The ids to remove: least recently used first, until enough is free.
   func surplus(_ images: [Image], disk: Disk, seconds: Int64) -> [String] {
-    guard disk.capacityBytes > 0 else { return [] }
+    guard disk.capacityBytes > 0, policy.highPercent < 100 else { return [] }
     let used = disk.capacityBytes - disk.availableBytes
-    guard used >= disk.capacityBytes / 100 * Self.highPercent else { return [] }
-    var missing = used - disk.capacityBytes / 100 * Self.lowPercent
+    guard used >= disk.capacityBytes / 100 * policy.highPercent else { return [] }
+    var missing = used - disk.capacityBytes / 100 * policy.lowPercent
     var result: [String] = []
     for image in removable(images, seconds: seconds) where missing > 0 {
       result.append(image.id)
       missing -= Int64(clamping: image.size)
     }
     return result
+  }
+
+  /// Returns the IDs of the images that have been unused for longer than the maximum age.
+  func expired(_ images: [Image], seconds: Int64) -> [String] {
+    guard policy.maximumAge > .zero else { return [] }
+    return removable(images, seconds: seconds).map(\.id).filter { id in
+      uses[id].map { .seconds(seconds - max($0.usedAt, $0.seenAt)) > policy.maximumAge } ?? false
+    }
   }
 
   /// The unused images that may be removed, least recently used first.
@@ -58,7 +74,7 @@ struct ImageCollection: Sendable {
       guard !image.pinned, !image.repoTags.contains(NodeRuntime.sandboxImage),
         !image.repoDigests.isEmpty, let use = uses[image.id]
       else { return false }
-      return use.usedAt < seconds && seconds - use.seenAt >= Self.minimumAgeSeconds
+      return use.usedAt < seconds && .seconds(seconds - use.seenAt) >= policy.minimumAge
     }
     .sorted { first, second in
       let (one, other) = (uses[first.id], uses[second.id])

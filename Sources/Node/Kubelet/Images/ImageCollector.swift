@@ -6,11 +6,12 @@ actor ImageCollector {
   private let runtime: any RuntimeService
   private let logger: Logger
   private let start = ContinuousClock.now
-  private var collection = ImageCollection()
+  private var collection: ImageCollection
 
   static let periodSeconds = 60
 
-  init(runtime: any RuntimeService, logger: Logger) {
+  init(runtime: any RuntimeService, configuration: KubeletConfiguration, logger: Logger) {
+    collection = ImageCollection(policy: configuration.imageCollection)
     self.runtime = runtime
     self.logger = logger
   }
@@ -34,7 +35,10 @@ actor ImageCollector {
   }
 
   private func collect() async throws {
-    let (images, seconds) = try await observe()
+    var (images, seconds) = try await observe()
+    if await remove(collection.expired(images, seconds: seconds), of: images) > 0 {
+      (images, seconds) = try await observe()
+    }
     guard let folder = try await runtime.imageFolder(), let usage = FilesystemUsage.read(folder)
     else { return }
     let disk = ImageCollection.Disk(

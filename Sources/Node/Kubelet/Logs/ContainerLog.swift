@@ -5,10 +5,6 @@ import KubernetesCore
 /// What one instance of a container has put out: the file that the runtime writes to, and those that
 /// were split off it, named after it with the time: `0.log`, `0.log.20260131-180405`.
 struct ContainerLog: Sendable {
-  /// Upstream's `containerLogMaxSize` and `containerLogMaxFiles`.
-  static let maximumBytes: Int64 = 10 << 20
-  static let maximumFiles = 5
-
   var path: String
 
   /// Oldest first; the last is being written to.
@@ -26,8 +22,7 @@ struct ContainerLog: Sendable {
   ///
   /// - Parameter reopen: has the runtime write to the path anew.
   func rotate(
-    now: Timestamp, maximumBytes: Int64 = Self.maximumBytes,
-    reopen: @Sendable () async throws -> Void
+    now: Timestamp, policy: LogRotationPolicy, reopen: @Sendable () async throws -> Void
   ) async throws {
     var status = stat()
     guard stat(path, &status) == 0 else {
@@ -36,8 +31,8 @@ struct ContainerLog: Sendable {
         atPath: (path as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
       return try await reopen()
     }
-    guard Int64(status.st_size) >= maximumBytes else { return }
-    for old in files.dropLast().dropLast(Self.maximumFiles - 2) { unlink(old) }
+    guard policy.maximumBytes >= 0, Int64(status.st_size) >= policy.maximumBytes else { return }
+    for old in files.dropLast().dropLast(max(policy.maximumFiles - 2, 0)) { unlink(old) }
     let time = now.rfc3339().filter { $0 != "-" && $0 != ":" && $0 != "Z" }
     let old = "\(path).\(time.replacing("T", with: "-"))"
     guard rename(path, old) == 0 else { throw FileProblem(path) }

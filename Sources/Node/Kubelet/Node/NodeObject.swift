@@ -14,6 +14,8 @@ struct MachineFacts: Sendable, Hashable {
   var operatingSystem: String
   var machineID: String
   var bootID: String
+  /// The number of preallocated huge pages, by page size in bytes.
+  var hugePages: [Int64: Int64] = [:]
 
   static func read(storagePath: String) -> MachineFacts {
     func text(_ path: String) -> String {
@@ -33,7 +35,29 @@ struct MachineFacts: Sendable, Hashable {
       operatingSystem: release.map {
         $0.dropFirst(12).trimmingCharacters(in: CharacterSet(charactersIn: "\""))
       } ?? "Linux",
-      machineID: text("/etc/machine-id"), bootID: text("/proc/sys/kernel/random/boot_id"))
+      machineID: text("/etc/machine-id"), bootID: text("/proc/sys/kernel/random/boot_id"),
+      hugePages: hugePages(in: "/sys/kernel/mm/hugepages"))
+  }
+
+  /// Reads the pools in a sysfs directory, which has entries such as `hugepages-2048kB`.
+  static func hugePages(in directory: String) -> [Int64: Int64] {
+    var pools: [Int64: Int64] = [:]
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] {
+      let count = KernelFile.text("\(directory)/\(name)/nr_hugepages").filter { !$0.isWhitespace }
+      guard let size = name.wholeMatch(of: /hugepages-(\d+)kB/).flatMap({ Int32($0.1) }),
+        let count = Int64(count)
+      else { continue }
+      pools[Int64(size) * 1024] = count
+    }
+    return pools
+  }
+
+  /// The size of each huge page pool, by resource name.
+  var hugePageBytes: [String: Int64] {
+    Dictionary(
+      uniqueKeysWithValues: hugePages.map { size, count in
+        ("hugepages-\(Quantity(size, format: .binary))", size * count)
+      })
   }
 
   /// As quantities, by the names of resources.
@@ -41,7 +65,7 @@ struct MachineFacts: Sendable, Hashable {
     [
       "cpu": String(cpuCount), "memory": "\(memoryBytes / 1024)Ki", "pods": String(maximumPods),
       "ephemeral-storage": "\(storageBytes / 1024)Ki",
-    ]
+    ].merging(hugePageBytes.mapValues { Quantity($0, format: .binary).description }) { $1 }
   }
 }
 
@@ -98,13 +122,17 @@ struct NodeObject: Sendable {
         "podCIDR": .string(configuration.podRange), "podCIDRs": [.string(configuration.podRange)],
       ],
     ]
-    guard let network = configuration.network, network.fixedPodRange == nil else { return object }
-    // The range may have gone to another node since this Node was deleted.
-    object["spec"] = [:]
-    if !configuration.podRange.isEmpty {
-      object.set(
-        .string(configuration.podRange), at: "metadata", "annotations",
-        NodeAnnotation.previousPodRange)
+    if let network = configuration.network, network.fixedPodRange == nil {
+      // The range may have gone to another node since this Node was deleted.
+      object["spec"] = [:]
+      if !configuration.podRange.isEmpty {
+        object.set(
+          .string(configuration.podRange), at: "metadata", "annotations",
+          NodeAnnotation.previousPodRange)
+      }
+    }
+    if !configuration.taints.isEmpty {
+      object.set(.array(configuration.taints.map(\.json)), at: "spec", "taints")
     }
     return object
   }

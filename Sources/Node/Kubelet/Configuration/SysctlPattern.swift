@@ -1,0 +1,27 @@
+/// The rules for entries of `allowedUnsafeSysctls`.
+enum SysctlPattern {
+  /// The IPC sysctls, and the prefixes that upstream accepts for them.
+  private static let namespacedNames: Set<Substring> = [
+    "kernel.sem", "kernel.shm", "kernel.shmall", "kernel.shmmax", "kernel.shmmni",
+    "kernel.shm_rmid_forced", "kernel.msg", "kernel.msgmax", "kernel.msgmnb", "kernel.msgmni",
+  ]
+
+  /// Returns a pattern with dots as separators, or nil if it is malformed or could match a sysctl
+  /// that affects the whole host.
+  static func normalized(_ pattern: String) -> String? {
+    guard pattern.utf8.count <= 253 else { return nil }
+    let segments = pattern.split(omittingEmptySubsequences: false) { $0 == "." || $0 == "/" }
+    let whole = /[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?/
+    guard segments.dropLast().allSatisfy({ $0.wholeMatch(of: whole) != nil }),
+      segments.last?.wholeMatch(of: /(?:[a-z0-9][-_a-z0-9]*)?[a-z0-9*]/) != nil
+    else { return nil }
+    // With slashes as separators, a dot is part of a segment, such as a VLAN interface's name.
+    let usesSlashes = pattern.first { $0 == "." || $0 == "/" } == "/"
+    let dotted =
+      usesSlashes ? String(pattern.map { $0 == "/" ? "." : $0 == "." ? "/" : $0 }) : pattern
+    let stem = dotted.prefix { $0 != "*" }
+    let isNamespaced =
+      namespacedNames.contains(stem) || stem.hasPrefix("net.") || stem.hasPrefix("fs.mqueue.")
+    return isNamespaced ? dotted : nil
+  }
+}
