@@ -40,7 +40,7 @@ import Testing
       try await TestBackend.run(
         keys: (server.keys.api.certificate, server.keys.api.key),
         { head, _ in
-          head.hasPrefix("GET /stats/summary ")
+          head.hasPrefix("GET /stats/summary?only_cpu_and_memory=true ")
             ? TestBackend.response(String(decoding: summary, as: UTF8.self))
             : TestBackend.response("no", status: "404 Not Found")
         }

@@ -62,15 +62,15 @@ struct ResourceMetricsHandler: Sendable {
     return HTTPResponse(json: item)
   }
 
-  private func summaries(of nodes: Set<String>) async -> [String: JSONValue] {
-    await withTaskGroup(of: (String, JSONValue?).self) { group in
+  private func summaries(of nodes: Set<String>) async -> [String: NodeSummary] {
+    await withTaskGroup(of: (String, NodeSummary?).self) { group in
       var waiting = Array(nodes)
       func begin() {
         guard let name = waiting.popLast() else { return }
         group.addTask { (name, await self.summary(ofNode: name)) }
       }
       for _ in 0..<Self.summariesAtOnce { begin() }
-      var found: [String: JSONValue] = [:]
+      var found: [String: NodeSummary] = [:]
       while let (name, summary) = await group.next() {
         found[name] = summary
         begin()
@@ -79,8 +79,8 @@ struct ResourceMetricsHandler: Sendable {
     }
   }
 
-  private func summary(ofNode name: String) async -> JSONValue? {
-    await nodeSummaries.summary(of: name) {
+  private func summary(ofNode name: String) async -> NodeSummary? {
+    await nodeSummaries.summary(of: name, logger: registry.logger) {
       try await NodeSummaries.fetch(
         from: try await kubelets.backend(ofNode: name, in: registry), on: registry)
     }

@@ -35,22 +35,17 @@ enum ResourceMetricsAPI {
   /// - Parameters:
   ///   - summary: what the node's agent says at `/stats/summary`.
   /// - Returns: nil where it has not measured long enough.
-  static func metrics(ofNode node: JSONValue, _ summary: JSONValue, now: String) -> JSONValue? {
-    guard let stats = summary["node"], let usage = usage(stats) else { return nil }
+  static func metrics(ofNode node: JSONValue, _ summary: NodeSummary, now: String) -> JSONValue? {
+    guard let stats = summary.node, let usage = usage(stats) else { return nil }
     return object("NodeMetrics", node, stats, now: now, ["usage": usage])
   }
 
   /// Nil where the pod does not run there, or was not measured long enough.
-  static func metrics(ofPod pod: JSONValue, _ summary: JSONValue, now: String) -> JSONValue? {
-    let uid = pod.meta.uid
-    guard
-      let stats = summary["pods"]?.arrayValue?.first(where: {
-        $0.at("podRef", "uid")?.stringValue == uid
-      })
-    else { return nil }
+  static func metrics(ofPod pod: JSONValue, _ summary: NodeSummary, now: String) -> JSONValue? {
+    guard let stats = summary.pods[pod.meta.uid] else { return nil }
     var containers: [JSONValue] = []
     for container in stats["containers"]?.arrayValue ?? [] {
-      // One that has just begun: its pod is not measured yet.
+      // A partial sum would mislead autoscalers.
       guard let usage = usage(container) else { return nil }
       containers.append(["name": container["name"] ?? "", "usage": usage])
     }
