@@ -8,6 +8,10 @@ import NIOCore
 /// Calls wait until the socket answers, up to their timeout, so that a runtime that restarts is
 /// only a pause; `run()` must be running for them to get anywhere.
 public final class ContainerRuntimeClient: RuntimeService {
+  /// Receives each finished call, by its CRI method name. Retries count as one call. Must not block.
+  public typealias Observer = @Sendable (_ method: String, _ duration: Duration, _ succeeded: Bool) -> Void
+
+  private let observer: Observer
   private let client: GRPCClient<HTTP2ClientTransport.Posix>
   private let runtime: Runtime_V1_RuntimeService.Client<HTTP2ClientTransport.Posix>
   let images: Runtime_V1_ImageService.Client<HTTP2ClientTransport.Posix>
@@ -25,7 +29,8 @@ public final class ContainerRuntimeClient: RuntimeService {
     initial: .milliseconds(100), max: .seconds(3), multiplier: 1.6, jitter: 0.2)
 
   /// - Parameter endpoint: `unix:///run/containerd/containerd.sock`, or the path alone.
-  public init(endpoint: String) throws(ContainerRuntimeError) {
+  public init(endpoint: String, observer: @escaping Observer = { _, _, _ in }) throws(ContainerRuntimeError) {
+    self.observer = observer
     let path = endpoint.hasPrefix("unix://") ? String(endpoint.dropFirst(7)) : endpoint
     guard path.hasPrefix("/") else {
       throw ContainerRuntimeError(
@@ -82,9 +87,13 @@ public final class ContainerRuntimeClient: RuntimeService {
   func call<Answer>(
     _ operation: String, _ body: () async throws -> Answer
   ) async throws(ContainerRuntimeError) -> Answer {
+    let start = ContinuousClock.now
     do {
-      return try await body()
+      let response = try await body()
+      observer(operation, .now - start, true)
+      return response
     } catch {
+      observer(operation, .now - start, false)
       throw ContainerRuntimeError(error, operation: operation)
     }
   }
@@ -93,16 +102,16 @@ public final class ContainerRuntimeClient: RuntimeService {
   func idempotent<Answer>(
     _ operation: String, _ body: () async throws -> Answer
   ) async throws(ContainerRuntimeError) -> Answer {
-    for _ in 0..<2 {
-      do {
-        return try await body()
-      } catch {
-        guard let error = error as? RPCError, error.code == .unavailable else {
-          throw ContainerRuntimeError(error, operation: operation)
+    try await call(operation) {
+      for _ in 0..<2 {
+        do {
+          return try await body()
+        } catch let error as RPCError where error.code == .unavailable {
+          continue
         }
       }
+      return try await body()
     }
-    return try await call(operation, body)
   }
 
   public func version() async throws(ContainerRuntimeError) -> RuntimeVersion {

@@ -1,6 +1,7 @@
 import Foundation
 import JSONDocument
 import KubernetesCore
+import MetricFamilies
 import Testing
 
 @testable import Kubelet
@@ -8,16 +9,74 @@ import Testing
 @Suite struct UsageReportTests {
   func snapshot(_ seconds: Int64, cpu: [String: UInt64]) -> UsageSnapshot {
     let time = Timestamp(milliseconds: 1_767_268_800_000 + seconds * 1_000)
+    let byPod = Dictionary(grouping: cpu.sorted { $0.key < $1.key }) { String($0.key.prefix(1)) }
+    let pods = byPod.sorted { $0.key < $1.key }.map { name, used in
+      let containers = used.map { id, used in
+        UsageSnapshot.Container(
+          id: id, name: String(id.dropFirst(2)), cgroup: "/pods/poduid-\(name)/\(id)",
+          usage: .init(time: time, cpuNanoseconds: used, workingSetBytes: 1_024))
+      }
+      return UsageSnapshot.Pod(
+        uid: "uid-" + name, apiUID: "api-" + name, name: name, namespace: "n",
+        cgroup: "/pods/poduid-" + name, usage: .sum(containers.map(\.usage)), containers: containers)
+    }
     return UsageSnapshot(
       time: time,
       node: .init(time: time, cpuNanoseconds: UInt64(seconds) * 2_000_000_000, workingSetBytes: 9),
-      containers: cpu.map { name, used in
-        let parts = name.split(separator: "/").map(String.init)
-        return .init(
-          id: name, name: parts[1], podUID: "uid-" + parts[0], podName: parts[0],
-          podNamespace: "n", startTime: nil,
-          usage: .init(time: time, cpuNanoseconds: used, workingSetBytes: 1_024))
-      })
+      pods: pods)
+  }
+
+  @Test(arguments: [(4, 250_000_000), (0, 1_000_000_000), (61, nil)] as [(Int64, Int64?)])
+  func newContainersHaveARateSinceTheirStart(age: Int64, nanoCores: Int64?) throws {
+    var now = snapshot(10, cpu: ["a/one": 1_000_000_000])
+    now.pods[0].containers[0].startTime = now.time.adding(seconds: -age)
+    let summary = UsageReport(nodeName: "w", snapshot: now, base: snapshot(0, cpu: [:])).summary()
+    let pod = try #require(summary["pods"]?[0])
+    #expect(pod.at("podRef", "uid") == "api-a")
+    #expect(pod["containers"]?[0]?.at("cpu", "usageNanoCores")?.intValue == nanoCores)
+  }
+
+  @Test func aPodKeepsItsCountersWithoutContainers() {
+    var now = snapshot(2, cpu: ["a/one": 3_000_000_000])
+    now.pods[0].containers = []
+    now.hasScrapeError = true
+    let text = UsageReport(nodeName: "w", snapshot: now, base: nil).resourceMetrics
+    #expect(text.contains("pod_cpu_usage_seconds_total{namespace=\"n\",pod=\"a\"} 3 "))
+    #expect(text.contains("resource_scrape_error 1\n"))
+  }
+
+  @Test(arguments: [0, 1]) func aReplacedPodHasNoSeries(replaced: Int) {
+    var now = snapshot(9, cpu: ["a/one": 1_000_000_000, "b/one": 2_000_000_000])
+    now.pods[1].name = "a"
+    now.pods[replaced].startTime = now.time.adding(seconds: -5)
+    let lines = UsageReport(nodeName: "w", snapshot: now, base: nil).resourceMetrics
+      .split(separator: "\n").filter { $0.contains("cpu_usage") && $0.contains("pod=") }
+    #expect(lines.count == 2 && lines.allSatisfy { $0.contains("} \(2 - replaced) ") })
+  }
+
+  @Test func cgroupSeries() {
+    var now = snapshot(1, cpu: ["a/limited": 0, "a/unlimited": 0])
+    var details = CgroupDetails(periods: 9, throttledNanoseconds: 1_500_000_000, oomKills: 2)
+    now.pods[0].containers[1].usage?.details = details
+    details.cpuQuotaMicroseconds = 5_000
+    details.blockIO = ["8:0": .init(writtenBytes: 7), "9:9": .init(writtenBytes: 8)]
+    now.pods[0].containers[0].usage?.details = details
+    now.machine.devicePaths = ["8:0": "/dev/sda"]
+    let groups = now.pods[0].containers.compactMap { container in
+      container.usage.map { (labels: [(name: "container", value: container.name)], usage: $0) }
+    }
+    let text = MetricFamily.text(UsageReport(nodeName: "w", snapshot: now, base: nil).cgroupFamilies(groups))
+    for line in [
+      #"container_cpu_cfs_throttled_seconds_total{container="limited"} 1.5 "#,
+      #"container_spec_cpu_quota{container="limited"} 5000 "#,
+      #"container_spec_memory_limit_bytes{container="unlimited"} 0 "#,
+      #"container_oom_events_total{container="unlimited"} 2 "#,
+      #"container_fs_writes_bytes_total{device="/dev/sda",container="limited"} 7 "#,
+      #"container_fs_writes_bytes_total{device="/dev/block/9:9",container="limited"} 8 "#,
+    ] {
+      #expect(text.contains(line))
+    }
+    #expect(!text.contains(#"container_cpu_cfs_periods_total{container="unlimited"}"#))
   }
 
   @Test func rates() throws {
@@ -83,16 +142,16 @@ import Testing
     let disk = FilesystemUsage(
       availableBytes: 6, capacityBytes: 10, inodesFree: 2, inodes: 4, usedBytes: 4, inodesUsed: 2)
     var now = snapshot(10, cpu: ["a/one": 1_000_000])
-    now.containers[0].written = FolderUsage(bytes: 1, inodes: 1)
+    now.pods[0].containers[0].written = FolderUsage(bytes: 1, inodes: 1)
     now.machine.filesystem = disk
     now.machine.imageFilesystem = disk
-    now.pods["uid-a"] = .init(
-      startTime: now.time, network: [NetworkUsage(name: "eth0")],
-      disk: .init(
-        volumes: [
-          .init(name: "data", claim: "c", usage: disk),
-          .init(name: "cache", usage: disk.taken(by: FolderUsage(bytes: 3, inodes: 1))),
-        ], logs: ["one": FolderUsage(bytes: 2, inodes: 1)]))
+    now.pods[0].startTime = now.time
+    now.pods[0].network = [NetworkUsage(name: "eth0")]
+    now.pods[0].disk = .init(
+      volumes: [
+        .init(name: "data", claim: "c", usage: disk),
+        .init(name: "cache", usage: disk.taken(by: FolderUsage(bytes: 3, inodes: 1))),
+      ], logs: ["one": FolderUsage(bytes: 2, inodes: 1)])
     let report = UsageReport(nodeName: "w", snapshot: now, base: nil)
     let pod = try #require(report.summary()["pods"]?[0])
     #expect(
@@ -108,22 +167,30 @@ import Testing
     #expect(node.at("runtime", "imageFs", "capacityBytes") == 10 && node["rlimit"] != nil)
     let short = try #require(report.summary(isShort: true)["pods"]?[0])
     #expect(Set((short.objectValue ?? [:]).keys).isDisjoint(with: ["network", "volume"]))
-    let text = AgentMetrics(report: report, process: [], desiredPods: 1).text
+    let volumes = [true, false].map {
+      MeasuredVolume(name: "v", plugin: "p", path: "", claim: nil, accounting: .none, isMounted: $0)
+    }
+    // Two pods share the claim.
+    let text = AgentMetrics(
+      nodeName: "w", pods: now.pods + now.pods, volumes: volumes, process: [], desiredPods: 1
+    ).text
     #expect(
-      text.contains(
-        "kubelet_volume_stats_used_bytes{namespace=\"n\",persistentvolumeclaim=\"c\"} 4"))
+      text.split(separator: "\n").filter { $0.hasPrefix("kubelet_volume_stats_used_bytes") }
+        == [#"kubelet_volume_stats_used_bytes{namespace="n",persistentvolumeclaim="c"} 4"#])
+    #expect(text.contains(#"total_volumes{plugin_name="p",state="actual_state_of_world"} 1"#))
+    #expect(text.contains(#"total_volumes{plugin_name="p",state="desired_state_of_world"} 2"#))
     #expect(!text.contains("cache"))
   }
 
   @Test func containersAreInTheirPods() {
     var now = snapshot(1, cpu: ["a/one": 1_000_000_000])
-    now.containers[0].image = "busybox:1"
-    now.pods["uid-a"] = .init(network: [NetworkUsage(name: "eth0", received: .init(bytes: 7))])
+    now.pods[0].containers[0].image = "busybox:1"
+    now.pods[0].network = [NetworkUsage(name: "eth0", received: .init(bytes: 7))]
     let facts = MachineFacts(
       cpuCount: 2, memoryBytes: 8, storageBytes: 0, kernelVersion: "", operatingSystem: "",
       machineID: "m", bootID: "b")
     let text = UsageReport(nodeName: "w", snapshot: now, base: nil)
-      .containerMetrics(facts) { "/pods/pod\($0)" }
+      .containerMetrics(facts)
     let (pod, time) = ("namespace=\"n\",pod=\"a\"}", "1767268801000\n")
     for line in [
       "container_cpu_usage_seconds_total{cpu=\"total\",container=\"one\",id=\"/pods/poduid-a/a/one\","

@@ -4,8 +4,10 @@ import MetricFamilies
 struct AgentMetrics {
   private typealias Sample = MetricFamily.Sample
 
-  var report: UsageReport
-  /// What its process uses.
+  var nodeName: String
+  var pods: [UsageSnapshot.Pod]
+  var volumes: [MeasuredVolume]
+  /// The families of the process and of `KubeletMetrics`.
   var process: [MetricFamily]
   /// Bound to the node.
   var desiredPods: Int
@@ -14,28 +16,39 @@ struct AgentMetrics {
     var families: [MetricFamily] = []
     families.add(
       "kubelet_node_name", .gauge, "Node name; the value is always 1.",
-      [Sample([("node", report.nodeName)], 1)])
+      [Sample([("node", nodeName)], 1)])
     families.add(
       "kubelet_desired_pods", .gauge, "Pods bound to the node.",
       [Sample([("static", "")], Double(desiredPods))])
     families.add(
       "kubelet_running_pods", .gauge, "Pods with a running container.",
-      [Sample([], Double(report.pods.count))])
+      [Sample([], Double(pods.count { !$0.containers.isEmpty }))])
     families.add(
       "kubelet_running_containers", .gauge, "Containers by state.",
-      [Sample([("container_state", "running")], Double(report.snapshot.containers.count))])
+      [Sample([("container_state", "running")], Double(pods.reduce(0) { $0 + $1.containers.count }))])
     addVolumes(to: &families)
-    return MetricFamily.text(families + process)
+    return MetricFamily.text(families + [volumeCounts] + process)
+  }
+
+  private var volumeCounts: MetricFamily {
+    var family = MetricFamily("volume_manager_total_volumes", .gauge, "Volumes by plugin and state.")
+    for (plugin, volumes) in Dictionary(grouping: volumes, by: \.plugin).sorted(by: { $0.key < $1.key }) {
+      family.add(volumes.count(where: \.isMounted), ["plugin_name": plugin, "state": "actual_state_of_world"])
+      family.add(volumes.count, ["plugin_name": plugin, "state": "desired_state_of_world"])
+    }
+    return family
   }
 
   /// Of claims alone, as upstream.
   private func addVolumes(to families: inout [MetricFamily]) {
     var claims: [(labels: [(name: String, value: String)], usage: FilesystemUsage)] = []
-    for first in report.pods.compactMap(\.first) {
-      for volume in report.snapshot.pods[first.podUID]?.disk.volumes ?? [] {
-        guard let claim = volume.claim else { continue }
+    var seen: Set<[String]> = []
+    for pod in pods {
+      for volume in pod.disk.volumes {
+        // Pods can share a claim.
+        guard let claim = volume.claim, seen.insert([pod.namespace, claim]).inserted else { continue }
         claims.append(
-          ([("namespace", first.podNamespace), ("persistentvolumeclaim", claim)], volume.usage))
+          ([("namespace", pod.namespace), ("persistentvolumeclaim", claim)], volume.usage))
       }
     }
     let figures: [(String, KeyPath<FilesystemUsage, UInt64>)] = [

@@ -1,4 +1,4 @@
-import ClusterDNS
+import ChildProcesses
 import JSONDocument
 import MetricFamilies
 import PodNetwork
@@ -9,6 +9,7 @@ struct NodePages: Sendable {
   var facts: MachineFacts
   var cgroups: NodeCgroups
   var sampler: UsageSampler
+  var metrics: KubeletMetrics
   /// Those that are bound to the node.
   var pods: @Sendable () -> [JSONValue]
   var probes: @Sendable () async -> [ProbeCount]
@@ -16,28 +17,27 @@ struct NodePages: Sendable {
   func text(_ page: NodePage) async throws -> String {
     switch page {
     case .summary(let isShort):
-      return try await sampler.report(withRates: true).summary(isShort: isShort).text
-    case .resourceMetrics: return try await sampler.report(withRates: false).resourceMetrics
+      let report = try await sampler.report(withRates: true, isShort: isShort)
+      return await OwnThread.value { report.summary(isShort: isShort).text }
+    case .resourceMetrics:
+      let report = try await sampler.report(withRates: false)
+      return await OwnThread.value { report.resourceMetrics }
     case .containerMetrics:
-      let classes = Dictionary(
-        pods().map(PodSpecification.init).map { ($0.view.metadata.uid, QOSClass($0)) },
-        uniquingKeysWith: { first, _ in first })
-      return try await sampler.report(withRates: false)
-        .containerMetrics(facts, driver: cgroups.driver) {
-          cgroups.cgroup(ofPod: $0, classes[$0] ?? .burstable).directory
-        }
+      let report = try await sampler.report(withRates: false)
+      return await OwnThread.value { report.containerMetrics(facts) }
     case .probeMetrics: return ProbeCount.metrics(await probes())
     case .agentMetrics:
-      let report = try await sampler.report(withRates: false)
+      let inventory = await sampler.inventory()
       return AgentMetrics(
-        report: report, process: ProcessUsage.read().families, desiredPods: pods().count
+        nodeName: configuration.nodeName, pods: inventory.pods, volumes: inventory.volumes,
+        process: metrics.families + ProcessUsage.read().families, desiredPods: pods().count
       ).text
     case .configuration:
       var settings = configuration.upstream
       settings["cgroupDriver"] = .string(cgroups.driver.rawValue)
       return (["kubeletconfig": settings] as JSONValue).text
     case .pods: return Self.list(pods()).text
-    case .runningPods: return Self.list(try await running()).text
+    case .runningPods: return Self.list(await running()).text
     }
   }
 
@@ -45,69 +45,22 @@ struct NodePages: Sendable {
     ["kind": "PodList", "apiVersion": "v1", "metadata": [:], "items": .array(pods)]
   }
 
-  /// What the runtime holds, also of pods that the API does not know.
-  private func running() async throws -> [JSONValue] {
-    try await sampler.report(withRates: false).pods.compactMap { containers in
-      guard let first = containers.first else { return nil }
+  /// The pods with a running container.
+  private func running() async -> [JSONValue] {
+    await sampler.inventory().pods.compactMap { pod in
+      guard !pod.containers.isEmpty else { return nil }
       return [
         "metadata": [
-          "name": .string(first.podName), "namespace": .string(first.podNamespace),
-          "uid": .string(first.podUID),
+          "name": .string(pod.name), "namespace": .string(pod.namespace),
+          "uid": .string(pod.uid),
         ],
         "spec": [
           "containers": .array(
-            containers.map {
+            pod.containers.map {
               ["name": .string($0.name), "image": .string($0.image), "resources": [:]]
             })
         ], "status": [:],
       ]
     }
-  }
-}
-
-extension KubeletConfiguration {
-  /// The same as upstream's kubelet would say it, for tools that read it there: what there is no choice
-  /// of is told, too.
-  var upstream: JSONValue {
-    [
-      "enableServer": true, "podLogsDir": .string(logs.pods),
-      "address": .string(address), "port": JSONValue(port),
-      "tlsCertFile": .string(servingCertificate), "tlsPrivateKeyFile": .string(servingKey),
-      "authentication": [
-        "x509": ["clientCAFile": .string(clientAuthority)],
-        "webhook": ["enabled": true, "cacheTTL": "2m0s"], "anonymous": ["enabled": false],
-      ],
-      "authorization": [
-        "mode": "Webhook",
-        "webhook": ["cacheAuthorizedTTL": "5m0s", "cacheUnauthorizedTTL": "30s"],
-      ],
-      "enableDebuggingHandlers": true, "clusterDomain": .string(clusterDomain),
-      "clusterDNS": clusterDNS.isEmpty ? [] : [.string(clusterDNS)],
-      "nodeStatusReportFrequency": .string("\(NodeReporter.statusSeconds / 60)m0s"),
-      "nodeLeaseDurationSeconds": .int(NodeLease.durationSeconds),
-      "imageMinimumGCAge": .string("\(ImageCollection.minimumAgeSeconds / 60)m0s"),
-      "imageGCHighThresholdPercent": .int(ImageCollection.highPercent),
-      "imageGCLowThresholdPercent": .int(ImageCollection.lowPercent),
-      "volumeStatsAggPeriod": "1m0s", "cgroupRoot": .string(cgroupRoot), "cgroupsPerQOS": true,
-      "evictionHard": Self.object(evictionThresholds.upstream),
-      "systemReserved": Self.object(systemReserved.amounts.mapValues(\.description)),
-      "kubeReserved": Self.object(kubeReserved.amounts.mapValues(\.description)),
-      "cpuManagerPolicy": "none", "memoryManagerPolicy": "None",
-      "topologyManagerPolicy": "none", "maxPods": JSONValue(maximumPods), "podPidsLimit": -1,
-      "podCIDR": .string(podRange), "resolvConf": .string(resolverPath),
-      "cpuCFSQuota": true, "cpuCFSQuotaPeriod": "100ms",
-      "nodeStatusMaxImages": JSONValue(NodeImages.maximumImages), "serializeImagePulls": false,
-      "maxParallelImagePulls": JSONValue(ImagePuller.maximumPulls), "failSwapOn": false,
-      "configMapAndSecretChangeDetectionStrategy": "Cache", "enableSystemLogHandler": true,
-      "enableSystemLogQuery": false, "registerNode": true,
-      "containerRuntimeEndpoint": .string(runtimeEndpoint),
-      "containerLogMaxSize": .string("\(ContainerLog.maximumBytes >> 20)Mi"),
-      "containerLogMaxFiles": JSONValue(ContainerLog.maximumFiles),
-      "containerLogMonitorInterval": .string("\(PodManager.logSeconds)s"),
-    ]
-  }
-
-  private static func object(_ values: [String: String]) -> JSONValue {
-    .object(JSONObject(values.sorted { $0.key < $1.key }.map { ($0.key, .string($0.value)) }))
   }
 }

@@ -1,12 +1,11 @@
-import ContainerRuntime
 import KubernetesCore
 import MetricFamilies
 import PodNetwork
 
 /// `/metrics/resource` and `/metrics/cadvisor`. Names and labels are upstream's: dashboards ask for them.
 extension UsageReport {
-  private typealias Sample = MetricFamily.Sample
-  private typealias Labels = [(name: String, value: String)]
+  typealias Sample = MetricFamily.Sample
+  typealias Labels = [(name: String, value: String)]
 
   private static func seconds(_ usage: UsageSnapshot.Usage) -> Double {
     Double(usage.cpuNanoseconds) / 1e9
@@ -23,26 +22,36 @@ extension UsageReport {
       })
   }
 
+  private var scrapeError: [Sample] { [Sample([], snapshot.hasScrapeError ? 1 : 0)] }
+
+  /// One pod per name: a replacement can start while its predecessor is still stopping.
+  private var newestPods: [UsageSnapshot.Pod] {
+    snapshot.pods.reduce(into: []) { pods, pod in
+      guard let last = pods.last, (last.namespace, last.name) == (pod.namespace, pod.name) else {
+        return pods.append(pod)
+      }
+      // A pod without a start time has only just arrived.
+      if (pod.startTime ?? snapshot.time) > (last.startTime ?? snapshot.time) { pods[pods.count - 1] = pod }
+    }
+  }
+
   var resourceMetrics: String {
     var families: [MetricFamily] = []
-    let containers = snapshot.sorted.map { container -> (Labels, UsageSnapshot.Container) in
-      let labels = [
-        ("container", container.name), ("namespace", container.podNamespace),
-        ("pod", container.podName),
-      ]
-      return (labels, container)
+    let current = newestPods
+    let containers = current.flatMap { pod in
+      pod.containers.map { container -> (Labels, UsageSnapshot.Container) in
+        ([("container", container.name), ("namespace", pod.namespace), ("pod", pod.name)], container)
+      }
     }
     func perContainer(_ value: (UsageSnapshot.Usage) -> Double) -> [Sample] {
-      containers.map { Sample($0.0, value($0.1.usage), $0.1.usage.time) }
-    }
-    let pods = pods.compactMap { containers -> (Labels, UsageSnapshot.Usage)? in
-      guard let first = containers.first,
-        let usage = UsageSnapshot.Usage.sum(containers.map(\.usage))
-      else { return nil }
-      return ([("namespace", first.podNamespace), ("pod", first.podName)], usage)
+      containers.compactMap { labels, container in
+        container.usage.map { Sample(labels, value($0), $0.time) }
+      }
     }
     func perPod(_ value: (UsageSnapshot.Usage) -> Double) -> [Sample] {
-      pods.map { Sample($0.0, value($0.1), $0.1.time) }
+      current.compactMap { pod in
+        pod.usage.map { Sample([("namespace", pod.namespace), ("pod", pod.name)], value($0), $0.time) }
+      }
     }
     let node = snapshot.node
     let memory = { (usage: UsageSnapshot.Usage) in Double(usage.workingSetBytes) }
@@ -63,47 +72,40 @@ extension UsageReport {
       "node_swap_usage_bytes", .gauge, "Swap usage of the node, in bytes.",
       [Sample([], Double(snapshot.machine.swapUsedBytes), node.time)])
     families.add(
-      "pod_cpu_usage_seconds_total", .counter, "Cumulative CPU time of a pod's containers, in seconds.",
+      "pod_cpu_usage_seconds_total", .counter, "Cumulative CPU time of a pod, in seconds.",
       perPod(Self.seconds))
     families.add(
       "pod_memory_working_set_bytes", .gauge, "Memory working set of a pod, in bytes.", perPod(memory))
     families.add(
-      "resource_scrape_error", .gauge, "1 if collecting resource metrics failed.", [Sample([], 0)])
+      "resource_scrape_error", .gauge, "1 if collecting resource metrics failed.", scrapeError)
     return MetricFamily.text(families)
   }
 
-  /// - Parameter cgroup: of a pod, by its UID.
-  func containerMetrics(
-    _ facts: MachineFacts, driver: CgroupDriver = .cgroupfs, cgroup: (String) -> String
-  ) -> String {
+  func containerMetrics(_ facts: MachineFacts) -> String {
     var families: [MetricFamily] = []
-    func labels(_ id: String, _ container: UsageSnapshot.Container?, pod: Bool = false) -> Labels {
+    func labels(_ pod: UsageSnapshot.Pod?, _ container: UsageSnapshot.Container? = nil) -> Labels {
       [
-        ("container", pod ? "" : container?.name ?? ""), ("id", id),
-        ("image", pod ? "" : container?.image ?? ""), ("name", pod ? "" : container?.id ?? ""),
-        ("namespace", container?.podNamespace ?? ""), ("pod", container?.podName ?? ""),
+        ("container", container?.name ?? ""), ("id", container?.cgroup ?? pod?.cgroup ?? "/"),
+        ("image", container?.image ?? ""), ("name", container?.id ?? ""),
+        ("namespace", pod?.namespace ?? ""), ("pod", pod?.name ?? ""),
       ]
     }
     // The node, each pod, and each container, as the kernel's groups of processes are in each other.
-    var groups: [(labels: Labels, usage: UsageSnapshot.Usage)] = [(labels("/", nil), snapshot.node)]
-    var network = snapshot.machine.network.map { (labels("/", nil), $0) }
-    for containers in pods {
-      guard let first = containers.first else { continue }
-      let path = cgroup(first.podUID)
-      if let usage = UsageSnapshot.Usage.sum(containers.map(\.usage)) {
-        groups.append((labels(path, first, pod: true), usage))
+    var groups: [(labels: Labels, usage: UsageSnapshot.Usage)] = [(labels(nil), snapshot.node)]
+    var network = snapshot.machine.network.map { (labels(nil), $0) }
+    var containers: [(Labels, UsageSnapshot.Container)] = []
+    for pod in snapshot.pods {
+      if let usage = pod.usage { groups.append((labels(pod), usage)) }
+      for container in pod.containers {
+        let labels = labels(pod, container)
+        containers.append((labels, container))
+        if let usage = container.usage { groups.append((labels, usage)) }
       }
-      groups += containers.map { (labels("\(path)/\($0.id)", $0), $0.usage) }
-      network += (snapshot.pods[first.podUID]?.network ?? []).map {
-        (labels(path, first, pod: true), $0)
-      }
+      network += pod.network.map { (labels(pod), $0) }
     }
     addUsage(groups, to: &families)
+    families += cgroupFamilies(groups)
     addNetwork(network, to: &families)
-    let containers = snapshot.sorted.map { container in
-      let name = driver.directoryName(ofContainer: container.id)
-      return (labels("\(cgroup(container.podUID))/\(name)", container), container)
-    }
     addContainers(containers, to: &families)
     Self.addMachine(facts, to: &families)
     return MetricFamily.text(families)
@@ -182,7 +184,7 @@ extension UsageReport {
       "container_last_seen", .gauge, "Time a container was last seen, in Unix seconds.",
       containers.map { Sample($0.0, Self.seconds(snapshot.time), snapshot.time) })
     families.add(
-      "container_scrape_error", .gauge, "1 if collecting resource metrics failed.", [Sample([], 0)])
+      "container_scrape_error", .gauge, "1 if collecting resource metrics failed.", scrapeError)
   }
 
   private static func addMachine(_ facts: MachineFacts, to families: inout [MetricFamily]) {

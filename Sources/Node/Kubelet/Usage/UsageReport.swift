@@ -6,29 +6,16 @@ struct UsageReport {
   var snapshot: UsageSnapshot
   /// An earlier one; nil: there is none yet, and so no rates.
   var base: UsageSnapshot?
-
-  /// The containers of each pod that has one.
-  var pods: [ArraySlice<UsageSnapshot.Container>] {
-    let all = snapshot.sorted
-    var result: [ArraySlice<UsageSnapshot.Container>] = []
-    var start = 0
-    for end in 1..<(all.count + 1) where end == all.count || all[end].podUID != all[start].podUID {
-      result.append(all[start..<end])
-      start = end
-    }
-    return result
-  }
 }
 
 /// `/stats/summary`.
 extension UsageReport {
   /// - Parameter isShort: whether processor time and memory are all that is asked for.
   func summary(isShort: Bool = false) -> JSONValue {
-    let known = Dictionary(
-      (base?.containers ?? []).map { ($0.id, $0.usage) }, uniquingKeysWith: { first, _ in first })
+    let earlier = Dictionary((base?.pods ?? []).map { ($0.uid, $0) }) { first, _ in first }
     return [
       "node": node(isShort: isShort),
-      "pods": .array(pods.map { pod($0, since: known, isShort: isShort) }),
+      "pods": .array(snapshot.pods.map { pod($0, since: earlier[$0.uid], isShort: isShort) }),
     ]
   }
 
@@ -57,17 +44,13 @@ extension UsageReport {
     return node
   }
 
-  private func pod(
-    _ containers: ArraySlice<UsageSnapshot.Container>, since known: [String: UsageSnapshot.Usage],
-    isShort: Bool
-  ) -> JSONValue {
-    guard let first = containers.first else { return [:] }
-    let facts = snapshot.pods[first.podUID] ?? .init()
+  private func pod(_ facts: UsageSnapshot.Pod, since earlier: UsageSnapshot.Pod?, isShort: Bool) -> JSONValue {
+    let containers = facts.containers
     let time = snapshot.time
     var pod: JSONValue = [
       "podRef": [
-        "name": .string(first.podName), "namespace": .string(first.podNamespace),
-        "uid": .string(first.podUID),
+        "name": .string(facts.name), "namespace": .string(facts.namespace),
+        "uid": .string(facts.apiUID),
       ]
     ]
     pod["startTime"] = facts.startTime.map { .string($0.rfc3339()) }
@@ -75,7 +58,10 @@ extension UsageReport {
       containers.map { container in
         var stats: JSONValue = ["name": .string(container.name)]
         stats["startTime"] = container.startTime.map { .string($0.rfc3339()) }
-        add(container.usage, since: known[container.id], to: &stats)
+        let baseline = container.usage?.baseline(
+          earlier: earlier?.containers.first { $0.id == container.id }?.usage,
+          startTime: container.startTime)
+        add(container.usage, since: baseline, to: &stats)
         if isShort { return stats }
         if let whole = snapshot.machine.imageFilesystem, let written = container.written {
           stats["rootfs"] = whole.taken(by: written).json(time)
@@ -85,8 +71,8 @@ extension UsageReport {
         }
         return stats
       })
-    add(
-      .sum(containers.map(\.usage)), since: .sum(containers.map { known[$0.id] }), to: &pod)
+    let baseline = facts.usage?.baseline(earlier: earlier?.usage, startTime: facts.startTime)
+    add(facts.usage, since: baseline, to: &pod)
     if isShort { return pod }
     pod["network"] = NetworkUsage.json(facts.network, time)
     if !facts.disk.volumes.isEmpty {
@@ -95,7 +81,7 @@ extension UsageReport {
           var stats = volume.usage.json(time)
           stats["name"] = .string(volume.name)
           stats["pvcRef"] = volume.claim.map {
-            ["name": .string($0), "namespace": .string(first.podNamespace)]
+            ["name": .string($0), "namespace": .string(facts.namespace)]
           }
           return stats
         })
@@ -107,9 +93,9 @@ extension UsageReport {
 
   /// What goes with the pod: what its containers have written, their logs and the pod's own volumes.
   private func temporary(
-    _ containers: ArraySlice<UsageSnapshot.Container>, _ disk: DiskSurvey.Pod
+    _ containers: [UsageSnapshot.Container], _ disk: DiskSurvey.Pod
   ) -> FolderUsage {
-    let volumes = disk.volumes.filter { $0.claim == nil }
+    let volumes = disk.volumes.filter { $0.claim == nil && !$0.isFileSystem }
       .map { FolderUsage(bytes: $0.usage.usedBytes, inodes: $0.usage.inodesUsed) }
     return (containers.compactMap(\.written) + disk.logs.values + volumes).reduce(.init(), +)
   }

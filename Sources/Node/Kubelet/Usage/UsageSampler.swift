@@ -1,97 +1,118 @@
 import ChildProcesses
 import ContainerRuntime
 import Foundation
-import JSONDocument
-import KubernetesClient
 import KubernetesCore
+import Logging
 
-/// Measures what the node and its containers use, when somebody asks.
+/// Measures the resource usage of the node, its pods and their containers on demand.
 actor UsageSampler {
-  private let runtime: any RuntimeService
-  private let configuration: KubeletConfiguration
-  private let pods: @Sendable () -> [JSONValue]
-  private let disk: DiskSurvey
-  private var window = UsageWindow()
-
-  /// - Parameter pods: of this node.
-  init(
-    runtime: any RuntimeService, configuration: KubeletConfiguration, claims: ClaimedVolumes,
-    pods: @escaping @Sendable () -> [JSONValue]
-  ) {
-    self.runtime = runtime
-    self.configuration = configuration
-    self.pods = pods
-    disk = DiskSurvey(configuration: configuration, claims: claims, pods: pods)
+  private struct ImageStore: Sendable {
+    var path: String
+    var bytes: UInt64
   }
 
-  /// The first one who asks waits for a second, so that there are rates.
-  func report(withRates: Bool) async throws -> UsageReport {
-    var snapshot = try await measure()
+  /// The longest that a page waits for the runtime.
+  private static let patience: Duration = .milliseconds(500)
+
+  private let configuration: KubeletConfiguration
+  private let pods: @Sendable () async -> [MeasuredPod]
+  private let cgroups: CgroupUsageReader = CgroupUsageReader()
+  private let disk: DiskSurvey
+  private let statistics: RuntimeQuery<[String: ContainerStats]>
+  private let images: RuntimeQuery<ImageStore>
+  private var window = UsageWindow()
+
+  /// - Parameter pods: the pods of this node that have not terminated.
+  init(
+    runtime: any RuntimeService, configuration: KubeletConfiguration, logger: Logger,
+    pods: @escaping @Sendable () async -> [MeasuredPod]
+  ) {
+    self.configuration = configuration
+    self.pods = pods
+    disk = DiskSurvey(configuration: configuration)
+    statistics = RuntimeQuery("ListContainerStats", patience: Self.patience, logger: logger) {
+      Dictionary(try await runtime.listContainerStats().map { ($0.attributes.id, $0) }) { first, _ in first }
+    }
+    images = RuntimeQuery("ImageFsInfo or ListImages", patience: Self.patience, logger: logger) {
+      ImageStore(
+        path: try await runtime.imageFolder() ?? "",
+        bytes: try await runtime.listImages().reduce(0) { $0 &+ $1.size })
+    }
+  }
+
+  /// Returns the pods with their disk usage. Reads no cgroup and does not call the runtime.
+  func inventory() async -> (pods: [UsageSnapshot.Pod], volumes: [MeasuredVolume]) {
+    let measured = await pods()
+    return (Self.describe(measured, await disk.usage(of: measured)), measured.flatMap(\.volumes))
+  }
+
+  /// - Parameters:
+  ///   - withRates: waits for a second if there is no earlier snapshot to compute rates against.
+  ///   - isShort: only CPU and memory are needed, so the runtime is called only for containers
+  ///     without a host cgroup.
+  /// - Throws: `CancellationError`.
+  func report(withRates: Bool, isShort: Bool = false) async throws -> UsageReport {
+    var snapshot = await measure(isShort: isShort)
     var base = window.add(snapshot)
     if withRates, base == nil {
       try await Task.sleep(for: .seconds(1))
-      snapshot = try await measure()
+      snapshot = await measure(isShort: isShort)
       base = window.add(snapshot)
     }
     return UsageReport(nodeName: configuration.nodeName, snapshot: snapshot, base: base)
   }
 
-  private func measure() async throws -> UsageSnapshot {
-    let known = Dictionary(
-      try await runtime.listContainers(podUID: nil).map { ($0.id, $0) },
-      uniquingKeysWith: { first, _ in first })
-    let stats = try await runtime.listContainerStats()
-    let containers = stats.compactMap { stats -> UsageSnapshot.Container? in
-      let (labels, id) = (stats.attributes.labels, stats.attributes.id)
-      // Without figures it is not running.
-      guard let uid = labels[RuntimeLabel.podUID], stats.hasCpu, stats.hasMemory else {
-        return nil
-      }
-      return UsageSnapshot.Container(
-        id: id, name: stats.attributes.metadata.name, podUID: uid,
-        podName: labels[RuntimeLabel.podName] ?? "",
-        podNamespace: labels[RuntimeLabel.podNamespace] ?? "",
-        startTime: known[id].map { Timestamp(nanoseconds: $0.createdAt) },
-        usage: UsageSnapshot.Usage(stats),
-        image: known[id]?.annotations[RuntimeLabel.wantedImage] ?? "",
-        written: stats.hasWritableLayer
-          ? FolderUsage(
-            bytes: stats.writableLayer.usedBytes.value,
-            inodes: stats.writableLayer.inodesUsed.value) : nil)
+  private func measure(isShort: Bool) async -> UsageSnapshot {
+    let measured = await pods()
+    let disk = isShort ? [:] : await disk.usage(of: measured)
+    var snapshot = await OwnThread.value { [cgroups, configuration] in
+      Self.readHost(Self.describe(measured, disk).map(cgroups.measure), configuration)
+    }
+    let needsRuntime = !isShort || snapshot.pods.contains { $0.containers.contains { $0.usage == nil } }
+    async let imageStore = isShort ? nil : images.latest().value
+    let stats = needsRuntime ? await statistics.latest() : nil
+    snapshot.hasScrapeError = stats?.isCurrent == false
+    for index in snapshot.pods.indices { snapshot.pods[index].add(stats?.value ?? [:]) }
+    snapshot.pods.removeAll { $0.usage == nil && $0.containers.isEmpty }
+    if let store = await imageStore {
+      snapshot.machine.imageBytes = store.bytes
+      snapshot.machine.imageFilesystem = await OwnThread.value { FilesystemUsage.read(store.path) }
+    }
+    return snapshot
+  }
+
+  private static func describe(_ pods: [MeasuredPod], _ disk: [String: DiskSurvey.Pod])
+    -> [UsageSnapshot.Pod]
+  {
+    pods.map { UsageSnapshot.Pod($0, disk: disk[$0.pod.metadata.uid] ?? .init()) }
+      .sorted { ($0.namespace, $0.name, $0.uid) < ($1.namespace, $1.name, $1.uid) }
+  }
+
+  /// Adds the node's usage and the pods' network counters from `/proc`. Blocks.
+  private static func readHost(_ pods: [UsageSnapshot.Pod], _ configuration: KubeletConfiguration)
+    -> UsageSnapshot
+  {
+    let interfaces = NetworkUsage.read()
+    let byName = Dictionary(interfaces.map { ($0.name, $0) }) { first, _ in first }
+    let routes = NetworkUsage.hostRoutes(KernelFile.text("/proc/net/route"))
+    var pods = pods
+    for index in pods.indices {
+      guard let nodeEnd = routes[pods[index].address].flatMap({ byName[$0] }) else { continue }
+      pods[index].network = [nodeEnd.otherEnd(name: "eth0")]
     }
     let now = Timestamp.now
-    let interfaces = NetworkUsage.read()
-    let (disk, images) = (await disk.usage(), try? await runtime.imageFolder())
-    let imageBytes = (try? await runtime.listImages())?.reduce(0) { $0 &+ $1.size } ?? 0
+    let (stat, meminfo) = (KernelFile.text("/proc/stat"), KernelFile.text("/proc/meminfo"))
+    var machine = MachineUsage.machine(
+      stat: stat, meminfo: meminfo, loadavg: KernelFile.text("/proc/loadavg"),
+      pidMax: KernelFile.text("/proc/sys/kernel/pid_max"), network: interfaces,
+      filesystem: .read(configuration.rootDirectory), imageFilesystem: nil, imageBytes: 0)
+    machine.devicePaths = CgroupUsageParser.devicePaths(partitions: KernelFile.text("/proc/partitions"))
     return UsageSnapshot(
       time: now,
       node: MachineUsage.usage(
-        stat: KernelFile.text("/proc/stat"), meminfo: KernelFile.text("/proc/meminfo"),
-        vmstat: KernelFile.text("/proc/vmstat"),
+        stat: stat, meminfo: meminfo, vmstat: KernelFile.text("/proc/vmstat"),
         ticksPerSecond: UInt64(max(1, sysconf(Int32(_SC_CLK_TCK)))), now: now),
-      containers: containers, pods: facts(interfaces, disk),
-      machine: MachineUsage.machine(
-        stat: KernelFile.text("/proc/stat"), meminfo: KernelFile.text("/proc/meminfo"),
-        loadavg: KernelFile.text("/proc/loadavg"), pidMax: KernelFile.text("/proc/sys/kernel/pid_max"),
-        network: interfaces, filesystem: .read(configuration.rootDirectory),
-        imageFilesystem: .read(images.flatMap(\.self) ?? ""), imageBytes: imageBytes))
-  }
-
-  /// What is known of pods beside their containers.
-  private func facts(_ interfaces: [NetworkUsage], _ disk: [String: DiskSurvey.Pod])
-    -> [String: UsageSnapshot.Pod]
-  {
-    let routes = NetworkUsage.hostRoutes(KernelFile.text("/proc/net/route"))
-    var result: [String: UsageSnapshot.Pod] = [:]
-    for pod in pods().map(CoreV1.Pod.init(_:)) {
-      let device = pod.usesHostNetwork ? nil : routes[pod.status.podIP]
-      let nodeEnd = interfaces.first { $0.name == device }
-      result[pod.metadata.uid] = UsageSnapshot.Pod(
-        startTime: pod.json.at("status", "startTime")?.stringValue
-          .flatMap { Timestamp(parsing: $0) },
-        network: nodeEnd.map { [$0.otherEnd(name: "eth0")] } ?? [], disk: disk[pod.metadata.uid] ?? .init())
-    }
-    return result
+      pods: pods, machine: machine)
   }
 }
 

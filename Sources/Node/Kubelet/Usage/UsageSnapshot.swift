@@ -9,6 +9,8 @@ struct UsageSnapshot: Sendable, Equatable {
     /// Memory that can't be taken back without harm.
     var workingSetBytes: UInt64
     var memory = Memory()
+    /// Nil unless read from a cgroup.
+    var details: CgroupDetails?
   }
 
   /// Nil: not known.
@@ -24,11 +26,11 @@ struct UsageSnapshot: Sendable, Equatable {
   struct Container: Sendable, Equatable {
     var id: String
     var name: String
-    var podUID: String
-    var podName: String
-    var podNamespace: String
+    /// The cgroup directory, relative to the root of a hierarchy.
+    var cgroup: String
     var startTime: Timestamp?
-    var usage: Usage
+    /// Nil if neither a cgroup nor the runtime provides it.
+    var usage: Usage?
     /// As the pod names it.
     var image = ""
     /// What the container has written beside its volumes.
@@ -36,7 +38,19 @@ struct UsageSnapshot: Sendable, Equatable {
   }
 
   struct Pod: Sendable, Equatable {
+    var uid: String
+    var apiUID: String
+    var name: String
+    var namespace: String
+    /// The cgroup directory, relative to the root of a hierarchy.
+    var cgroup: String
     var startTime: Timestamp?
+    /// The pod IP; empty on the host network.
+    var address: String = ""
+    /// Of the pod's cgroup, so it includes the sandbox and containers that have exited.
+    var usage: Usage?
+    /// The running containers, by name.
+    var containers: [Container] = []
     var network: [NetworkUsage] = []
     var disk = DiskSurvey.Pod()
   }
@@ -53,21 +67,17 @@ struct UsageSnapshot: Sendable, Equatable {
     var maximumProcesses: Int64 = 0
     var swapFreeBytes: UInt64 = 0
     var swapUsedBytes: UInt64 = 0
+    /// Block devices by `MAJOR:MINOR`.
+    var devicePaths: [String: String] = [:]
   }
 
   var time: Timestamp
   var node: Usage
-  var containers: [Container]
-  /// By their UIDs.
-  var pods: [String: Pod] = [:]
+  /// Ordered by namespace and name.
+  var pods: [Pod]
   var machine = Machine()
-
-  /// The same in the order in which pods and their containers are told.
-  var sorted: [Container] {
-    containers.sorted {
-      ($0.podNamespace, $0.podName, $0.name) < ($1.podNamespace, $1.podName, $1.name)
-    }
-  }
+  /// Whether `ListContainerStats` failed or was overdue.
+  var hasScrapeError: Bool = false
 }
 
 extension UsageSnapshot.Usage {
@@ -76,6 +86,19 @@ extension UsageSnapshot.Usage {
     let milliseconds = time.milliseconds(since: earlier.time)
     guard milliseconds > 0, cpuNanoseconds >= earlier.cpuNanoseconds else { return nil }
     return (cpuNanoseconds - earlier.cpuNanoseconds) &* 1_000 / UInt64(milliseconds)
+  }
+
+  /// Returns the usage to compute a CPU rate against.
+  ///
+  /// Without an earlier sample that is zero at `startTime`, unless the start is too long ago to
+  /// describe the present. The interval is then at least a second, which dampens the start's burst.
+  func baseline(earlier: Self?, startTime: Timestamp?) -> Self? {
+    if let earlier, nanoCores(since: earlier) != nil { return earlier }
+    guard let startTime, startTime.adding(seconds: UsageWindow.maximumSeconds) >= time else {
+      return nil
+    }
+    return Self(
+      time: min(startTime, time.adding(seconds: -1)), cpuNanoseconds: 0, workingSetBytes: 0)
   }
 
   /// Nil where one is missing: the sum would be too small.
@@ -128,6 +151,7 @@ struct UsageWindow: Sendable {
     let base =
       snapshots.last { $0.time.adding(seconds: Self.wantedSeconds) <= snapshot.time }
       ?? snapshots.first
+    if let base { snapshots.removeAll { $0.time < base.time } }
     // One for each second is enough, however often somebody asks.
     if snapshots.last.map({ snapshot.time.milliseconds(since: $0.time) >= 1_000 }) ?? true {
       snapshots.append(snapshot)
