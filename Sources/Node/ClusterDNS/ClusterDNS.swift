@@ -47,8 +47,12 @@ public final class ClusterDNS: Sendable {
 
   private let datagrams: any Channel
   private let listener: any Channel
+  private let responder: DNSResponder
+  private let lease: DNSLeaseHolder
 
-  private init(datagrams: any Channel, listener: any Channel) {
+  private init(datagrams: any Channel, listener: any Channel, responder: DNSResponder) {
+    self.responder = responder
+    lease = DNSLeaseHolder(channel: datagrams, isReady: responder.isReady)
     self.datagrams = datagrams
     self.listener = listener
   }
@@ -122,7 +126,7 @@ public final class ClusterDNS: Sendable {
       let listener = try await acceptConnections(
         address, port: datagrams.localAddress?.port ?? port, responder, on: group,
         idleTimeout: idleTimeout)
-      return ClusterDNS(datagrams: datagrams, listener: listener)
+      return ClusterDNS(datagrams: datagrams, listener: listener, responder: responder)
     } catch {
       try? await datagrams.close()
       throw error
@@ -168,7 +172,20 @@ public final class ClusterDNS: Sendable {
       .compactMap { try? SocketAddress(ipAddress: $0, port: 53) }
   }
 
-  public func shutDown() async {
+  /// Releases the lease, so that new queries go to other nodes, gives queries in flight up to half
+  /// a second, and closes the sockets. Also does so in a cancelled task.
+  ///
+  /// - Parameter redirectClients: Moves the remaining clients away while the server still responds.
+  public func shutDown(redirectClients: @escaping @Sendable () async -> Void = {}) async {
+    await lease.release()
+    await Task { [responder] in
+      let deadline = ContinuousClock.now + .milliseconds(500)
+      repeat {
+        // The first pause covers queries that the kernel has already routed here.
+        try? await Task.sleep(for: .milliseconds(50))
+      } while responder.hasQueriesInFlight && ContinuousClock.now < deadline
+    }.value
+    await Task { await redirectClients() }.ended(withinMilliseconds: 300)
     try? await datagrams.close()
     try? await listener.close()
   }

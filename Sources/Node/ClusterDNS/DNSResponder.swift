@@ -7,7 +7,7 @@ final class DNSResponder: Sendable {
 
   private let zone: ClusterZone
   private let forwarder: DNSForwarder
-  private let isReady: @Sendable () -> Bool
+  let isReady: @Sendable () -> Bool
   private let waitUntilReady: @Sendable () async -> Void
   private let waiting = Atomic(0)
 
@@ -26,6 +26,9 @@ final class DNSResponder: Sendable {
     self.isReady = isReady
     self.waitUntilReady = waitUntilReady
   }
+
+  /// Whether a query waits for another resolver or for the informers.
+  var hasQueriesInFlight: Bool { waiting.load(ordering: .relaxed) > 0 }
 
   /// - Parameter reply: gets the answer, on any thread; not called for what deserves none.
   func respond(

@@ -19,6 +19,8 @@ struct EndpointChoice: Sendable, Hashable {
   var local: [Endpoint] = []
   /// Addresses on this node that are ready, whatever clients get.
   var localReady: Set<String> = []
+  /// The endpoints that keep their UDP flows, regardless of hints and traffic policies.
+  var serving: Set<Endpoint> = []
 
   /// Whether a client anywhere gets an endpoint. `cluster` is never empty then.
   var isAnywhere: Bool { !cluster.isEmpty }
@@ -48,7 +50,9 @@ struct EndpointChoice: Sendable, Hashable {
         else { continue }
         let isLocal = endpoint["nodeName"]?.stringValue == place.node
         let found = numbers.map { Endpoint(address: address, port: $0, isLocal: isLocal) }
+        if condition("serving", default: true) { serving.formUnion(found) }
         if condition("ready", default: true) {
+          serving.formUnion(found)
           ready.formUnion(found)
           nodes.add(endpoint, found)
           zones.add(endpoint, found)
@@ -61,6 +65,13 @@ struct EndpointChoice: Sendable, Hashable {
     let localReady = ready.filter(\.isLocal)
     local = (localReady.isEmpty ? leaving.filter(\.isLocal) : localReady).sorted()
     self.localReady = Set(localReady.map(\.address))
+  }
+
+  /// Adds the local DNS server, which serves its node's pods even while the Node is not ready.
+  mutating func include(_ dns: DNSFailover?) {
+    guard let server = dns?.local else { return }
+    serving.insert(server)
+    if cluster.isEmpty { cluster = [server] }
   }
 
   /// What the service's port is called on its endpoints.

@@ -82,7 +82,14 @@ struct PortRules {
       if kind == .clusterIP || !choice.isAnywhere { return }
     }
     let suffix = kind != .clusterIP ? "/external" : isLocal(kind) ? "/local" : ""
-    let chain = isShared ? addSharedChain(for: frontend) : "service/\(name)\(suffix)"
+    var chain = "service/\(name)\(suffix)"
+    if kind == .clusterIP, let dns = port.dnsFailover {
+      chain += "/failover"
+      let masquerade = "ip saddr != \(settings.podRange) \(Self.mark)"
+      addChain(chain, [masquerade] + dns.rules(transport: port.transport))
+    } else if isShared {
+      chain = addSharedChain(for: frontend)
+    }
     claim(.element(of: map.rawValue, key: frontend.key), "goto \(chain)", rank: rank(kind))
   }
 

@@ -29,6 +29,11 @@ struct RuleObjects: Sendable {
   /// The current values of all objects.
   var values: [RuleObject: String] { claims.compactMapValues(Self.winner) }
 
+  /// The names of the claimed sets, sorted. All of them hold session affinity clients.
+  var sets: [String] {
+    claims.keys.compactMap { if case .set(let name) = $0 { name } else { nil } }.sorted()
+  }
+
   mutating func replace(_ old: Claims, with new: Claims) {
     for (object, claim) in new { count(claim, of: object, by: 1) }
     for (object, claim) in old { count(claim, of: object, by: -1) }

@@ -80,6 +80,7 @@ struct Ruleset: Sendable {
       \(maps.joined(separator: "\n"))
         set cluster-ips { type ipv4_addr; }
         set hairpins { type ipv4_addr . ipv4_addr; }
+      \(DNSFailover.declarations)
 
         chain prerouting {
           type nat hook prerouting priority dstnat; policy accept;

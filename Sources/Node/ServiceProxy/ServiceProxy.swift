@@ -14,22 +14,25 @@ public final class ServiceProxy: Sendable {
   private let podRange: String
   private let nodePodRange: String
   private let tableName: String
-  /// All Services and EndpointSlices, for others on this node; they run with the proxy.
-  public let services: Informer
-  public let slices: Informer
+  private let services: Informer
+  private let slices: Informer
   private let logger = Logger(label: "taffrail.service-proxy")
   private let changes = Changes()
   private let health: HealthPorts
   private let flushes: FlushDetector
   /// The Services whose objects changed since the rules were last written.
   private let changedServices: Mutex<Set<ObjectKey>> = Mutex([])
+  /// The UDP ports as last written.
+  private let udpPorts: Mutex<ServiceTable?> = Mutex(nil)
   private static let serviceIndex: String = "proxied-service"
 
   /// - Parameters:
+  ///   - services: All Services. The caller runs both informers, after this initializer.
+  ///   - slices: All EndpointSlices.
   ///   - podRange: of the whole cluster, in CIDR notation.
   ///   - node: the Node as the API has it; call `nodeChanged(from:to:)` when it is another.
   public init(
-    client: any KubernetesClient, nodeName: String, podRange: String, nodePodRange: String,
+    services: Informer, slices: Informer, nodeName: String, podRange: String, nodePodRange: String,
     tableName: String = "taffrail", node: @escaping @Sendable () -> JSONValue?
   ) {
     self.nodeName = nodeName
@@ -39,8 +42,8 @@ public final class ServiceProxy: Sendable {
     self.nodePodRange = nodePodRange
     self.tableName = tableName
     flushes = FlushDetector(table: tableName, chain: "prerouting")
-    services = Informer(client: client, resource: .services)
-    slices = Informer(client: client, resource: .endpointSlices)
+    self.services = services
+    self.slices = slices
     slices.addIndex(Self.serviceIndex) { [Self.service(of: $0).description] }
     services.addHandler { [weak self] in self?.changed([$0.key]) }
     slices.addHandler { [weak self] delta in
@@ -70,8 +73,6 @@ public final class ServiceProxy: Sendable {
   /// Runs until cancelled. Rules stay when it ends, so that services outlive the agent.
   public func run() async {
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { await self.services.run() }
-      group.addTask { await self.slices.run() }
       group.addTask { await self.reconcile() }
       group.addTask { await self.flushes.run { self.changes.mark() } }
       await group.next()
@@ -115,7 +116,10 @@ public final class ServiceProxy: Sendable {
         if sharedChains, !rules.sharesChains {
           logger.notice("nft rejected shared chains; upgrade it if changes to Services are slow")
         }
-        if let table = rules.takeUDPPorts() { await removeStaleFlows(table) }
+        if let table = rules.takeUDPPorts() {
+          udpPorts.withLock { $0 = table }
+          await removeFlows(table.stale)
+        }
         health.updated()
         if let checks = rules.takeHealthChecks() { await health.serve(checks) }
         logger.debug("updated \(keys.count) services")
@@ -130,12 +134,19 @@ public final class ServiceProxy: Sendable {
 }
 
 extension ServiceProxy {
+  /// Moves clients that reuse a UDP source port off this node's DNS server, once that has released
+  /// its lease. Also works after `run()` has returned.
+  public func removeLocalDNSFlows() async {
+    guard let table = udpPorts.withLock({ $0 }) else { return }
+    await removeFlows(table.localDNSFlows)
+  }
+
   /// Other protocols begin each connection anew, and so with the new rules.
-  private func removeStaleFlows(_ table: ServiceTable) async {
+  private func removeFlows(_ select: @escaping @Sendable ([UDPFlow]) -> [UDPFlow]) async {
     await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
       OwnThread.run { [logger] in
         do {
-          let count = try ConnectionTable.removeFlows(table.stale)
+          let count = try ConnectionTable.removeFlows(select)
           if count > 0 { logger.debug("cleared \(count) stale UDP conntrack entries") }
         } catch {
           logger.warning("cannot clear stale UDP conntrack entries; clients may reach removed endpoints: \(error)")

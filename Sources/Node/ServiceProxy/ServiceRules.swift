@@ -50,15 +50,27 @@ package struct ServiceRules: Sendable {
       return
     }
     do {
-      try await NFT.apply(ruleset.takeReplacement())
+      try await Self.replaceTable(with: &ruleset)
     } catch  where !hasWritten {
       // Older versions of nft reject the key type of the shared maps.
       var fallback = ruleset.withoutSharedChains
-      try await NFT.apply(fallback.takeReplacement())
+      try await Self.replaceTable(with: &fallback)
       ruleset = fallback
     }
     (needsReplacement, hasWritten) = (false, true)
     if !udpPorts.isEmpty { hasUDPChanges = true }
+  }
+
+  /// Replaces the table in one transaction that preserves session affinity.
+  private static func replaceTable(with ruleset: inout Ruleset) async throws {
+    let (table, sets) = (ruleset.tableName, ruleset.objects.sets)
+    let replacement = ruleset.takeReplacement()
+    if !sets.isEmpty {
+      let sessions = await AffinitySessions.read(table: table).commands(restoring: sets, table: table)
+      // Kernels that reject an element's remaining time still get the rules.
+      if !sessions.isEmpty, (try? await NFT.apply(replacement + sessions)) != nil { return }
+    }
+    try await NFT.apply(replacement)
   }
 
   /// Returns all UDP ports if any changed since the last call.

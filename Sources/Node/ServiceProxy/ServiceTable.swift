@@ -44,6 +44,8 @@ public struct ServiceTable: Sendable, Hashable {
     public var externalTrafficIsLocal: Bool
     /// For how long a client stays with its endpoint; 0: each connection is drawn anew.
     public var affinitySeconds: Int
+    /// Replaces `choice` for the cluster IPs of `kube-dns`.
+    var dnsFailover: DNSFailover?
 
     /// Where clients come from outside.
     var outsideIPs: [String] { ServiceTable.unique(externalIPs + balancerIPs) }
@@ -139,6 +141,15 @@ public struct ServiceTable: Sendable, Hashable {
         ["tcp", "udp", "sctp"].contains(transport)
       else { return nil }
       let portName = port["name"]?.stringValue ?? ""
+      let isInternalLocal = spec["internalTrafficPolicy"]?.stringValue == "Local"
+      let dns =
+        isInternalLocal || affinity > 0
+        ? nil
+        : DNSFailover(
+          service: ObjectKey(namespace: namespace, name: name), slices: slices, portName: portName,
+          nodeName: place.node)
+      var choice = EndpointChoice(slices, portName: portName, transport: transport, place)
+      choice.include(dns)
       return Port(
         namespace: namespace, service: name, name: portName, transport: transport,
         port: Int(number), nodePort: Int(port["nodePort"]?.intValue ?? 0),
@@ -148,10 +159,9 @@ public struct ServiceTable: Sendable, Hashable {
           balancers.filter { $0["ipMode"]?.stringValue != "Proxy" && serves($0, port) }
             .compactMap { $0["ip"]?.stringValue }.filter(isIPv4)),
         balancerClients: ranges(spec["loadBalancerSourceRanges"]),
-        choice: EndpointChoice(slices, portName: portName, transport: transport, place),
-        internalTrafficIsLocal: spec["internalTrafficPolicy"]?.stringValue == "Local",
+        choice: choice, internalTrafficIsLocal: isInternalLocal,
         externalTrafficIsLocal: spec["externalTrafficPolicy"]?.stringValue == "Local",
-        affinitySeconds: affinity)
+        affinitySeconds: affinity, dnsFailover: dns)
     }
   }
 

@@ -59,13 +59,13 @@ struct UDPFlow: Sendable, Hashable {
 extension ServiceTable {
   var udpPorts: [Port] { ports.filter { $0.transport == "udp" } }
 
-  /// Those flows to services whose endpoint is gone, or that began when there was none. Packets of
-  /// a client that keeps its port would go on there.
+  /// Those flows to services whose endpoint no longer serves, or that began when there was none.
+  /// Packets of a client that keeps its port would go on there.
   func stale(_ flows: [UDPFlow]) -> [UDPFlow] {
     var endpoints: [UDPFlow.Place: Set<UDPFlow.Place>] = [:]
     var nodePorts: [Int: Set<UDPFlow.Place>] = [:]
     for port in udpPorts {
-      let places = Set(port.endpoints.map { UDPFlow.Place(address: $0.address, port: $0.port) })
+      let places = Set(port.choice.serving.map { UDPFlow.Place(address: $0.address, port: $0.port) })
       for address in port.clusterIPs + port.outsideIPs {
         endpoints[.init(address: address, port: port.port)] = places
       }

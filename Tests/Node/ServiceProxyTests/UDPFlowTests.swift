@@ -34,6 +34,28 @@ struct UDPFlowTests {
     for end in bytes.indices { #expect(UDPFlow(attributes: bytes[..<end]) == nil || end > 60) }
   }
 
+  @Test(arguments: [
+    (#""conditions":{"ready":false,"serving":true,"terminating":true}"#, false),
+    (#""conditions":{"ready":false,"serving":false,"terminating":true}"#, true),
+    (#""conditions":{"ready":false,"serving":false}"#, true),
+    (#""hints":{"forNodes":[{"name":"there"}]}"#, false),
+  ])
+  func keepsFlowsToServingEndpoints(fields: String, isStale: Bool) throws {
+    var service = try ServiceProxyTests.service()
+    service.set([["port": 80, "protocol": "UDP"]], at: "spec", "ports")
+    var slice = try ServiceProxyTests.slice(
+      """
+      {"addresses":["10.244.1.2"],"hints":{"forNodes":[{"name":"here"}]}},
+      {"addresses":["10.244.2.2"],\(fields)}
+      """)
+    slice["ports"] = [["port": 8080, "protocol": "UDP"]]
+    let table = ServiceTable(services: [service], slices: [slice], nodeName: "here")
+    let bytes = Self.entry(asked: ([10, 96, 0, 9], 80), answers: ([10, 244, 2, 2], 8080))
+    let flows = [try #require(UDPFlow(attributes: bytes[...]))]
+    #expect(table.ports.first?.endpoints.map(\.address) == ["10.244.1.2"])
+    #expect(table.stale(flows) == (isStale ? flows : []))
+  }
+
   @Test func findsFlowsThatLeadNowhere() throws {
     let service = try JSONValue(
       parsing: """

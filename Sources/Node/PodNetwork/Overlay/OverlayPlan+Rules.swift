@@ -3,6 +3,9 @@ import KubernetesCore
 extension OverlayPlan {
   /// The name of the overlay's nftables table, and the comment on its rules in the host's firewall.
   public static let table: String = "taffrail-overlay"
+  /// Marks DNS queries that fail over from other hosts, so that the firewall exceptions for them
+  /// need no addresses.
+  private static let peerQueryMark: String = "0x2000"
 
   /// Masquerades traffic that leaves the cluster, and closes pods, cluster IPs, DNS and the tunnel
   /// to machines outside it.
@@ -23,15 +26,17 @@ extension OverlayPlan {
       let others = isolated.filter { $0 != name }.map { "\"\($0)\"" }.joined(separator: ", ")
       return others.isEmpty ? nil : "iifname \"\(name)\" oifname { \(others) } drop"
     }
-    let prerouting = [
+    var prerouting = [
       // NetworkPolicy relies on source addresses.
       "iif != \"lo\" ip saddr \(clusterRange) fib saddr . iif oif missing drop",
       "ip daddr \(serviceRange) \(fromOutside) drop",
     ]
     var input = ["\(tunnel) ip saddr != { \(hosts) } ct state new drop"]
     if servesDNS {
-      input.append(
-        "ip daddr \(node.address) meta l4proto { tcp, udp } th dport 53 \(fromOutside) drop")
+      let query = "ip daddr \(node.address) meta l4proto { tcp, udp } th dport 53"
+      input.append("\(query) \(fromOutside) drop")
+      prerouting.append(
+        "\(query) ip saddr { \(hosts) } meta mark set meta mark | \(Self.peerQueryMark)")
     }
     let forward = [
       // Once masqueraded, a pod's packet would pass for the host's own tunnel traffic.
@@ -81,7 +86,11 @@ extension OverlayPlan {
     case "output": return [to, tunnel]
     case "input":
       let ports = [port("udp", 53), port("tcp", 53)] + serverPorts.map { port("tcp", $0) }
+      let mark = Self.peerQueryMark
+      let peerQuery = FirewallException(
+        iptables: ["-m", "mark", "--mark", "\(mark)/\(mark)"], nft: "meta mark & \(mark) != 0")
       return [tunnel] + ([replies] + ports).map(from.and)
+        + [port("udp", 53), port("tcp", 53)].map(peerQuery.and)
     default: return []
     }
   }

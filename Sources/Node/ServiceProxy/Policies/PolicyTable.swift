@@ -91,6 +91,8 @@ struct PolicyTable: Sendable {
         type filter hook forward priority filter + 5; policy accept;
         ct state established,related accept
         ip saddr . ip daddr @own accept
+        # Cluster DNS stays reachable when another node serves it.
+        th dport 53 \(DNSFailover.match) accept
         ip saddr vmap @egress
         ip daddr vmap @ingress
       }
