@@ -1,8 +1,11 @@
 import ArgumentParser
 import ChildProcesses
+import ClusterConfiguration
 import Foundation
 import Kubelet
 import KubernetesClient
+import KubernetesCore
+import Logging
 
 /// `taffrail kubelet`: the agent of one node, or many hollow ones.
 struct KubeletCommand: AsyncParsableCommand {
@@ -11,6 +14,7 @@ struct KubeletCommand: AsyncParsableCommand {
     abstract: "Run the kubelet for one node, or simulate many nodes with --hollow.")
 
   @OptionGroup var logFormat: LogFormatOptions
+  @Option(help: "KubeletConfiguration file. Flags override its fields.") var config: String?
   @Option(help: "Node name.") var name: String?
   @Option(help: "Node IP address that the API server uses to reach this kubelet.")
   var address: String = "127.0.0.1"
@@ -26,13 +30,19 @@ struct KubeletCommand: AsyncParsableCommand {
   @Option(help: "CA bundle used to verify client certificates.") var clientCa: String?
   @Option(help: "Port of the kubelet API.") var port: Int = 10250
   @Option(help: "Node labels: a=b,c=d.") var nodeLabels: String = ""
+  @Option(help: "Taints for the Node when it is created: KEY=VALUE:EFFECT,KEY:EFFECT.")
+  var registerWithTaints: String?
+  @Option(
+    help: "Node services to switch off: any of network,service-proxy,network-policy,dns.",
+    transform: { try NodeServiceName.set(parsing: $0) })
+  var disable: Set<NodeServiceName>?
   @Option(name: .customLong("cluster-dns"), help: "DNS server address for pods.")
   var clusterDNS: String = ""
   @Option(help: "DNS domain of the cluster.") var clusterDomain: String = "cluster.local"
   @Flag(help: "Serve cluster DNS on port 53 of the node address.")
   var serveDNS: Bool = false
   @Option(help: "Parent cgroup for pods.") var cgroupRoot: String = "/taffrail"
-  @Option(help: "Maximum number of pods on the node.") var maxPods: Int = 110
+  @Option(help: "Maximum number of pods on the node. Defaults to 110.") var maxPods: Int?
   @Option(help: "Simulate this many nodes, without running containers.") var hollow: Int?
   @Option(help: "Name prefix for hollow nodes.") var namePrefix: String = "hollow-"
 
@@ -78,7 +88,9 @@ struct KubeletCommand: AsyncParsableCommand {
     if let resolvConf, !FileManager.default.isReadableFile(atPath: resolvConf) {
       throw ValidationError("--resolv-conf: cannot read \(resolvConf); check the path")
     }
+    guard maxPods ?? 0 >= 0 else { throw ValidationError("--max-pods must not be negative") }
     _ = try labels()
+    _ = try taints()
     _ = try network.settings(address: address, clusterRange: clusterPodRange, podRange: podRange)
   }
 
@@ -94,6 +106,38 @@ struct KubeletCommand: AsyncParsableCommand {
     return labels
   }
 
+  private func taints() throws -> [CoreV1.Taint]? {
+    do {
+      return try registerWithTaints.map {
+        try NodeRegistration.taints(parsing: $0.split(separator: ",").map(String.init))
+      }
+    } catch {
+      throw ValidationError("--register-with-taints: \(error)")
+    }
+  }
+
+  /// Applies the configuration file, then the flags that override it.
+  private func applySettings(to configuration: inout KubeletConfiguration) throws {
+    if let config {
+      let file = try KubeletConfigurationFile(path: config)
+      let logger = Logger(label: "taffrail.kubelet")
+      for warning in file.warnings { logger.warning("\(warning)") }
+      let hostResolver = configuration.resolverPath
+      configuration.apply(file)
+      let resolver = configuration.resolverPath
+      guard resolvConf != nil || resolver == hostResolver || access(resolver, R_OK) == 0 else {
+        throw ValidationError("\(file.path): resolvConf: cannot read \(resolver); check the path")
+      }
+    }
+    configuration.maximumPods = maxPods ?? configuration.maximumPods
+    configuration.resolverPath = resolvConf ?? configuration.resolverPath
+    configuration.systemReserved = systemReserved ?? configuration.systemReserved
+    configuration.kubeReserved = kubeReserved ?? configuration.kubeReserved
+    configuration.evictionThresholds = evictionHard ?? configuration.evictionThresholds
+    configuration.taints = try taints() ?? configuration.taints
+    configuration.disabledServices = disable ?? []
+  }
+
   func run() async throws {
     logFormat.apply()
     if let hollow {
@@ -106,6 +150,8 @@ struct KubeletCommand: AsyncParsableCommand {
     guard let name, let root, let runtime, let servingCert, let servingKey,
       let clientCa
     else { return }
+    let shutdown = ShutdownSignal()
+    defer { shutdown.cancel() }
     OOMProtection.protectCurrentProcess()
     var configuration = KubeletConfiguration(
         nodeName: name, address: address, kubeconfig: kubeconfig,
@@ -113,15 +159,14 @@ struct KubeletCommand: AsyncParsableCommand {
         runtimeEndpoint: runtime, podRange: podRange ?? "", clusterPodRange: clusterPodRange,
         servingCertificate: servingCert, servingKey: servingKey, clientAuthority: clientCa,
         port: port, labels: try labels(), clusterDNS: clusterDNS, clusterDomain: clusterDomain,
-        servesDNS: serveDNS, cgroupRoot: cgroupRoot, maximumPods: maxPods,
-        resolverPath: resolvConf)
-    configuration.systemReserved = systemReserved ?? configuration.systemReserved
-    configuration.kubeReserved = kubeReserved ?? configuration.kubeReserved
-    configuration.evictionThresholds = evictionHard ?? configuration.evictionThresholds
+        servesDNS: serveDNS, cgroupRoot: cgroupRoot)
+    try applySettings(to: &configuration)
     configuration.network = try network.settings(
       address: address, clusterRange: clusterPodRange, podRange: podRange)
     try await Signals.untilStopped { [configuration] in
-      try await Kubelet(configuration: configuration.requestingPodRange()).run()
+      let kubelet = try await Kubelet(configuration: configuration.requestingPodRange())
+      shutdown.setAction { await kubelet.stopPodsForShutdown() }
+      try await kubelet.run()
     }
   }
 }
