@@ -66,7 +66,7 @@ extension KubeletConfigurationFile {
 
   /// The next step for unsupported fields that have an equivalent.
   static let alternatives: [String: String] = [
-    "clusterDomain": "use the cluster setting cluster-domain",
+    "clusterDomain": "use the cluster setting clusterDomain in cluster.conf",
     "clusterDNS": "each node serves cluster DNS to its pods",
   ]
 
