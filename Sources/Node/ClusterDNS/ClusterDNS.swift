@@ -173,19 +173,21 @@ public final class ClusterDNS: Sendable {
   }
 
   /// Releases the lease, so that new queries go to other nodes, gives queries in flight up to half
-  /// a second, and closes the sockets. Also does so in a cancelled task.
+  /// a second, and closes the sockets within a second. Also does so in a cancelled task.
   ///
   /// - Parameter redirectClients: Moves the remaining clients away while the server still responds.
   public func shutDown(redirectClients: @escaping @Sendable () async -> Void = {}) async {
+    let start = ContinuousClock.now
     await lease.release()
     await Task { [responder] in
-      let deadline = ContinuousClock.now + .milliseconds(500)
+      let deadline = start + .milliseconds(500)
       repeat {
         // The first pause covers queries that the kernel has already routed here.
         try? await Task.sleep(for: .milliseconds(50))
       } while responder.hasQueriesInFlight && ContinuousClock.now < deadline
     }.value
-    await Task { await redirectClients() }.ended(withinMilliseconds: 300)
+    let elapsed = Int((ContinuousClock.now - start) / .milliseconds(1))
+    await Task { await redirectClients() }.ended(withinMilliseconds: max(0, 900 - elapsed))
     try? await datagrams.close()
     try? await listener.close()
   }

@@ -66,7 +66,8 @@ package struct ServiceRules: Sendable {
     let (table, sets) = (ruleset.tableName, ruleset.objects.sets)
     let replacement = ruleset.takeReplacement()
     if !sets.isEmpty {
-      let sessions = await AffinitySessions.read(table: table).commands(restoring: sets, table: table)
+      let sessions = await AffinitySessions.read(table: table).commands(
+        restoring: sets, table: table)
       // Kernels that reject an element's remaining time still get the rules.
       if !sessions.isEmpty, (try? await NFT.apply(replacement + sessions)) != nil { return }
     }

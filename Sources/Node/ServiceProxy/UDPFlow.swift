@@ -65,7 +65,8 @@ extension ServiceTable {
     var endpoints: [UDPFlow.Place: Set<UDPFlow.Place>] = [:]
     var nodePorts: [Int: Set<UDPFlow.Place>] = [:]
     for port in udpPorts {
-      let places = Set(port.choice.serving.map { UDPFlow.Place(address: $0.address, port: $0.port) })
+      let places = Set(
+        port.choice.serving.map { UDPFlow.Place(address: $0.address, port: $0.port) })
       for address in port.clusterIPs + port.outsideIPs {
         endpoints[.init(address: address, port: port.port)] = places
       }
