@@ -6,6 +6,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Debian packages that provide the build's libraries and the nodes' programs; see is_provided.
 build_packages=(libsqlite3-dev liblz4-dev pkg-config)
 node_packages=(containerd runc containernetworking-plugins nftables iproute2 procps busybox-static)
+# Debian packages that tools/test --guest needs to package Taffrail, and to build and run the guest.
+guest_packages=(qemu-system-x86 qemu-utils mmdebstrap debian-archive-keyring e2fsprogs binutils python3)
 # Searched after PATH, and for CNI plugins. Taffrail searches the same directories.
 system_directories=/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin
 cni_directories=(/usr/lib/cni /opt/cni/bin /usr/libexec/cni)
@@ -88,6 +90,11 @@ is_provided() {
     iproute2) has_programs ip ;;
     procps) has_programs sysctl ;;
     busybox-static) has_programs busybox ;;
+    qemu-system-x86) has_programs qemu-system-x86_64 ;;
+    qemu-utils) has_programs qemu-img ;;
+    e2fsprogs) has_programs mkfs.ext4 ;;
+    binutils) has_programs readelf strip ;;
+    mmdebstrap | python3) has_programs "$1" ;;
     pkg-config | runc | iptables) has_programs "$1" ;;
     *) [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ] ;;
   esac
