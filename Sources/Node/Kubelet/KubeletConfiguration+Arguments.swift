@@ -52,7 +52,9 @@ extension KubeletConfiguration {
       .joined(separator: ",")
   }
 
-  private static func list(_ reservation: ResourceReservation, overriding file: ResourceReservation?)
+  private static func list(
+    _ reservation: ResourceReservation, overriding file: ResourceReservation?
+  )
     -> String?
   {
     reservation == file ?? ResourceReservation()

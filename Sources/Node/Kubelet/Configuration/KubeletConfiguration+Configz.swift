@@ -14,7 +14,7 @@ extension KubeletConfiguration {
 
   private var evictionSettings: [(String, JSONValue)] {
     let periods = eviction.softGracePeriods.map {
-      ($0.key.rawValue, GoDuration($0.value).description)
+      ($0.key.rawValue, $0.value.goText)
     }
     return [
       ("evictionHard", Self.object(evictionThresholds.upstream)),
@@ -82,7 +82,7 @@ extension KubeletConfiguration {
   }
 
   private static func text(_ duration: Duration) -> JSONValue {
-    .string(GoDuration(duration).description)
+    .string(duration.goText)
   }
 
   private static func object(_ values: [String: String]) -> JSONValue {
@@ -90,9 +90,13 @@ extension KubeletConfiguration {
   }
 }
 
-extension GoDuration {
-  fileprivate init(_ duration: Duration) {
-    let (seconds, attoseconds) = duration.components
-    self.init(nanoseconds: seconds * 1_000_000_000 + attoseconds / 1_000_000_000)
+extension Duration {
+  /// The duration as Go prints it, as in `1h0m30s`.
+  fileprivate var goText: String {
+    let (seconds, attoseconds) = components
+    let rest = GoDuration(nanoseconds: seconds % 60 * 1_000_000_000 + attoseconds / 1_000_000_000)
+    let hours = seconds >= 3600 ? "\(seconds / 3600)h" : ""
+    let minutes = seconds >= 60 ? "\(seconds / 60 % 60)m" : ""
+    return hours + minutes + rest.description
   }
 }
