@@ -19,6 +19,7 @@ let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-colle
 let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swift-protobuf")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
+let toml: Target.Dependency = .product(name: "TOMLKit", package: "TOMLKit")
 let grpc: Target.Dependency = .product(name: "GRPCCore", package: "grpc-swift-2")
 let grpcProtobuf: Target.Dependency = .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf")
 let grpcTransport: Target.Dependency = .product(
@@ -156,6 +157,7 @@ let modules: [Target] = [
     ["ChildProcesses", "JSONDocument", "Keyspace", crypto, cryptoExtras, logging]),
 
   module("API/KubernetesCore", ["JSONDocument"]),
+  module("API/YAMLDocument", ["JSONDocument", "KubernetesCore", yams]),
   module("API/KubernetesSchema", ["JSONDocument", "KubernetesCore"]),
   module("API/CEL", ["JSONDocument", "KubernetesCore", "KubernetesSchema"]),
   module(
@@ -187,16 +189,16 @@ let modules: [Target] = [
   module(
     "Server/Admission",
     [
-      "APIRegistry", "CEL", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules",
-      "KubernetesSchema", asn1, logging, x509,
+      "APIRegistry", "CEL", "ClusterConfiguration", "JSONDocument", "Keyspace", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", asn1, logging, x509,
     ]),
   module(
     "Server/APIServer",
     [
       "APIRegistry", "Admission", "CZlib", "ConnectionSupport", "HTTPRelay", "HTTPServing",
       "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
-      "LogHistory", "MetricFamilies", asn1, crypto, cryptoExtras, logging, nio, nioHTTP1, nioPosix,
-      nioSSL, nioWebSocket, x509, yams,
+      "LogHistory", "MetricFamilies", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio,
+      nioHTTP1, nioPosix, nioSSL, nioWebSocket, x509, yams,
     ]),
   module(
     "Server/ClusterBackups",
@@ -234,7 +236,7 @@ let modules: [Target] = [
     "Node/ContainerRuntime",
     [
       "ChildProcesses", "ConnectionSupport", "PodNetwork", grpc, grpcProtobuf, grpcTransport, nio,
-      protobuf,
+      protobuf, toml,
     ]),
   module(
     "Node/ServiceProxy",
@@ -245,9 +247,10 @@ let modules: [Target] = [
   module(
     "Node/Kubelet",
     [
-      "ChildProcesses", "ClusterDNS", "ConnectionSupport", "ContainerRuntime", "HTTPRelay",
-      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "PodNetwork",
-      "ServiceProxy", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
+      "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionSupport",
+      "ContainerRuntime", "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", "MetricFamilies", "PodNetwork", "ServiceProxy",
+      "YAMLDocument", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
     ]),
 
   module(
@@ -310,11 +313,11 @@ let modules: [Target] = [
     "taffrail",
     [
       "CBuildCommit", "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
-      "ClusterTools", "ConnectionSupport", "ControlPlane", "DevelopmentTools", "EtcdStore",
-      "EventStore", "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet",
-      "KubernetesClient", "KubernetesCore", "LocalCluster", "LogRevert", "LogTools", "PodNetwork",
-      "Raft", "S3Client", "SecretEncryption", "StoreSimulation", "Supervision", "TimelineUI",
-      argumentParser, logging,
+      "ClusterTools", "ConnectionSupport", "ContainerRuntime", "ControlPlane", "DevelopmentTools",
+      "EtcdStore", "EventStore", "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace",
+      "Kubelet", "KubernetesClient", "KubernetesCore", "LocalCluster", "LogRevert", "LogTools",
+      "PodNetwork", "Raft", "S3Client", "SecretEncryption", "StoreSimulation", "Supervision",
+      "TimelineUI", argumentParser, logging,
     ]),
 ]
 
@@ -348,8 +351,8 @@ let testTargets: [Target] = [
   tests(
     "API/ClusterConfigurationTests",
     [
-      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", "TestSupport", asn1, crypto,
-      cryptoExtras, x509, yams,
+      "ChildProcesses", "ClusterConfiguration", "ClusterMessages", "KubernetesCore", "TestSupport",
+      asn1, crypto, cryptoExtras, x509, yams,
     ]),
   tests("API/ClusterMessagesTests", ["ClusterMessages", "JSONDocument", "Raft"]),
   tests(
@@ -370,8 +373,9 @@ let testTargets: [Target] = [
     [
       "APIRegistry", "APIServer", "Admission", "CZlib", "ChildProcesses", "ClusterConfiguration",
       "EventStore", "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "TestSupport", asn1, crypto, cryptoExtras, logging,
-      nio, nioEmbedded, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
+      "KubernetesRules", "KubernetesSchema", "TestSupport", "YAMLDocument", asn1, crypto,
+      cryptoExtras, logging, nio, nioEmbedded, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
+      nioWebSocket, x509,
     ]),
   tests(
     "Server/ClusterBackupsTests",
@@ -394,16 +398,18 @@ let testTargets: [Target] = [
     "Node/ContainerRuntimeTests",
     [
       "ChildProcesses", "ConnectionSupport", "ContainerRuntime", "JSONDocument", "KubernetesCore",
-      "PodNetwork", grpc, grpcProtobuf, grpcTransport, nio,
+      "PodNetwork", "TestSupport", grpc, grpcProtobuf, grpcTransport, nio, toml,
     ]),
   tests(
     "Node/KubeletTests",
     [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ContainerRuntime", "JSONDocument",
-      "Kubelet", "KubernetesClient", "KubernetesCore", "KubernetesSchema", "PodNetwork", asn1, nio,
-      nioHTTP1, nioPosix, nioSSL, x509,
+      "Kubelet", "KubernetesClient", "KubernetesCore", "KubernetesSchema", "MetricFamilies",
+      "PodNetwork", "TestSupport", "YAMLDocument", asn1, logging, nio, nioHTTP1, nioPosix, nioSSL,
+      x509,
     ]),
-  tests("Node/PodNetworkTests", ["ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork"]),
+  tests(
+    "Node/PodNetworkTests", ["ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork"]),
   tests(
     "Node/ServiceProxyTests",
     [
@@ -413,7 +419,10 @@ let testTargets: [Target] = [
 
   tests(
     "Launch/HostAgentTests",
-    ["ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment", "TestSupport"]),
+    [
+      "ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment", "Kubelet",
+      "KubernetesCore", "Supervision", "TestSupport",
+    ]),
   tests(
     "Launch/LocalClusterTests",
     [
@@ -455,7 +464,7 @@ let testTargets: [Target] = [
       "KubernetesClient", "KubernetesCore", "KubernetesSchema", "S3Client", "SecretEncryption",
       "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
     ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
-  tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Host", "Registry"]),
+  tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Guest", "Host", "Registry"]),
 ]
 
 let package = Package(
@@ -473,6 +482,7 @@ let package = Package(
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport", exact: "2.9.2"),
     .package(url: "https://github.com/grpc/grpc-swift-protobuf", exact: "2.4.1"),
     .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
+    .package(url: "https://github.com/LebJe/TOMLKit", exact: "0.6.0"),
     .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
     .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
     .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
