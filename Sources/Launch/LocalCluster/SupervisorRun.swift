@@ -18,7 +18,8 @@ public enum SupervisorRun {
   ) async throws {
     let home = plan.home
     guard let lock = try HostRunner.lock(home) else {
-      throw HomeError(path: home.path, message: "another supervisor is already running this cluster")
+      throw HomeError(
+        path: home.path, message: "another supervisor is already running this cluster")
     }
     defer { withExtendedLifetime(lock) {} }
     // What `taffrail down` takes apart is what was started, also if the file changes meanwhile.

@@ -55,7 +55,8 @@ public enum NodeRequirements {
       ("the program bridge", "iproute2"), ("the program ss", "iproute2"),
       ("the program sysctl", "procps"), ("the CNI plugin", "containernetworking-plugins"),
     ]
-    let packages = Set(providers.filter { prefix, _ in missing.contains { $0.hasPrefix(prefix) } }.map(\.1))
+    let packages = Set(
+      providers.filter { prefix, _ in missing.contains { $0.hasPrefix(prefix) } }.map(\.1))
     let remedy =
       packages.isEmpty
       ? "Run Taffrail as root, outside an unprivileged container."

@@ -1,4 +1,3 @@
-import ClusterDNS
 import ContainerRuntime
 import Foundation
 import JSONDocument
@@ -6,20 +5,25 @@ import KubernetesClient
 import KubernetesCore
 import Logging
 import PodNetwork
-import ServiceProxy
+import Synchronization
 
 /// The agent of one node: registers it, runs the pods that are bound to it, serves their output,
 /// and forwards its services. Runs inside the node's network namespace.
 public final class Kubelet: Sendable {
+  /// How long static pods wait for the API at startup. With it they keep their reported status.
+  private static let staticPodDelayMilliseconds: Int = 3_000
+
   private let configuration: KubeletConfiguration
   private let client: HTTPSClient
   /// For the Lease and the node status, which must not wait behind the requests of pods.
   private let heartbeatClient: HTTPSClient
   private let runtime: ContainerRuntimeClient
   private let cgroups: NodeCgroups
+  private let informers: NodeInformers
+  private let metrics: KubeletMetrics = KubeletMetrics()
   private let logger: Logger
-  private let hostPorts = HostPorts()
-  private let policies: NetworkPolicies
+  private let shutdown: Mutex<NodeShutdown?> = Mutex(nil)
+  private let isShuttingDown: Atomic<Bool> = Atomic(false)
 
   /// - Throws: `KubeConfigurationError` or `ContainerRuntimeError` for what can't be used.
   public init(configuration: KubeletConfiguration) throws {
@@ -30,9 +34,10 @@ public final class Kubelet: Sendable {
     heartbeatClient = try HTTPSClient(
       configuration: client.configuration,
       options: HTTPSClient.Options(userAgent: client.options.userAgent, maximumConnections: 2))
-    runtime = try ContainerRuntimeClient(endpoint: configuration.runtimeEndpoint)
+    runtime = try ContainerRuntimeClient(
+      endpoint: configuration.runtimeEndpoint, observer: metrics.runtimeObserver)
     cgroups = NodeCgroups(root: configuration.cgroupRoot)
-    policies = NetworkPolicies(client: client, nodeName: configuration.nodeName)
+    informers = NodeInformers(client: client, nodeName: configuration.nodeName)
     logger = Logger(label: "taffrail.kubelet")
   }
 
@@ -45,116 +50,129 @@ public final class Kubelet: Sendable {
     try FileManager.default.createDirectory(
       atPath: configuration.rootDirectory, withIntermediateDirectories: true)
     let facts = MachineFacts.read(storagePath: configuration.rootDirectory)
-    let allocatable = NodeAllocatable(facts: facts, configuration: configuration)
-    try allocatable.validate()
-    let node = Informer(
-      client: client, resource: .nodes,
-      options: ListOptions(fieldSelector: "metadata.name=\(configuration.nodeName)"))
-    let proxy = ServiceProxy(
-      client: client, nodeName: configuration.nodeName, podRange: configuration.clusterPodRange,
-      nodePodRange: configuration.podRange,
-      tableName: configuration.network == nil ? "taffrail" : OverlayPlan.serviceTable,
-      node: { [configuration] in node.get(name: configuration.nodeName) })
-    node.addHandler { delta in proxy.nodeChanged(from: delta.old, to: delta.new) }
-    let services = proxy.services
-    let events = EventRecorder(
-      client: client, component: "kubelet", host: configuration.nodeName)
+    try NodeAllocatable(facts: facts, configuration: configuration).validate()
+    let services = await NodeServices(
+      configuration, client: client, runtime: runtime, informers: informers, logger: logger)
+    let node = context(facts, services)
+    let manager = PodManager(node: node)
+    shutdown.withLock { $0 = NodeShutdown(policy: configuration.shutdown, pods: manager) }
+    informers.pods.addHandler { manager.enqueue($0.key, pod: $0.new.map(CoreV1.Pod.init(_:))) }
     let folders = LocalFolders(
-      configuration: configuration, client: client, node: node, logger: logger)
-    let podServices = podServices(facts, node: node, services: services, events)
-    let manager = PodManager(node: podServices)
+      configuration: configuration, client: client, node: informers.node, logger: logger)
     let pressure = PressureMonitor(
-      configuration: configuration, cgroups: cgroups, allocatable: allocatable)
-    let images = ImageCollector(runtime: runtime, logger: logger)
-    let eviction = EvictionManager(
-      node: podServices, monitor: pressure, pods: manager, images: images)
-    let pods = Informer(
-      client: client, resource: .pods,
-      options: ListOptions(fieldSelector: "spec.nodeName=\(configuration.nodeName)"))
-    pods.addHandler { delta in manager.enqueue(delta.key, object: delta.new) }
-    let server = try await startServer(facts, manager, pods, claims: podServices.volumes.claims)
-    let dns = await startDNS(proxy)
-    var reported = configuration
-    reported.servesDNS = dns != nil
+      configuration: configuration, cgroups: cgroups, allocatable: node.allocatable)
+    let images = ImageCollector(runtime: runtime, configuration: configuration, logger: logger)
+    let eviction = EvictionManager(node: node, monitor: pressure, pods: manager, images: images)
+    let server = try await startServer(PodAccess(node: node, pods: manager))
     let reporter = NodeReporter(
-      configuration: reported, client: heartbeatClient, runtime: runtime, facts: facts,
+      configuration: services.configuration, client: heartbeatClient, runtime: runtime,
+      facts: facts,
       sandboxCheck: SandboxCheck(
         runtime: runtime, cgroups: cgroups, remedy: configuration.runtimeRemedy),
-      pressure: pressure,
-      knownNode: { [configuration] in node.get(name: configuration.nodeName) }, logger: logger)
+      pressure: pressure, knownNode: informers.ownNode,
+      isShuttingDown: { self.isShuttingDown.load(ordering: .acquiring) }, logger: logger)
     await withTaskGroup(of: Void.self) { group in
       group.addTask { [runtime] in try? await runtime.run() }
-      group.addTask { await events.run() }
+      group.addTask { await node.events.recorder.run() }
       group.addTask { await images.run() }
       group.addTask { await eviction.run() }
-      group.addTask { await node.run() }
-      group.addTask { await proxy.run() }
-      group.addTask { [policies] in await policies.run() }
+      group.addTask { await self.informers.run() }
       group.addTask { await folders.run() }
-      if let agent = NodeNetworkAgent(reported, client: client, slices: proxy.slices) {
-        group.addTask { await agent.run() }
-      }
+      for service in services.enabled { group.addTask { await service.run() } }
       group.addTask {
         await reporter.register()
         self.logger.info("registered node \(self.configuration.nodeName)")
         await reporter.run()
       }
-      group.addTask {
-        try? await services.waitForSync()
-        await self.policies.waitUntilKnown()
-        await pods.run()
-      }
-      group.addTask {
-        try? await pods.waitForSync()
-        try? await node.waitForSync()
-        await self.hostPorts.adopt(pods.list())
-        await manager.run()
-      }
-      group.addTask { [hostPorts] in await hostPorts.run() }
+      group.addTask { await self.runPods(manager, node) }
       await group.next()
       group.cancelAll()
       runtime.close()
     }
     await server.shutDown()
-    await dns?.shutDown()
     client.shutDown()
   }
 
+  /// Stops all pods within the shutdown grace period. The node is NotReady from then on.
+  public func stopPodsForShutdown() async {
+    guard let shutdown = shutdown.withLock({ $0 }), !shutdown.policy.stages.isEmpty else { return }
+    logger.notice("the host is shutting down; stopping pods")
+    isShuttingDown.store(true, ordering: .releasing)
+    await shutdown.run()
+  }
+
+  private func runPods(_ manager: PodManager, _ node: NodeContext) async {
+    await cgroups.waitForDriver(of: runtime, logger: logger)
+    let staticPods = StaticPodSync(node: node, pods: manager) { self.informers.ownNode()?.meta.uid }
+    await withDiscardingTaskGroup { group in
+      // Until the manifests are read, running static pods would look like orphans.
+      let firstReading = Signal()
+      group.addTask { await staticPods.followFiles(didRead: firstReading.set) }
+      await firstReading.wait()
+      let synced = Signal()
+      group.addTask { [informers] in
+        guard (try? await informers.waitForSync()) != nil else { return }
+        let pods = informers.pods.list().map(CoreV1.Pod.init(_:))
+        for service in node.services { await service.adopt(pods) }
+        manager.markSynced()
+        synced.set()
+      }
+      await synced.wait(atMostMilliseconds: Int64(Self.staticPodDelayMilliseconds))
+      group.addTask { await manager.run() }
+      group.addTask { await staticPods.keepMirrors() }
+      group.addTask { await RuntimeWatcher(node: node, pods: manager).run() }
+      group.addTask { await LogRotator(node: node, pods: manager).run() }
+      group.addTask { await StorageLimitEnforcer(node: node, pods: manager).run() }
+      group.addTask { await node.objects.run { await node.volumes.refresh(pod: $0) } }
+      group.addTask {
+        await node.cgroups.run(
+          allocatable: node.allocatable, allocations: node.allocations, logger: node.logger)
+      }
+    }
+  }
+
   /// What pods on this node need of it.
-  private func podServices(
-    _ facts: MachineFacts, node: Informer, services: Informer, _ events: EventRecorder
-  ) -> NodeServices {
+  private func context(_ facts: MachineFacts, _ services: NodeServices) -> NodeContext {
     let allocatable = NodeAllocatable(facts: facts, configuration: configuration)
+    let admission = PodAdmission(allowedUnsafeSysctls: configuration.allowedUnsafeSysctls) {
+      self.configuration.shutdown.failsPods && self.isShuttingDown.load(ordering: .acquiring)
+    }
     let allocations = PodAllocations(
-      configuration: configuration,
-      knownNode: { [configuration] in
-        node.get(name: configuration.nodeName)
+      configuration: configuration, admission: admission,
+      knownNode: { [configuration, informers] in
+        // A Node that was just created has no status yet.
+        informers.ownNode().flatMap { CoreV1.Node($0).status.allocatable.isEmpty ? nil : $0 }
           ?? NodeObject.assumed(configuration: configuration, facts: facts)
       },
       presentNode: { [client, configuration] in
         try await client.get(.nodes, namespace: nil, name: configuration.nodeName)
       }, logger: logger)
-    return NodeServices(
-      configuration: configuration, client: client, runtime: runtime, events: events,
-      puller: ImagePuller(runtime: runtime, folder: configuration.rootDirectory),
-      serviceObjects: { services.list() },
-      allocatable: allocatable, cgroups: cgroups, allocations: allocations, hostPorts: hostPorts,
-      policies: policies, logger: logger,
-      volumes: PodVolumes(
-        client: client, configuration: configuration, allocatable: allocatable.resources),
-      addressRecords: configuration.network.map { AddressRecordRepair($0, runtime: runtime) })
+    let events = PodEvents(
+      recorder: EventRecorder(client: client, component: "kubelet", host: configuration.nodeName))
+    let objects = ReferencedObjects(client: client)
+    let operations = VolumeOperations(
+      plugins: VolumePlugins.all(
+        configuration: configuration, client: client, objects: objects,
+        allocatable: allocatable.resources),
+      claims: ClaimResolver(client: client), configuration: configuration, metrics: metrics)
+    return NodeContext(
+      configuration: configuration, facts: facts, allocatable: allocatable, client: client,
+      runtime: runtime, events: events, metrics: metrics, logger: logger, cgroups: cgroups,
+      allocations: allocations,
+      puller: ImagePuller(runtime: runtime, folder: configuration.rootDirectory), objects: objects,
+      volumes: VolumeManager(operations: operations, events: events), services: services.enabled,
+      serviceObjects: { [informers] in informers.services.list() })
   }
 
   /// Answers at the agent's port.
-  private func startServer(
-    _ facts: MachineFacts, _ manager: PodManager, _ pods: Informer, claims: ClaimedVolumes
-  ) async throws -> KubeletServer {
+  private func startServer(_ access: PodAccess) async throws -> KubeletServer {
     let pages = NodePages(
-      configuration: configuration, facts: facts, cgroups: cgroups,
+      configuration: configuration, facts: access.node.facts, cgroups: cgroups,
       sampler: UsageSampler(
-        runtime: runtime, configuration: configuration, claims: claims,
-        pods: { pods.list() }), pods: { pods.list() },
-      probes: { await manager.probeCounts() })
+        runtime: runtime, configuration: configuration, logger: logger,
+        pods: { await access.measuredPods() }),
+      metrics: metrics, pods: { [informers] in informers.pods.list() },
+      probes: { await access.probeCounts() })
     return try await KubeletServer.start(
       KubeletServer.Configuration(
         host: configuration.address, port: configuration.port,
@@ -164,28 +182,8 @@ public final class Kubelet: Sendable {
         try await client.create(resource, namespace: nil, object: review)
       },
       sources: KubeletServer.Sources(
-        log: { await manager.log(namespace: $0, pod: $1, container: $2, previous: $3) },
-        stream: { stream throws(PodStream.Failure) in try await manager.open(stream) },
+        log: { await access.log(namespace: $0, pod: $1, container: $2, previous: $3) },
+        stream: { stream throws(PodStream.Failure) in try await access.open(stream) },
         page: { try await pages.text($0) }, podRange: IPRange(ipv4: configuration.podRange)))
-  }
-
-  /// Nil where this node is not to serve DNS, or can't: then other nodes serve its pods.
-  private func startDNS(_ proxy: ServiceProxy) async -> ClusterDNS? {
-    guard configuration.servesDNS else { return nil }
-    do {
-      return try await ClusterDNS.start(
-        ClusterDNS.Configuration(
-          address: configuration.address, domain: configuration.clusterDomain,
-          clusterIP: configuration.clusterDNS, podRange: configuration.clusterPodRange,
-          resolverPath: configuration.resolverPath),
-        services: proxy.services, slices: proxy.slices)
-    } catch {
-      logger.error(
-        """
-        DNS is unavailable on this node: cannot listen on port 53 of \(configuration.address) \
-        (\(error)); stop the process that uses the port and restart the kubelet
-        """)
-      return nil
-    }
   }
 }

@@ -118,7 +118,8 @@ public struct StandaloneServer: Sendable {
         },
         serverMetrics: { await store.metrics() + renewer.metrics + operations.metrics },
         clusterChange: { await encryption.respond(to: $0, on: store) },
-        routes: operations.routes, history: store.history(secrets: encryption.store), logger: logger)
+        routes: operations.routes, history: store.history(secrets: encryption.store), logger: logger
+      )
       await api.waitUntilReady()
       let address = api.boundAddresses.first ?? .init(host: host, port: port)
       await store.advertise(HostPort(host: address.host, port: address.port))

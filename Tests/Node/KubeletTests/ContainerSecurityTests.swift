@@ -16,8 +16,8 @@ import Testing
     var image = Image()
     if let uid { image.uid.value = uid }
     image.username = username
-    var context = try ContainerSettings.container(
-      pod.containers[0], attempt: 0, pod: pod, imageID: "", variables: [], mounts: []
+    var context = ContainerSettings.container(
+      pod.containers[0], attempt: 0, pod: pod, imageID: ""
     ).linux.securityContext
     try ContainerSecurity(
       pod: pod.view, container: container, image: image, seccompFolder: "/x/seccomp"
@@ -79,7 +79,9 @@ import Testing
   {
     var spec: JSONValue = ["containers": [["name": "main"]], "securityContext": security]
     for (key, value) in more.objectValue ?? [:] { spec[key] = value }
-    return PodRefusal.reason(PodSpecification(["spec": spec]), hasAppArmor: hasAppArmor)
+    return PodAdmission(hasAppArmor: hasAppArmor).rejection(
+      of: PodSpecification(["spec": spec]),
+      fit: NodeFit(node: ["status": ["allocatable": ["pods": "1"]]], others: []))
   }
 
   private func sysctl(_ name: String) -> JSONValue { ["sysctls": [["name": .string(name)]]] }

@@ -10,7 +10,7 @@ import Testing
     ("requests.cpu", "1m", "0"), ("limits.memory", nil, "67108864"),
     ("limits.memory", "1Mi", "64"), ("limits.memory", "1G", "1"),
     ("limits.ephemeral-storage", "1Ki", "3"), ("limits.hugepages-2Mi", "1Mi", "4"),
-    ("requests.memory", "0", "33554432"), ("limits.hugepages-1Gi", "1Gi", "2"),
+    ("requests.memory", "0", "33554432"), ("limits.hugepages-1Gi", "1Gi", "0"),
     ("requests.hugepages-1Gi", nil, "0"),
   ])
   func resources(name: String, divisor: String?, expected: String) throws {

@@ -96,7 +96,8 @@ import Testing
     var node = try node()
     node.pressure = pressure
     let pod = Sample.pod(spec, status: ["qosClass": .string(qosClass.rawValue)])
-    let failure = NodeFit(node: ["status": node.status(old: nil)], others: []).refusal(of: pod)
+    let failure = PodAdmission().rejection(
+      of: pod, fit: NodeFit(node: ["status": node.status(old: nil)], others: []))
     #expect(failure?.reason == (isRejected ? "Evicted" : nil))
   }
 

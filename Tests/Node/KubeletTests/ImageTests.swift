@@ -213,10 +213,10 @@ import Testing
 @Suite struct PullDurationTests {
   @Test(
     arguments: [
-      (0, "0ms"), (85, "85ms"), (1000, "1s"), (1204, "1.204s"), (125_010, "2m5.01s"),
+      (0, "0s"), (85, "85ms"), (1000, "1s"), (1204, "1.204s"), (125_010, "2m5.01s"),
       (3_600_000, "1h0m0s"),
     ] as [(Int64, String)])
   func readsAsGoPrintsIt(milliseconds: Int64, text: String) {
-    #expect(PodRunner.duration(milliseconds) == text)
+    #expect(Duration.milliseconds(milliseconds).goText == text)
   }
 }

@@ -24,7 +24,7 @@ import Testing
   private func refusal(_ pod: PodSpecification, _ others: [PodSpecification] = [])
     -> PodFailure?
   {
-    NodeFit(node: node, others: others).refusal(of: pod)
+    PodAdmission().rejection(of: pod, fit: NodeFit(node: node, others: others))
   }
 
   @Test func takesWhatFits() {

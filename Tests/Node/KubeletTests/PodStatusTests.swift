@@ -326,10 +326,10 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
       ]).first { $0.name == "X" }?.value
     }
     #expect(try value("e", "A") == "1")
-    #expect(try value("e", "B") == "")
+    #expect(try value("e", "B", optional: true) == nil)
     #expect(try value("e", "C", optional: true) == nil)
     #expect(try value("none", "A", optional: true) == nil)
-    for (path, key) in [("e", "C"), ("none", "A")] {
+    for (path, key) in [("e", "B"), ("e", "C"), ("none", "A")] {
       #expect(throws: PodError.self) { try value(path, key) }
     }
   }

@@ -31,10 +31,10 @@ import Testing
       .init(now: 40, asked: 20, grace: 20, deadline: 45),
       .init(now: 41, asked: 0, grace: 0, deadline: 42),
     ],
-    // An agent that comes back finds a deletion that is over.
+    // A kubelet that learns of the deletion late still grants the whole grace period.
     [
-      .init(now: 50, asked: 30, grace: 30, deadline: 51),
-      .init(now: 60, asked: 30, grace: 30, deadline: 51),
+      .init(now: 50, asked: 30, grace: 30, deadline: 80),
+      .init(now: 60, asked: 30, grace: 30, deadline: 80),
     ],
     // Gone from the API.
     [
@@ -49,14 +49,15 @@ import Testing
 
   @Test(arguments: courses) func laterDeletionsMakeItSooner(course: [Deletion]) {
     func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds * 1000) }
-    var before: Timestamp?
-    var grace: Int64?
+    var termination = PodTermination()
     for deletion in course {
-      before = PodRunner.deadline(
-        before: before, graceBefore: grace, asked: deletion.asked.map(at), grace: deletion.grace,
-        now: at(deletion.now))
-      grace = deletion.grace
-      #expect(before == at(deletion.deadline), "\(deletion)")
+      var pod = Sample.pod(["containers": [["name": "a"]]]).view
+      pod.metadata.deletionTimestamp = deletion.asked.map(at)
+      pod.metadata.deletionGracePeriodSeconds = deletion.grace
+      termination.isOrphan = deletion.asked == nil
+      let intent = termination.intent(
+        PodSpecification(pod.json), ObservedPod(), now: at(deletion.now))
+      #expect(intent == .terminate(deadline: at(deletion.deadline)), "\(deletion)")
     }
   }
 }

@@ -142,7 +142,7 @@ import Testing
       "initContainers": [["name": "i", "volumeMounts": [["name": "b", "mountPath": "/b"]]]],
       "containers": [["name": "m", "volumeDevices": [["name": "c", "devicePath": "/c"]]]],
     ])
-    #expect(PodVolumes.used(pod) == ["b", "c"])
+    #expect(pod.usedVolumes.map(\.name) == ["b", "c"])
   }
 
   // MARK: Devices
@@ -153,16 +153,15 @@ import Testing
     ]
     let pod = Self.pod(["containers": [container]])
     for isReadOnly in [false, true] {
-      let place = ClaimedVolumes.Place(
-        path: "/dev/loop0", isReadOnly: isReadOnly, takesGroup: false, isDevice: true)
-      let device = try #require(ClaimedVolumes.devices(container, ["raw": place]).first)
+      let volume = MountedVolume(path: "/dev/loop0", isReadOnly: isReadOnly, isDevice: true)
+      let device = VolumeStep.device(pod.containers[0].view.volumeDevices[0], of: volume)
       #expect(device.hostPath == "/dev/loop0" && device.containerPath == "/dev/xvda")
       #expect(device.permissions == (isReadOnly ? "r" : "mrw"))
     }
-    try ClaimedVolumes.checkUse(of: ["name": "raw"], isDevice: true, by: pod)
-    #expect(throws: PodError.self) {
-      try ClaimedVolumes.checkUse(of: ["name": "raw"], isDevice: false, by: pod)
-    }
+    var request = VolumeRequest(pod: pod, volume: CoreV1.Volume(["name": "raw"]), directory: "")
+    #expect(throws: PodError.self) { try ClaimResolver.checkMode(request) }
+    request.persistentVolume = CoreV1.PersistentVolume(["spec": ["volumeMode": "Block"]])
+    try ClaimResolver.checkMode(request)
   }
 
   // MARK: The rest
@@ -226,15 +225,13 @@ import Testing
     ] as [(JSONValue, Int64)])
   func memoryHasALimit(_ source: JSONValue, _ expected: Int64) {
     let limited: JSONValue = ["name": "a", "resources": ["limits": ["memory": "64Mi"]]]
-    #expect(
-      EmptyDirectory.memoryBytes(source, pod: Self.pod(["containers": [limited]]).view) == expected
-    )
-    #expect(
-      EmptyDirectory.memoryBytes(
-        ["medium": "Memory"], pod: Self.pod(["containers": [limited, ["name": "b"]]]).view) == nil)
+    func bytes(_ source: JSONValue, _ containers: JSONValue) -> Int64? {
+      EmptyDirPlugin().memoryBytes(
+        CoreV1.EmptyDirVolumeSource(source), pod: Self.pod(["containers": containers]))
+    }
+    #expect(bytes(source, [limited]) == expected)
+    #expect(bytes(["medium": "Memory"], [limited, ["name": "b"]]) == nil)
     let huge: JSONValue = ["name": "a", "resources": ["limits": ["memory": "5Ei"]]]
-    #expect(
-      EmptyDirectory.memoryBytes(
-        ["medium": "Memory"], pod: Self.pod(["containers": [huge, huge]]).view) == .max)
+    #expect(bytes(["medium": "Memory"], [huge, huge]) == .max)
   }
 }

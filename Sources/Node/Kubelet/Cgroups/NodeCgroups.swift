@@ -37,6 +37,19 @@ final class NodeCgroups: Sendable {
     detected.withLock { $0 = usesSystemd ? .systemd : .cgroupfs }
   }
 
+  /// Repeats `detectDriver` until it succeeds or the task is cancelled.
+  func waitForDriver(of runtime: any RuntimeService, logger: Logger) async {
+    while !Task.isCancelled {
+      do {
+        try await detectDriver(of: runtime)
+        return logger.info("using the \(driver.rawValue) cgroup driver")
+      } catch {
+        logger.warning("cannot get the cgroup driver from the container runtime: \(error)")
+        try? await Task.sleep(for: .seconds(1))
+      }
+    }
+  }
+
   /// Reads the default runtime's `SystemdCgroup` option from the verbose status of containerd 1.x,
   /// which does not implement `RuntimeConfig`.
   static func usesSystemd(containerdConfig text: String?) -> Bool {

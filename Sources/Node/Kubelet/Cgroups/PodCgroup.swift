@@ -20,6 +20,13 @@ struct PodCgroup: Sendable, Hashable {
 
   static var isUnified: Bool { CgroupDriver.isUnified }
 
+  /// Whether the kernel accounts for swap in cgroups. The root of cgroup v2 has no such file.
+  static let limitsSwap: Bool = {
+    guard isUnified else { return access("\(base)/memory/memory.memsw.limit_in_bytes", F_OK) == 0 }
+    let children = (try? FileManager.default.contentsOfDirectory(atPath: base)) ?? []
+    return ([""] + children).contains { access("\(base)/\($0)/memory.swap.max", F_OK) == 0 }
+  }()
+
   /// With separate hierarchies one may be named after several controllers.
   private func file(_ controller: String, _ name: String) -> String {
     if Self.isUnified { return "\(Self.base)\(directory)/\(name)" }

@@ -89,14 +89,3 @@ extension KubeletConfiguration {
     .object(JSONObject(values.sorted { $0.key < $1.key }.map { ($0.key, .string($0.value)) }))
   }
 }
-
-extension Duration {
-  /// The duration as Go prints it, as in `1h0m30s`.
-  fileprivate var goText: String {
-    let (seconds, attoseconds) = components
-    let rest = GoDuration(nanoseconds: seconds % 60 * 1_000_000_000 + attoseconds / 1_000_000_000)
-    let hours = seconds >= 3600 ? "\(seconds / 3600)h" : ""
-    let minutes = seconds >= 60 ? "\(seconds / 60 % 60)m" : ""
-    return hours + minutes + rest.description
-  }
-}

@@ -53,9 +53,9 @@ struct ContainerResources: Sendable, Hashable {
     var limits = PodResources.total(of: pod.view.json, .limits)
     for name in ["cpu", "memory"] {
       let isBounded =
-        pod.view.json.at("spec", "resources", "limits", name) != nil
+        pod.view.spec.resources.limits[name]?.isZero == false
         || (pod.initContainers + pod.containers).allSatisfy {
-          $0.json.at("resources", "limits", name) != nil
+          $0.view.resources.limits[name]?.isZero == false
         }
       if !isBounded { limits[name] = nil }
     }

@@ -9,8 +9,6 @@ struct NodeFit: Sendable {
   var node: JSONValue
   /// The other pods of the node, with the resources that they were given.
   var others: [PodSpecification]
-  /// Whether the node's kernel enforces AppArmor profiles.
-  var hasAppArmor = false
 
   /// Nil: it fits.
   func refusal(of pod: PodSpecification) -> PodFailure? {
@@ -25,8 +23,6 @@ struct NodeFit: Sendable {
         reason: "PodOSNotSupported",
         message: "Failed to admit pod as the OS field doesn't match node OS")
     }
-    if let refusal = PodRefusal.reason(pod, hasAppArmor: hasAppArmor) { return refusal }
-    if let rejection = PressureCondition.rejection(of: pod, by: node) { return rejection }
     if let shortage = shortage(for: pod) { return shortage }
     if !matchesAffinity(pod.view) {
       return unmet("NodeAffinity", "node(s) didn't match Pod's node affinity/selector")
@@ -38,7 +34,7 @@ struct NodeFit: Sendable {
     let isTolerated = taints.filter { $0["effect"] == "NoExecute" }.allSatisfy { taint in
       pod.view.spec.tolerations.map(\.json).contains { Toleration.tolerates($0, taint: taint) }
     }
-    return isTolerated
+    return isTolerated || pod.isStatic
       ? nil : unmet("TaintToleration", "node(s) had taints that the pod didn't tolerate")
   }
 

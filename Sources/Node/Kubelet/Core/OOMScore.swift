@@ -1,28 +1,31 @@
-import JSONDocument
 import KubernetesCore
 
-/// Whom the kernel ends first when memory runs out, by the pod's class of service: upstream's
-/// figures, from -997 (last) to 1000 (first).
+/// Upstream's `oom_score_adj` of containers, from -997 (killed last) to 1000 (killed first).
 enum OOMScore {
   static let guaranteed: Int64 = -997
   static let bestEffort: Int64 = 1000
-  /// Of a pod without which its node is of no use (`system-node-critical`).
-  private static let nodeCriticalPriority: Int64 = 2_000_001_000
 
   static func adjustment(
-    _ container: PodSpecification.Container, _ pod: CoreV1.Pod, capacityBytes: Int64
+    _ container: PodSpecification.Container, _ pod: PodSpecification, capacityBytes: Int64
   ) -> Int64 {
-    let priority = pod.json.at("spec", "priority")?.intValue ?? 0
-    if priority >= nodeCriticalPriority { return guaranteed }
-    switch pod.json.at("status", "qosClass")?.stringValue {
-    case "Guaranteed": return guaranteed
-    case "BestEffort": return bestEffort
-    default: break
+    let isNodeCritical = pod.isCritical && pod.view.spec.priorityClassName == "system-node-critical"
+    if isNodeCritical || QOSClass(pod) == .guaranteed { return guaranteed }
+    if QOSClass(pod) == .bestEffort { return bestEffort }
+    func request(_ container: PodSpecification.Container) -> Double {
+      container.view.resources.requests["memory"]?.doubleValue ?? 0
     }
-    let requests = PodResources.amounts(container.json.at("resources", "requests"))
-    let share = requests["memory"].map { $0.doubleValue * 1000 / Double(max(capacityBytes, 1)) }
-    let score = 1000 - Int64(min(max(share ?? 0, 0), 1000))
-    // Between the two other classes.
-    return min(max(score, 1000 + guaranteed), bestEffort - 1)
+    var bytes = request(container)
+    // A sidecar must not be killed before the containers that it serves.
+    if container.isSidecar { bytes = max(bytes, pod.containers.map(request).min() ?? 0) }
+    if let whole = pod.view.spec.resources.requests["memory"], !whole.isZero {
+      let assigned = PodResources.ofContainers(in: pod.view.spec.json, .requests)["memory"] ?? .zero
+      bytes += (whole - assigned).doubleValue / Double(max(pod.specifiedContainerCount, 1))
+    }
+    let share = Int64(min(max(bytes * 1000 / Double(max(capacityBytes, 1)), 0), 1000))
+    return min(max(1000 - share, 1000 + guaranteed), bestEffort - 1)
   }
+}
+
+extension PodSpecification {
+  fileprivate var specifiedContainerCount: Int { initContainers.count + containers.count }
 }

@@ -43,6 +43,10 @@ struct ObservedPod: Sendable, Hashable {
     var resources: ContainerResources? = nil
     /// Stopped by the agent so that another instance takes its place, whatever its policy.
     var isReplaced = false
+    /// Whether it is running and its `postStart` hook has not succeeded yet.
+    var awaitsPostStart: Bool = false
+    /// The memory request when it was created; nil for an instance of an earlier build.
+    var memoryRequestBytes: Int64? = nil
 
     /// When it ended, of one that has.
     var endedAt: Timestamp { finishedAt ?? createdAt }

@@ -18,16 +18,13 @@ struct PodHostname: Sendable, Hashable {
       host = configuration.nodeName
       return
     }
-    if let name = spec["hostnameOverride"]?.stringValue, !name.isEmpty {
-      host = name
-      return
-    }
-    var name = spec["hostname"]?.stringValue ?? ""
+    let override = pod.spec.hostnameOverride
+    var name = override.isEmpty ? pod.spec.hostname : override
     if name.isEmpty { name = pod.metadata.name }
     // A label of a domain name has 63 bytes, and does not end so.
     host = String(name.prefix(63))
     while let last = host.last, last == "-" || last == "." { host.removeLast() }
-    if let subdomain = spec["subdomain"]?.stringValue, !subdomain.isEmpty {
+    if override.isEmpty, let subdomain = spec["subdomain"]?.stringValue, !subdomain.isEmpty {
       domain = "\(subdomain).\(pod.metadata.namespace).svc.\(configuration.clusterDomain)"
     }
   }

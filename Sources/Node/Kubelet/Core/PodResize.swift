@@ -21,13 +21,16 @@ enum PodResize {
     guard container.role != .ephemeral, instance.state == .running, let actual = instance.resources
     else { return .none }
     let wanted = ContainerResources(container)
-    if wanted == actual { return .none }
     func restarts(for resource: String) -> Bool {
       (container.json["resizePolicy"]?.arrayValue ?? []).contains {
         $0["resourceName"]?.stringValue == resource
           && $0["restartPolicy"]?.stringValue == "RestartContainer"
       }
     }
+    // The runtime does not know a memory request, so only a restart applies one.
+    let hasNewRequest = instance.memoryRequestBytes.map { $0 != container.memoryRequestBytes }
+    if hasNewRequest == true, restarts(for: "memory") { return .restart }
+    if wanted == actual { return .none }
     let isMemory = wanted.memoryLimitBytes != actual.memoryLimitBytes
     let isCPU =
       wanted.cpuShares != actual.cpuShares

@@ -28,6 +28,6 @@ extension PodSpecification {
       }
       json.set(.array(containers), at: "spec", list)
     }
-    return PodSpecification(json)
+    return PodSpecification(json, isStatic: isStatic)
   }
 }

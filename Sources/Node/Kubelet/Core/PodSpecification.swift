@@ -22,6 +22,8 @@ struct PodSpecification: Sendable, Equatable {
     var podLimits: JSONValue?
 
     var isSidecar: Bool { role == .sidecar }
+    var view: CoreV1.Container { CoreV1.Container(json) }
+    var memoryRequestBytes: Int64 { view.resources.requests["memory"]?.value ?? 0 }
   }
 
   enum RestartPolicy: String, Sendable {
@@ -35,8 +37,11 @@ struct PodSpecification: Sendable, Equatable {
   var initContainers: [Container]
   var ephemeralContainers: [Container]
   var restartPolicy: RestartPolicy
+  /// Whether the pod comes from a file on the node. No annotation decides this: users set those.
+  var isStatic: Bool
 
-  init(_ json: JSONValue) {
+  init(_ json: JSONValue, isStatic: Bool = false) {
+    self.isStatic = isStatic
     view = CoreV1.Pod(json)
     let limits = json.at("spec", "resources", "limits")
     containers = view.spec.containers.map(\.json).map { Self.container($0, .main, limits) }

@@ -25,12 +25,15 @@ extension PodStatusBuilder {
     return wanted.map { written($0, existing) } + others
   }
 
+  /// The condition types that only the kubelet sets on a pod that it runs.
+  static let ownConditions: Set<String> = [
+    "PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled",
+    ResizeStatus.pendingType, ResizeStatus.inProgressType,
+  ]
+
   /// What others than the node say of the pod.
   var othersConditions: [JSONValue] {
-    let own: Set = [
-      "PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled",
-      ResizeStatus.pendingType, ResizeStatus.inProgressType,
-    ]
+    let own = Self.ownConditions
     return pod.view.status.conditions.map(\.json).filter { !own.contains($0["type"]?.stringValue ?? "") }
   }
 

@@ -10,8 +10,6 @@ struct PodStatusBuilder: Sendable {
   var ready: Set<String> = []
   /// Containers whose startup probe, if any, has passed.
   var started: Set<String> = []
-  /// Readable text that a container left at its end, by the container's id.
-  var terminationMessages: [String: String] = [:]
   /// Why the node ends the pod, if it does.
   var failure: PodFailure?
   var resize = ResizeStatus()
@@ -217,7 +215,7 @@ struct PodStatusBuilder: Sendable {
       container.reason.isEmpty
       ? (container.exitCode == 0 ? "Completed" : "Error") : container.reason
     detail["reason"] = .string(reason)
-    let message = terminationMessages[container.id] ?? container.message
+    let message = container.message
     if !message.isEmpty { detail["message"] = .string(message) }
     // What could not start did so at the beginning of time.
     let start = container.startedAt ?? Timestamp(milliseconds: 0)

@@ -11,11 +11,15 @@ struct PodWorker: Sendable {
       id: String, container: String, graceSeconds: Int64, message: String, isReplaced: Bool = false)
     /// A container that is stopped later, when its turn comes: its preStop hook begins.
     case announceStop(id: String, container: String, graceSeconds: Int64, message: String)
+    /// Runs the `postStart` hook of a running instance.
+    case postStart(id: String, container: String)
     /// Holds running containers to the resources that the pod was given: `PodResize`.
     case resize
     case stopSandbox(id: String)
     case removeSandbox(id: String)
     case removeContainer(id: String)
+    /// Releases the volumes of a terminal pod.
+    case release(includingLogs: Bool)
     /// Nothing of the pod is left on this node.
     case finished
   }
@@ -131,7 +135,14 @@ struct PodWorker: Sendable {
       keep(container, current, run, &plan)
       return plan
     }
-    for container in pod.containers { keep(container, current, run, &plan) }
+    var isBehindHook = false
+    for container in pod.containers {
+      let latest = current.latest(container.name)
+      // A first start waits for the hooks before it; a restart does not.
+      if isBehindHook, latest == nil { continue }
+      keep(container, current, run, &plan)
+      isBehindHook = isBehindHook || latest?.awaitsPostStart == true
+    }
     return plan
   }
 
@@ -197,7 +208,10 @@ struct PodWorker: Sendable {
     }
     switch latest.state {
     case .running:
-      guard let reason = reasonToReplace(container, latest, current, run) else { return }
+      guard let reason = reasonToReplace(container, latest, current, run) else {
+        if latest.awaitsPostStart { plan.steps.append(.postStart(id: latest.id, container: name)) }
+        return
+      }
       plan.steps.append(
         .kill(
           id: latest.id, container: name,
@@ -263,4 +277,12 @@ struct PodWorker: Sendable {
 
 extension PodWorker.Step {
   var isKill: Bool { if case .kill = self { true } else { false } }
+
+  /// Whether the step stops a container or runs a hook, which needs no other step to end first.
+  var isLifecycle: Bool {
+    switch self {
+    case .kill, .announceStop, .postStart: true
+    default: false
+    }
+  }
 }

@@ -6,7 +6,6 @@ struct ProbeState: Sendable, Hashable {
   enum Kind: String, Sendable, CaseIterable {
     case startup, liveness, readiness
 
-    var field: String { "\(rawValue)Probe" }
     var title: String { rawValue.prefix(1).uppercased() + rawValue.dropFirst() }
   }
 
@@ -45,6 +44,11 @@ struct ProbeState: Sendable, Hashable {
 
   /// The container could not be asked, which says nothing about its state.
   mutating func postpone(at now: Timestamp) { nextAt = now.adding(seconds: periodSeconds) }
+
+  /// Brings the next probe forward after the clock was set back.
+  mutating func followClock(_ now: Timestamp) {
+    nextAt = min(nextAt, now.adding(seconds: max(periodSeconds, initialDelaySeconds)))
+  }
 
   mutating func record(success: Bool, at now: Timestamp) {
     nextAt = now.adding(seconds: periodSeconds)

@@ -12,10 +12,15 @@ enum QOSClass: String, Sendable, CaseIterable {
 }
 
 extension PodSpecification {
-  /// The pod's `spec.priority`.
-  var priority: Int64 { view.spec.priority ?? 0 }
+  /// The pod's `spec.priority`. No admission plugin resolves the class of a static pod.
+  var priority: Int64 {
+    let system: [String: Int64] = [
+      "system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000,
+    ]
+    return view.spec.priority ?? system[view.spec.priorityClassName] ?? 0
+  }
 
-  /// Whether the pod has the priority `system-cluster-critical` or higher. Node pressure neither
-  /// evicts nor rejects such a pod.
-  var isCritical: Bool { priority >= 2_000_000_000 }
+  /// Whether the pod is static or has the priority `system-cluster-critical` or higher. Node
+  /// pressure neither evicts nor rejects such a pod.
+  var isCritical: Bool { isStatic || priority >= 2_000_000_000 }
 }

@@ -27,6 +27,13 @@ enum TerminationMessage {
     return end(of: filter.filter(bytes[start...]), bytes: maximumLogBytes)
   }
 
+  /// Cuts a message to one container's share of the 12 KiB that a pod's messages may have.
+  static func share(of message: String, containers: Int) -> String {
+    var bytes = Array(message.utf8.prefix(12 * 1024 / max(containers, 1)))
+    while String(validating: bytes, as: UTF8.self) == nil { bytes.removeLast() }
+    return String(decoding: bytes, as: UTF8.self)
+  }
+
   /// The last bytes as text, beginning with a whole character.
   static func end(of bytes: [UInt8], bytes limit: Int) -> String {
     let last = bytes.suffix(limit)

@@ -8,7 +8,7 @@ import PodNetwork
 /// Frees memory and disk space while an eviction threshold is crossed: first by removing unused
 /// images, then by evicting one pod at a time.
 struct EvictionManager: Sendable {
-  var node: NodeServices
+  var node: NodeContext
   var monitor: PressureMonitor
   var pods: PodManager
   var images: ImageCollector
@@ -73,10 +73,18 @@ struct EvictionManager: Sendable {
     node.logger.warning(
       "\(shortage.signal.rawValue) is \(shortage.available), below \(shortage.threshold); evicting pod \(victim.uid)"
     )
-    await runner.evict(victim.failure(for: shortage))
-    let deadline = ContinuousClock.now + Self.cleanupTimeout
-    var stepAt: ContinuousClock.Instant? = .now + .seconds(3)
-    while await runner.holdsResources, ContinuousClock.now < deadline, !Task.isCancelled {
+    node.metrics.countEviction(signal: shortage.signal.rawValue)
+    await runner.stop(graceSeconds: shortage.graceSeconds, failure: victim.failure(for: shortage))
+    let stopped = ContinuousClock.now + .seconds(min(shortage.graceSeconds, 1 << 31))
+    let deadline = stopped + Self.cleanupTimeout
+    var stepAt: ContinuousClock.Instant? = stopped + .seconds(3)
+    while await !runner.snapshot.observed.sandboxes.isEmpty, ContinuousClock.now < deadline,
+      !Task.isCancelled
+    {
+      // A hard threshold does not wait for the grace period of a soft eviction.
+      if .now < stopped, monitor.observe().shortages.contains(where: { $0.graceSeconds == 0 }) {
+        await runner.stop(graceSeconds: 0, failure: nil)
+      }
       try? await Task.sleep(for: .milliseconds(200))
       // The pod is dead by now, but containerd needs free space to record that.
       guard let due = stepAt, ContinuousClock.now > due else { continue }
@@ -91,13 +99,27 @@ struct EvictionManager: Sendable {
   {
     let layers = resource == .memory ? [:] : await writableLayers()
     var candidates: [(usage: EvictionCandidate, runner: PodRunner)] = []
-    for runner in await pods.allRunners {
-      guard let usage = await runner.evictionCandidate(for: resource, layers: layers) else {
-        continue
-      }
-      candidates.append((usage, runner))
+    for runner in await pods.allRunners where await runner.isActive {
+      let snapshot = await runner.snapshot
+      guard !snapshot.pod.isCritical else { continue }
+      let usage = await usage(of: resource, snapshot, layers: layers)
+      candidates.append((EvictionCandidate(snapshot.pod, resource: resource, usage: usage), runner))
     }
     return candidates
+  }
+
+  /// Returns a pod's use of a resource, in bytes or inodes.
+  private func usage(
+    of resource: EvictionSignal.Resource, _ snapshot: PodSnapshot, layers: [String: FolderUsage]
+  ) async -> Int64 {
+    if resource == .memory { return node.cgroup(of: snapshot.pod).memoryInUse(container: "") ?? 0 }
+    var usage = snapshot.observed.containers.compactMap { layers[$0.id] }.reduce(FolderUsage(), +)
+    let files = node.files(of: snapshot.pod)
+    // The walk stays on one file system, which leaves out memory-backed volumes.
+    for directory in [files.directory, files.logDirectory] {
+      usage = await usage + DiskSurvey.measure(directory)
+    }
+    return Int64(clamping: resource == .inodes ? usage.inodes : usage.bytes)
   }
 
   /// Returns the size of each container's writable layer, by container ID. containerd measures them

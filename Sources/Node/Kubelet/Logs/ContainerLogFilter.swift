@@ -49,6 +49,16 @@ struct ContainerLogFilter {
     return output
   }
 
+  /// Pads the fraction of an RFC 3339 time to nine digits. Runtimes drop its trailing zeros.
+  private static func fixedWidth(_ time: ArraySlice<UInt8>) -> [UInt8] {
+    let (seconds, rest) = (time.prefix(19), time.dropFirst(19))
+    guard !rest.isEmpty else { return Array(time) }
+    let fraction = rest.first == UInt8(ascii: ".") ? rest.dropFirst() : rest
+    let digits = fraction.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+    let padded = (digits + repeatElement(UInt8(ascii: "0"), count: 9)).prefix(9)
+    return Array(seconds) + [UInt8(ascii: ".")] + padded + fraction.dropFirst(digits.count)
+  }
+
   private mutating func append(_ line: [UInt8], to output: inout [UInt8]) {
     // Three blanks end the head; a line without them was not written by a runtime.
     var blanks: [Int] = []
@@ -66,7 +76,7 @@ struct ContainerLogFilter {
       self.since = nil
     }
     if timestamps, !continuesLine {
-      output += time
+      output += Self.fixedWidth(time)
       output.append(UInt8(ascii: " "))
     }
     output += message

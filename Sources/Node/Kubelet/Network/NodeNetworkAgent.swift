@@ -22,7 +22,7 @@ struct NodeNetworkAgent: Sendable {
 
   /// Returns nil for a kubelet whose network is set up by others.
   ///
-  /// - Parameter slices: All EndpointSlices; the service proxy runs this informer.
+  /// - Parameter slices: All EndpointSlices; the caller runs this informer.
   init?(_ configuration: KubeletConfiguration, client: any KubernetesClient, slices: Informer) {
     guard let settings = configuration.network, let range = IPRange(ipv4: configuration.podRange)
     else { return nil }

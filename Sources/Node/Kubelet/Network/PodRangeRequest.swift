@@ -1,3 +1,4 @@
+import ChildProcesses
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -18,6 +19,7 @@ extension KubeletConfiguration {
     defer { client.shutDown() }
     try await OverlayHost(settingsPath: settings.kernelSettingsFile).recordSettings()
     var result = self
+    let cache = "\(rootDirectory)/pod-range"
     var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 1_000)
     var nextReport = ContinuousClock.now + .seconds(5)
     while true {
@@ -27,10 +29,19 @@ extension KubeletConfiguration {
         if let range = settings.fixedPodRange ?? IPRange(ipv4: node.spec.podCIDR) {
           result.podRange = range.description
           CNIConfiguration.remove(from: settings.cniDirectory, unlessFor: range)
+          if staticPodPath != nil { try? AtomicFile.write(result.podRange, to: cache, mode: 0o644) }
           return result
         }
       } catch {
         cause = "\(error)"
+        // Static pods must start without the API. If the range has changed, the kubelet restarts.
+        if staticPodPath != nil, (error as? APIStatus)?.code == 503,
+          let range = settings.fixedPodRange
+            ?? (try? AtomicFile.read(cache)).flatMap({ IPRange($0) })
+        {
+          result.podRange = range.description
+          return result
+        }
       }
       if ContinuousClock.now > nextReport {
         Logger(label: "taffrail.kubelet").warning("waiting for the node's pod range: \(cause)")

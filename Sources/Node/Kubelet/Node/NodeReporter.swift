@@ -14,6 +14,7 @@ struct NodeReporter: Sendable {
   var pressure: PressureMonitor
   /// The Node as it was last seen; nil before that.
   var knownNode: @Sendable () -> JSONValue? = { nil }
+  var isShuttingDown: @Sendable () -> Bool = { false }
   var logger: Logger
 
   /// A status that does not change is written this often.
@@ -35,6 +36,7 @@ struct NodeReporter: Sendable {
     } catch {
       node.problem = "the container runtime is not responding: \(error)" + configuration.runtimeRemedy
     }
+    if isShuttingDown() { node.problem = "node is shutting down" }
     node.pressure = pressure.observe().conditions
     // The calls above can take seconds.
     node.now = .now

@@ -25,15 +25,23 @@ struct AgentMetrics {
       [Sample([], Double(pods.count { !$0.containers.isEmpty }))])
     families.add(
       "kubelet_running_containers", .gauge, "Containers by state.",
-      [Sample([("container_state", "running")], Double(pods.reduce(0) { $0 + $1.containers.count }))])
+      [
+        Sample(
+          [("container_state", "running")], Double(pods.reduce(0) { $0 + $1.containers.count }))
+      ])
     addVolumes(to: &families)
     return MetricFamily.text(families + [volumeCounts] + process)
   }
 
   private var volumeCounts: MetricFamily {
-    var family = MetricFamily("volume_manager_total_volumes", .gauge, "Volumes by plugin and state.")
-    for (plugin, volumes) in Dictionary(grouping: volumes, by: \.plugin).sorted(by: { $0.key < $1.key }) {
-      family.add(volumes.count(where: \.isMounted), ["plugin_name": plugin, "state": "actual_state_of_world"])
+    var family = MetricFamily(
+      "volume_manager_total_volumes", .gauge, "Volumes by plugin and state.")
+    for (plugin, volumes) in Dictionary(grouping: volumes, by: \.plugin).sorted(by: {
+      $0.key < $1.key
+    }) {
+      family.add(
+        volumes.count(where: \.isMounted),
+        ["plugin_name": plugin, "state": "actual_state_of_world"])
       family.add(volumes.count, ["plugin_name": plugin, "state": "desired_state_of_world"])
     }
     return family
@@ -46,7 +54,9 @@ struct AgentMetrics {
     for pod in pods {
       for volume in pod.disk.volumes {
         // Pods can share a claim.
-        guard let claim = volume.claim, seen.insert([pod.namespace, claim]).inserted else { continue }
+        guard let claim = volume.claim, seen.insert([pod.namespace, claim]).inserted else {
+          continue
+        }
         claims.append(
           ([("namespace", pod.namespace), ("persistentvolumeclaim", claim)], volume.usage))
       }
@@ -58,7 +68,8 @@ struct AgentMetrics {
     ]
     for (name, path) in figures {
       families.add(
-        "kubelet_volume_stats_\(name)", .gauge, "Usage of the filesystem that backs a PersistentVolumeClaim.",
+        "kubelet_volume_stats_\(name)", .gauge,
+        "Usage of the filesystem that backs a PersistentVolumeClaim.",
         claims.map { Sample($0.labels, Double($0.usage[keyPath: path])) })
     }
   }

@@ -46,7 +46,9 @@ actor DiskSurvey {
 
   private func run(_ pods: [MeasuredPod]) async {
     let found = await OwnThread.value { [configuration] in
-      Dictionary(pods.map { ($0.pod.metadata.uid, Self.survey($0, configuration)) }) { first, _ in first }
+      Dictionary(pods.map { ($0.pod.metadata.uid, Self.survey($0, configuration)) }) { first, _ in
+        first
+      }
     }
     known = found
     isRunning = false
@@ -65,7 +67,8 @@ actor DiskSurvey {
           usage: isFileSystem ? whole : whole.taken(by: .measure(volume.path)),
           isFileSystem: isFileSystem))
     }
-    let logs = configuration.logDirectory(namespace: pod.metadata.namespace, name: pod.metadata.name, uid: pod.metadata.uid)
+    let logs = configuration.logDirectory(
+      namespace: pod.metadata.namespace, name: pod.metadata.name, uid: pod.metadata.uid)
     for container in pod.spec.containers.map(\.json) + pod.spec.initContainers.map(\.json) {
       let name = container["name"]?.stringValue ?? ""
       result.logs[name] = FolderUsage.measure("\(logs)/\(name)")

@@ -31,7 +31,9 @@ actor UsageSampler {
     self.pods = pods
     disk = DiskSurvey(configuration: configuration)
     statistics = RuntimeQuery("ListContainerStats", patience: Self.patience, logger: logger) {
-      Dictionary(try await runtime.listContainerStats().map { ($0.attributes.id, $0) }) { first, _ in first }
+      Dictionary(try await runtime.listContainerStats().map { ($0.attributes.id, $0) }) {
+        first, _ in first
+      }
     }
     images = RuntimeQuery("ImageFsInfo or ListImages", patience: Self.patience, logger: logger) {
       ImageStore(
@@ -68,7 +70,8 @@ actor UsageSampler {
     var snapshot = await OwnThread.value { [cgroups, configuration] in
       Self.readHost(Self.describe(measured, disk).map(cgroups.measure), configuration)
     }
-    let needsRuntime = !isShort || snapshot.pods.contains { $0.containers.contains { $0.usage == nil } }
+    let needsRuntime =
+      !isShort || snapshot.pods.contains { $0.containers.contains { $0.usage == nil } }
     async let imageStore = isShort ? nil : images.latest().value
     let stats = needsRuntime ? await statistics.latest() : nil
     snapshot.hasScrapeError = stats?.isCurrent == false
@@ -106,7 +109,8 @@ actor UsageSampler {
       stat: stat, meminfo: meminfo, loadavg: KernelFile.text("/proc/loadavg"),
       pidMax: KernelFile.text("/proc/sys/kernel/pid_max"), network: interfaces,
       filesystem: .read(configuration.rootDirectory), imageFilesystem: nil, imageBytes: 0)
-    machine.devicePaths = CgroupUsageParser.devicePaths(partitions: KernelFile.text("/proc/partitions"))
+    machine.devicePaths = CgroupUsageParser.devicePaths(
+      partitions: KernelFile.text("/proc/partitions"))
     return UsageSnapshot(
       time: now,
       node: MachineUsage.usage(

@@ -123,13 +123,15 @@ enum SubPath {
   static func path(of mount: JSONValue, variables: [String: String]) throws(PodError) -> String? {
     var path = mount["subPath"]?.stringValue ?? ""
     if let expression = mount["subPathExpr"]?.stringValue, !expression.isEmpty {
-      var missing: String?
+      var missing: Set<String> = []
       path = try VariableExpansion.expand(expression) { name in
-        if variables[name] == nil { missing = name }
+        // An empty value would expose the parent directory.
+        if variables[name]?.isEmpty != false { missing.insert(name) }
         return variables[name] ?? ""
       }
-      if let missing {
-        throw PodError("CreateContainerConfigError", "missing value for \(missing)")
+      guard missing.isEmpty else {
+        let names = missing.sorted().joined(separator: ", ")
+        throw PodError("CreateContainerConfigError", "missing value for \(names)")
       }
     }
     if path.isEmpty { return nil }

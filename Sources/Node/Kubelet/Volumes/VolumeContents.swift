@@ -11,7 +11,7 @@ struct VolumeContents: Sendable {
   var allocatable: [String: Quantity]
 
   /// Nil: the volume is of another kind.
-  func files(_ volume: JSONValue, pod: PodSpecification, podAddress: String) async throws
+  func files(_ volume: JSONValue, pod: PodSpecification) async throws
     -> [VolumeFile]?
   {
     if let source = volume["configMap"] {
@@ -21,13 +21,13 @@ struct VolumeContents: Sendable {
       return try await objectFiles(source, name: source["secretName"], .secrets, pod.view)
     }
     if let source = volume["downwardAPI"] {
-      return try downwardFiles(source, pod.view, podAddress)
+      return try downwardFiles(source, pod.view)
     }
     guard let projected = volume["projected"] else { return nil }
     var files: [VolumeFile] = []
     for source in projected["sources"]?.arrayValue ?? [] {
       files += try await projectedFiles(
-        source, mode: projected["defaultMode"] ?? 0o644, pod, podAddress)
+        source, mode: projected["defaultMode"] ?? 0o644, pod)
     }
     // Of two sources with one path the later has it.
     var last: [String: VolumeFile] = [:]
@@ -36,7 +36,7 @@ struct VolumeContents: Sendable {
   }
 
   private func projectedFiles(
-    _ projection: JSONValue, mode: JSONValue, _ pod: PodSpecification, _ podAddress: String
+    _ projection: JSONValue, mode: JSONValue, _ pod: PodSpecification
   ) async throws -> [VolumeFile] {
     guard let (kind, value) = projection.objectValue?.first(where: { !$0.value.isNull }) else {
       return []
@@ -47,7 +47,7 @@ struct VolumeContents: Sendable {
     case "configMap":
       return try await objectFiles(source, name: source["name"], .configMaps, pod.view)
     case "secret": return try await objectFiles(source, name: source["name"], .secrets, pod.view)
-    case "downwardAPI": return try downwardFiles(source, pod.view, podAddress)
+    case "downwardAPI": return try downwardFiles(source, pod.view)
     case "serviceAccountToken": return [try await token(source, pod)]
     default:
       throw PodError("FailedMount", "projected volume source \(kind) is not supported on this node")
@@ -103,7 +103,7 @@ struct VolumeContents: Sendable {
     return files
   }
 
-  private func downwardFiles(_ source: JSONValue, _ pod: CoreV1.Pod, _ podAddress: String) throws
+  private func downwardFiles(_ source: JSONValue, _ pod: CoreV1.Pod) throws
     -> [VolumeFile]
   {
     let mode = source["defaultMode"]?.intValue ?? 0o644
@@ -111,13 +111,10 @@ struct VolumeContents: Sendable {
       var text = ""
       if let path = item.at("fieldRef", "fieldPath")?.stringValue {
         text = try DownwardFields.value(
-          path, pod: pod, hostAddress: hostAddress, podAddress: podAddress)
+          path, pod: pod, hostAddress: hostAddress, podAddress: "")
       } else if let reference = item["resourceFieldRef"] {
-        let name = reference["containerName"]?.stringValue
-        let container =
-          (pod.spec.containers.map(\.json) + pod.spec.initContainers.map(\.json)).first { $0["name"]?.stringValue == name } ?? .null
         text = try DownwardFields.resource(
-          reference, container: container, pod: pod, allocatable: allocatable)
+          reference, container: .null, pod: pod, allocatable: allocatable)
       }
       return VolumeFile(
         path: item["path"]?.stringValue ?? "", contents: Array(text.utf8),

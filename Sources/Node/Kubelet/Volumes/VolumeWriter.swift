@@ -55,7 +55,10 @@ enum VolumeWriter {
     }
     for entry in (try? manager.contentsOfDirectory(atPath: directory)) ?? []
     where !entry.hasPrefix("..") && !tops.contains(entry) {
-      unlink("\(directory)/\(entry)")
+      // Anything but a link is a mount point.
+      if (try? manager.destinationOfSymbolicLink(atPath: "\(directory)/\(entry)")) != nil {
+        unlink("\(directory)/\(entry)")
+      }
     }
     if let old, !old.contains("/") { try? manager.removeItem(atPath: "\(directory)/\(old)") }
     try own(directory, ownership)

@@ -12,7 +12,9 @@ struct NodeSummary: Sendable {
 
   init(_ summary: JSONValue) {
     node = summary["node"]
-    let pods = (summary["pods"]?.arrayValue ?? []).map { ($0.at("podRef", "uid")?.stringValue ?? "", $0) }
+    let pods = (summary["pods"]?.arrayValue ?? []).map {
+      ($0.at("podRef", "uid")?.stringValue ?? "", $0)
+    }
     self.pods = Dictionary(pods) { first, _ in first }
   }
 }
@@ -65,7 +67,8 @@ actor NodeSummaries {
     warnings[node] = .now
     let cause = (error as? APIStatus)?.message ?? "\(error)"
     logger.warning(
-      "no resource metrics for node \(node): \(cause); check that its kubelet is running and reachable")
+      "no resource metrics for node \(node): \(cause); check that its kubelet is running and reachable"
+    )
   }
 
   static func fetch(from kubelet: Backend, on registry: Registry) async throws -> JSONValue {

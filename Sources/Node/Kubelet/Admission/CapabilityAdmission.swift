@@ -1,0 +1,21 @@
+import KubernetesCore
+
+/// Rejects pods with security settings that this node cannot enforce.
+struct CapabilityAdmission: PodAdmissionHandler {
+  var hasAppArmor: Bool
+
+  func rejection(of pod: PodSpecification, fit: NodeFit) -> PodFailure? {
+    let shared = pod.view.spec.securityContext
+    if shared.supplementalGroupsPolicy == "Strict" {
+      return PodFailure(
+        reason: "SupplementalGroupsPolicyNotSupported",
+        message: "SupplementalGroupsPolicy=Strict is not supported in this node")
+    }
+    let wantsAppArmor = pod.allContainers.map(\.view.securityContext.appArmorProfile).contains {
+      !["", "Unconfined"].contains($0.isPresent ? $0.type : shared.appArmorProfile.type)
+    }
+    guard wantsAppArmor, !hasAppArmor else { return nil }
+    return PodFailure(
+      reason: "AppArmor", message: "Cannot enforce AppArmor: AppArmor is not enabled on the host")
+  }
+}

@@ -1,0 +1,56 @@
+import ContainerRuntime
+import Foundation
+import KubernetesCore
+
+/// Configures, creates and starts one container instance.
+struct ContainerLauncher: Sendable {
+  var context: ContainerContext
+
+  /// Returns nil once the container runs. An instance that the runtime failed to start is returned
+  /// with the cause: it has exited, and its restart policy decides what follows.
+  func start() async throws -> (id: String, error: PodError)? {
+    let (node, pod, name) = (context.node, context.pod, context.container.name)
+    guard let sandbox = context.snapshot.observed.sandbox else {
+      throw PodError("CreateContainerError", "the pod has no sandbox")
+    }
+    var config = ContainerSettings.container(
+      context.container, attempt: context.attempt, pod: pod, imageID: context.image.id)
+    for step in ContainerConfigurationSteps.ordered { try await step.apply(to: &config, context) }
+    var sandboxConfig = ContainerSettings.sandbox(
+      pod, attempt: sandbox.attempt, configuration: node.configuration)
+    sandboxConfig.linux.cgroupParent = node.cgroup(of: pod).directory
+    let files = node.files(of: pod)
+    try FileManager.default.createDirectory(
+      atPath: "\(files.logDirectory)/\(name)", withIntermediateDirectories: true)
+    if context.container.view.lifecycle.postStart.isPresent {
+      try PodFiles.create(files.postStartMarker(name, context.attempt), mode: 0o600)
+    }
+    for service in node.services { try await service.prepareContainer(of: pod.view) }
+    let id: String
+    do {
+      id = try await node.runtime.createContainer(config, in: sandbox.id, sandboxConfig)
+    } catch {
+      let message = PodError.message(of: error)
+      let isOfStore = ["snapshot", "content digest"].contains { message.contains($0) }
+      throw PodError(
+        "CreateContainerError", message + (isOfStore ? node.configuration.runtimeRemedy : ""))
+    }
+    node.events.note(pod, "Created", "Container created", container: name)
+    do {
+      try await node.runtime.startContainer(id: id)
+    } catch {
+      let failure = PodError("RunContainerError", PodError.message(of: error))
+      guard (try? await node.runtime.containerStatus(id: id).state) == .containerExited else {
+        try? await node.runtime.removeContainer(id: id)
+        throw failure
+      }
+      node.events.warn(pod, "Failed", "Error: \(failure.message)", container: name)
+      return (id, failure)
+    }
+    node.events.note(pod, "Started", "Container started", container: name)
+    node.configuration.logs.link(
+      "\(files.logDirectory)/\(config.logPath)", namespace: pod.view.metadata.namespace,
+      pod: pod.view.metadata.name, container: name, id: id)
+    return nil
+  }
+}

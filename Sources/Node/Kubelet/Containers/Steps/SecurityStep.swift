@@ -1,0 +1,29 @@
+import ContainerRuntime
+import KubernetesCore
+
+/// Adds the security settings that depend on the image and on the node.
+struct SecurityStep: ContainerConfigurationStep {
+  func apply(to config: inout ContainerConfig, _ context: ContainerContext) async throws {
+    try ContainerSecurity(
+      pod: context.pod.view, container: context.container.json, image: context.image,
+      seccompFolder: "\(context.node.configuration.rootDirectory)/seccomp"
+    ).complete(&config.linux.securityContext)
+  }
+}
+
+/// Puts an ephemeral container into the PID namespace of its `targetContainerName`.
+struct TargetContainerStep: ContainerConfigurationStep {
+  func apply(to config: inout ContainerConfig, _ context: ContainerContext) async throws {
+    let target = CoreV1.EphemeralContainer(context.container.json).targetContainerName
+    guard context.container.role == .ephemeral, !target.isEmpty else { return }
+    guard let instance = context.snapshot.observed.instances(of: target).first,
+      instance.state == .running
+    else {
+      throw PodError("CreateContainerConfigError", "unable to find target container \"\(target)\"")
+    }
+    // A namespace that the pod or the node shares already shows the target's processes.
+    guard config.linux.securityContext.namespaceOptions.pid == .container else { return }
+    config.linux.securityContext.namespaceOptions.pid = .target
+    config.linux.securityContext.namespaceOptions.targetID = instance.id
+  }
+}

@@ -1,0 +1,71 @@
+import ContainerRuntime
+import Foundation
+import KubernetesCore
+
+/// Adds the container's volume mounts and block devices.
+struct VolumeStep: ContainerConfigurationStep {
+  func apply(to config: inout ContainerConfig, _ context: ContainerContext) async throws {
+    let container = context.container.view
+    let variables = Dictionary(
+      config.envs.map { ($0.key, String(decoding: $0.value, as: UTF8.self)) }
+    ) { $1 }
+    for (index, item) in container.volumeMounts.enumerated() {
+      let volume = try await resolve(item.name, context)
+      var mount = try Self.mount(item, of: volume)
+      if let part = try SubPath.path(of: item.json, variables: variables) {
+        let parent = "\(context.node.files(of: context.pod).directory)/subpaths/\(container.name)"
+        try FileManager.default.createDirectory(atPath: parent, withIntermediateDirectories: true)
+        mount.hostPath = "\(parent)/\(index)"
+        try SubPath.bind(part, in: volume.path, to: mount.hostPath)
+      }
+      if mount.propagation != .propagationPrivate { MountTable.share() }
+      config.mounts.append(mount)
+    }
+    for item in container.volumeDevices {
+      config.devices.append(Self.device(item, of: try await resolve(item.name, context)))
+    }
+    let groups = Set(context.snapshot.volumes.volumes.values.compactMap(\.mounted?.group))
+    config.linux.securityContext.supplementalGroups +=
+      groups.subtracting(config.linux.securityContext.supplementalGroups).sorted()
+    let images = Set(context.volumeImages.values.map(\.id)).sorted()
+    if !images.isEmpty {
+      config.annotations[RuntimeLabel.volumeImages] = images.joined(separator: ",")
+    }
+  }
+
+  static func mount(_ item: CoreV1.VolumeMount, of volume: MountedVolume) throws(PodError) -> Mount
+  {
+    guard item.recursiveReadOnly != "Enabled" else {
+      throw PodError(
+        "CreateContainerConfigError",
+        "failed to resolve recursive read-only mode: volume \"\(item.name)\" requested recursive "
+          + "read-only mode, but it is not supported by the runtime")
+    }
+    var mount = Mount(host: volume.path, container: item.mountPath)
+    mount.readonly = item.readOnly == true || volume.isReadOnly
+    mount.selinuxRelabel = volume.accounting != .none
+    switch item.mountPropagation {
+    case "HostToContainer": mount.propagation = .propagationHostToContainer
+    case "Bidirectional": mount.propagation = .propagationBidirectional
+    default: break
+    }
+    return mount
+  }
+
+  static func device(_ item: CoreV1.VolumeDevice, of volume: MountedVolume) -> Device {
+    var device = Device()
+    device.hostPath = volume.path
+    device.containerPath = item.devicePath
+    device.permissions = volume.isReadOnly ? "r" : "mrw"
+    return device
+  }
+
+  private func resolve(_ name: String, _ context: ContainerContext) async throws -> MountedVolume {
+    let state = context.snapshot.volumes.volumes[name]
+    guard var volume = state?.mounted, let plugin = state?.plugin else {
+      throw PodError("CreateContainerConfigError", "volume \"\(name)\" is not mounted")
+    }
+    volume.path = try await plugin.hostPath(of: volume, named: name, for: context)
+    return volume
+  }
+}

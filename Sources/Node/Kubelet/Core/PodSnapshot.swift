@@ -1,0 +1,38 @@
+import KubernetesCore
+
+/// The desired and observed state of a pod in one pass of its runner.
+struct PodSnapshot: Sendable {
+  /// The pod with its allocated resources and its latest status.
+  var pod: PodSpecification
+  var observed: ObservedPod = ObservedPod()
+  var intent: PodWorker.Intent = .run
+  var volumes: PodVolumeState = PodVolumeState()
+  var now: Timestamp
+
+  var uid: String { pod.view.metadata.uid }
+
+  /// Whether the volumes that a step needs are mounted.
+  func hasVolumes(for step: PodWorker.Step) -> Bool {
+    switch step {
+    case .createSandbox: volumes.areMounted(pod.usedVolumes.map(\.name))
+    case .start(let name, _): volumes.areMounted(pod.container(named: name)?.volumeNames ?? [])
+    default: true
+    }
+  }
+
+  /// The observation for the pod's status. As upstream, a container counts as running only after
+  /// its `postStart` hook.
+  var reported: ObservedPod {
+    var result = observed
+    guard intent == .run else { return result }
+    for index in result.containers.indices where result.containers[index].awaitsPostStart {
+      result.containers[index].state = .created
+    }
+    return result
+  }
+
+  /// The address for probes and hooks.
+  func podAddress(nodeAddress: String) -> String {
+    pod.view.usesHostNetwork ? nodeAddress : observed.sandbox?.address ?? ""
+  }
+}

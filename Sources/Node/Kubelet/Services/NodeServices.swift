@@ -1,0 +1,91 @@
+import ClusterDNS
+import ContainerRuntime
+import KubernetesClient
+import KubernetesCore
+import Logging
+import PodNetwork
+import ServiceProxy
+
+/// Creates the node services that are not disabled.
+struct NodeServices: Sendable {
+  private(set) var enabled: [any NodeService] = []
+  /// The configuration with `servesDNS` set only if the DNS server is listening.
+  private(set) var configuration: KubeletConfiguration
+
+  /// - Parameter informers: The caller runs them afterwards.
+  init(
+    _ configuration: KubeletConfiguration, client: any KubernetesClient,
+    runtime: any RuntimeService, informers: NodeInformers, logger: Logger
+  ) async {
+    self.configuration = configuration
+    func isEnabled(_ name: NodeServiceName) -> Bool {
+      !configuration.disabledServices.contains(name)
+    }
+    let proxy = isEnabled(.serviceProxy) ? Self.proxy(configuration, informers) : nil
+    if let proxy { enabled.append(proxy) }
+    if isEnabled(.networkPolicy) {
+      let policies = NetworkPolicies(client: client, nodeName: configuration.nodeName)
+      enabled.append(NetworkPolicyService(policies: policies))
+    }
+    let server =
+      isEnabled(.dns) && configuration.servesDNS
+      ? await Self.startDNS(configuration, informers, logger) : nil
+    self.configuration.servesDNS = server != nil
+    if let server { enabled.append(DNSService(server: server, proxy: proxy)) }
+    guard isEnabled(.network) else { return }
+    enabled.append(HostPortService(logger: logger))
+    if let settings = configuration.network,
+      let agent = NodeNetworkAgent(self.configuration, client: client, slices: informers.slices)
+    {
+      let addresses = AddressRecordRepair(settings, runtime: runtime)
+      enabled.append(PodNetworkService(agent: agent, addresses: addresses))
+    }
+  }
+
+  private static func proxy(_ configuration: KubeletConfiguration, _ informers: NodeInformers)
+    -> ServiceProxy
+  {
+    let proxy = ServiceProxy(
+      services: informers.services, slices: informers.slices, nodeName: configuration.nodeName,
+      podRange: configuration.clusterPodRange, nodePodRange: configuration.podRange,
+      tableName: configuration.network == nil ? "taffrail" : OverlayPlan.serviceTable,
+      node: informers.ownNode)
+    informers.node.addHandler { proxy.nodeChanged(from: $0.old, to: $0.new) }
+    return proxy
+  }
+
+  /// Returns nil if the port is taken. Other nodes then serve this node's pods.
+  private static func startDNS(
+    _ configuration: KubeletConfiguration, _ informers: NodeInformers, _ logger: Logger
+  ) async -> ClusterDNS? {
+    do {
+      return try await ClusterDNS.start(
+        ClusterDNS.Configuration(
+          address: configuration.address, domain: configuration.clusterDomain,
+          clusterIP: configuration.clusterDNS, podRange: configuration.clusterPodRange,
+          resolverPath: configuration.resolverPath),
+        services: informers.services, slices: informers.slices)
+    } catch {
+      logger.error(
+        """
+        DNS is unavailable on this node: cannot listen on port 53 of \(configuration.address) \
+        (\(error)); stop the process that uses the port and restart the kubelet
+        """)
+      return nil
+    }
+  }
+}
+
+extension ServiceProxy: NodeService {}
+
+/// The node's DNS server. It hands its clients over to other nodes before it stops.
+struct DNSService: NodeService {
+  var server: ClusterDNS
+  var proxy: ServiceProxy?
+
+  func run() async {
+    // Nothing sets this signal; it ends with the task's cancellation.
+    await Signal().wait()
+    await server.shutDown { await proxy?.removeLocalDNSFlows() }
+  }
+}

@@ -1,0 +1,74 @@
+import ChildProcesses
+import Foundation
+import Glibc
+import KubernetesClient
+import KubernetesCore
+
+/// `local` PersistentVolumes, including those of the `local-path` provisioner.
+struct LocalVolumePlugin: VolumePlugin {
+  let name: String = "kubernetes.io/local-volume"
+  var client: any KubernetesClient
+  var configuration: KubeletConfiguration
+
+  func supports(_ request: VolumeRequest) -> Bool { request.persistentVolume.spec.local.isPresent }
+
+  func setUp(_ request: VolumeRequest) async throws -> MountedVolume {
+    let (spec, pod) = (request.persistentVolume.spec, request.pod)
+    var volume = MountedVolume(path: spec.local.path, isDevice: spec.volumeMode == "Block")
+    let provisioned = LocalVolume(
+      volume: request.persistentVolume.json, claim: request.claim.json,
+      volumesDirectory: configuration.volumesDirectory)
+    if let provisioned, provisioned.isUnused(before: pod, as: request.volume.name) {
+      try LocalFolders.make(provisioned.path)
+    }
+    try Self.check(
+      volume, subject: "persistentvolume \"\(request.persistentVolume.metadata.name)\"")
+    if let provisioned, !provisioned.isRecorded { try await record(provisioned, request) }
+    if volume.isDevice { return volume }
+    volume.accounting = .fileSystem
+    // The directory records that ownership was applied, which can take long.
+    guard !FileManager.default.fileExists(atPath: request.directory) else { return volume }
+    if let ownership = VolumeOwnership(pod.view) {
+      let isReadOnly = request.volume.persistentVolumeClaim.readOnly == true
+      try await OwnThread.value { try ownership.apply(to: spec.local.path, isReadOnly: isReadOnly) }
+    }
+    try FileManager.default.createDirectory(
+      atPath: request.directory, withIntermediateDirectories: true)
+    return volume
+  }
+
+  /// Checks again, because the runtime would create a missing directory and hide the loss.
+  func hostPath(of volume: MountedVolume, named name: String, for context: ContainerContext)
+    async throws -> String
+  {
+    try Self.check(volume, subject: "volume \"\(name)\"")
+    return volume.path
+  }
+
+  private func record(_ volume: LocalVolume, _ request: VolumeRequest) async throws {
+    do {
+      _ = try await client.patch(
+        .persistentVolumeClaims, namespace: request.claim.metadata.namespace,
+        name: request.claim.metadata.name,
+        patch: volume.record(node: configuration.nodeName, now: .now), type: .strategicMerge,
+        subresource: "status")
+    } catch  where request.pod.hasMounted(request.volume.name) {
+      // A store that rejects writes must not keep a pod from its data. The next refresh retries.
+    }
+  }
+
+  private static func check(_ volume: MountedVolume, subject: String) throws(PodError) {
+    var status = stat()
+    let (path, expected) = (volume.path, volume.isDevice ? S_IFBLK : S_IFDIR)
+    if stat(path, &status) == 0, status.st_mode & S_IFMT == expected { return }
+    guard !volume.isDevice else {
+      throw PodError("FailedMount", "\(subject): block device \(path) does not exist on this node")
+    }
+    var error = PodError(
+      "FailedMount",
+      "\(subject): directory \(path) does not exist on this node; mount or restore it, or start "
+        + "with an empty volume by running: mkdir -p -m 777 \(path)")
+    error.isVolumeMissing = true
+    throw error
+  }
+}

@@ -1,0 +1,70 @@
+import KubernetesCore
+
+/// One volume type. `VolumeManager` runs at most one operation per volume at a time.
+protocol VolumePlugin: Sendable {
+  /// Upstream's name, such as `kubernetes.io/empty-dir`. It is stored in the pod's directory, so
+  /// it must not change.
+  var name: String { get }
+
+  func supports(_ request: VolumeRequest) -> Bool
+
+  /// Makes the volume usable. Must be idempotent: it is repeated every minute, after a kubelet
+  /// restart, and when the pod or an object that it references changes.
+  func setUp(_ request: VolumeRequest) async throws -> MountedVolume
+
+  /// Returns the volume as an earlier kubelet run left it. Called if `setUp` has never succeeded.
+  func reconstruct(_ request: VolumeRequest) -> MountedVolume?
+
+  /// Returns the host path for a container that is about to start.
+  func hostPath(of volume: MountedVolume, named name: String, for context: ContainerContext)
+    async throws -> String
+
+  /// Releases whatever `setUp` acquired outside the volume's directory, which the manager then
+  /// unmounts and deletes. The pod object may be gone.
+  func tearDown(volume name: String, ofPod uid: String) async throws
+}
+
+extension VolumePlugin {
+  func reconstruct(_ request: VolumeRequest) -> MountedVolume? { nil }
+
+  func hostPath(of volume: MountedVolume, named name: String, for context: ContainerContext)
+    async throws -> String
+  { volume.path }
+
+  func tearDown(volume name: String, ofPod uid: String) async throws {}
+}
+
+/// A pod's volume to set up.
+struct VolumeRequest: Sendable {
+  var pod: PodSpecification
+  var volume: CoreV1.Volume
+  /// The claim and its PersistentVolume; absent unless the volume is a claim.
+  var claim: CoreV1.PersistentVolumeClaim = CoreV1.PersistentVolumeClaim(.null)
+  var persistentVolume: CoreV1.PersistentVolume = CoreV1.PersistentVolume(.null)
+  /// A path that belongs to this volume and is deleted with the pod. It may not exist yet.
+  var directory: String
+
+  /// The key of the volume source, such as `nfs`.
+  var sourceName: String {
+    let common: Set<String> = [
+      "name", "capacity", "accessModes", "claimRef", "persistentVolumeReclaimPolicy",
+      "storageClassName", "volumeMode", "nodeAffinity", "mountOptions", "volumeAttributesClassName",
+    ]
+    let source = persistentVolume.isPresent ? persistentVolume.spec.json : volume.json
+    return source.objectValue?.keys.first { !common.contains($0) } ?? "unknown"
+  }
+}
+
+/// A volume that containers can use.
+struct MountedVolume: Sendable, Hashable {
+  var path: String
+  var isReadOnly: Bool = false
+  /// Whether `path` is a block device.
+  var isDevice: Bool = false
+  /// Whether only the kubelet writes to the volume, so that it can add mount points.
+  var isKubeletOwned: Bool = false
+  /// A supplemental group for the containers that use the volume.
+  var group: Int64?
+  var claim: String?
+  var accounting: MeasuredVolume.Accounting = .none
+}
