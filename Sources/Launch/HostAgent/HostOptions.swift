@@ -53,8 +53,9 @@ public struct HostOptions: Sendable {
     }
     guard try host.externalRuntime() == existing.externalRuntime() else {
       throw OperationError(
-        "the container runtime of a host cannot change in place; drain the node, run `taffrail "
-          + "reset`, which keeps the volumes, and add the host again")
+        "this host uses \(existing.containerRuntimeEndpoint ?? "its own containerd"), and its "
+          + "container runtime cannot change in place; repeat the command without "
+          + "--container-runtime-endpoint and --cni-conf-dir")
     }
     if let error = host.validationError { throw OperationError(error) }
     if host.address != existing.address { try machine.require(address: host.address) }

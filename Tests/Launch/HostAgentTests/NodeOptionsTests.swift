@@ -64,7 +64,7 @@ struct NodeOptionsTests {
       (["node-role.kubernetes.io/db="], nil, nil, true, "kubectl label"),
       (["a=b"], nil, nil, false, "runs no node"), ([], "/c.sock", nil, true, "unix:///"),
       ([], nil, "/etc/cni", true, "requires --container-runtime-endpoint"),
-      ([], "unix:///c.sock", nil, true, "cannot change in place"),
+      ([], "unix:///c.sock", nil, true, "cannot change in place; repeat the command without"),
     ] as [([String], String?, String?, Bool, String)])
   func rejections(labels: [String], endpoint: String?, cni: String?, runsNode: Bool, reason: String)
   {
