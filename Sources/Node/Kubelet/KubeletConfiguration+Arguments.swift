@@ -19,7 +19,7 @@ extension KubeletConfiguration {
       ("--serving-key", servingKey),
       ("--client-ca", clientAuthority),
       ("--node-labels", labels.isEmpty ? nil : Self.list(labels, joinedBy: "=")),
-      ("--config", filePath),
+      ("--config", file?.path),
       ("--register-with-taints", taints == file?.taints ?? [] ? nil : Self.list(taints)),
       ("--disable", disabled.isEmpty ? nil : disabled.joined(separator: ",")),
       ("--max-pods", maximumPods == file?.maximumPods ? nil : String(maximumPods)),

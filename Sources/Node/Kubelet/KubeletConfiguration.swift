@@ -44,8 +44,6 @@ public struct KubeletConfiguration: Sendable {
   public var taints: [CoreV1.Taint] = []
   /// The node services that this kubelet does not run.
   public var disabledServices: Set<NodeServiceName> = []
-  /// The path of the KubeletConfiguration file; `apply` sets it.
-  public var filePath: String?
   /// The applied file. `arguments` omits the flags that would repeat it.
   var file: KubeletConfigurationFile?
 

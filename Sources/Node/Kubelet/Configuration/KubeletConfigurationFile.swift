@@ -110,7 +110,6 @@ extension KubeletConfiguration {
   /// Applies a file's settings. Set the values of explicit flags afterwards.
   public mutating func apply(_ file: KubeletConfigurationFile) {
     self.file = file
-    filePath = file.path
     maximumPods = file.maximumPods ?? maximumPods
     resolverPath = file.resolverPath ?? resolverPath
     kubeReserved = file.kubeReserved ?? kubeReserved

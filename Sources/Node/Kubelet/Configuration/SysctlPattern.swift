@@ -15,10 +15,7 @@ enum SysctlPattern {
     guard segments.dropLast().allSatisfy({ $0.wholeMatch(of: whole) != nil }),
       segments.last?.wholeMatch(of: /(?:[a-z0-9][-_a-z0-9]*)?[a-z0-9*]/) != nil
     else { return nil }
-    // With slashes as separators, a dot is part of a segment, such as a VLAN interface's name.
-    let usesSlashes = pattern.first { $0 == "." || $0 == "/" } == "/"
-    let dotted =
-      usesSlashes ? String(pattern.map { $0 == "/" ? "." : $0 == "." ? "/" : $0 }) : pattern
+    let dotted = SysctlAdmission.dotted(pattern)
     let stem = dotted.prefix { $0 != "*" }
     let isNamespaced =
       namespacedNames.contains(stem) || stem.hasPrefix("net.") || stem.hasPrefix("fs.mqueue.")

@@ -1,4 +1,5 @@
 import KubernetesCore
+import KubernetesRules
 
 /// A pod's quality of service class. The API server assigns it, and it never changes.
 enum QOSClass: String, Sendable, CaseIterable {
@@ -14,10 +15,7 @@ enum QOSClass: String, Sendable, CaseIterable {
 extension PodSpecification {
   /// The pod's `spec.priority`. No admission plugin resolves the class of a static pod.
   var priority: Int64 {
-    let system: [String: Int64] = [
-      "system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000,
-    ]
-    return view.spec.priority ?? system[view.spec.priorityClassName] ?? 0
+    view.spec.priority ?? Validation.systemPriorities[view.spec.priorityClassName] ?? 0
   }
 
   /// Whether the pod is static or has the priority `system-cluster-critical` or higher. Node

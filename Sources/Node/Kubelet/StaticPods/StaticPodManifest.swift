@@ -40,7 +40,7 @@ struct StaticPodManifest: Sendable {
         "a static pod may not reference \(kind); use literal values or a hostPath volume")
     }
     pod.status.phase = "Pending"
-    pod.status.qosClass = QOSClass(computedFrom: pod.spec).rawValue
+    pod.status.qosClass = QualityOfService.of(pod: pod.json)
     self.pod = pod
     warnings = (document.repeated + findings.messages).prefix(Self.maximumMessages)
       .map { "\($0) (ignored)" }
@@ -72,26 +72,5 @@ struct StaticPodManifest: Sendable {
     let tolerations = others.map(\.json) + [["operator": "Exists", "effect": "NoExecute"]]
     pod.json.set(.array(tolerations), at: "spec", "tolerations")
     return pod
-  }
-}
-
-extension QOSClass {
-  /// Computes the class of a defaulted spec, in which a limit implies a request.
-  fileprivate init(computedFrom spec: CoreV1.PodSpec) {
-    func amounts(_ resources: JSONValue) -> [(request: Quantity, limit: Quantity)] {
-      let requests = PodResources.amounts(resources["requests"])
-      let limits = PodResources.amounts(resources["limits"])
-      return ["cpu", "memory"].map { (requests[$0] ?? .zero, limits[$0] ?? .zero) }
-    }
-    let all =
-      spec.resources.isPresent
-      ? amounts(spec.resources.json)
-      : (Array(spec.containers) + spec.initContainers).flatMap { amounts($0.resources.json) }
-    if all.allSatisfy({ $0.request.isZero && $0.limit.isZero }) {
-      self = .bestEffort
-    } else {
-      self =
-        all.allSatisfy { !$0.limit.isZero && $0.request == $0.limit } ? .guaranteed : .burstable
-    }
   }
 }

@@ -3,8 +3,8 @@ import KubernetesCore
 
 /// The quality of service class of a pod, by its requests and limits: those of the pod as a whole where it
 /// has any, else those of its containers.
-enum QualityOfService {
-  static func of(pod: JSONValue) -> String {
+public enum QualityOfService {
+  public static func of(pod: JSONValue) -> String {
     let containers =
       pod.at("spec", "resources").map { [["resources": $0] as JSONValue] }
       ?? ["containers", "initContainers"].flatMap { pod.at("spec", $0)?.arrayValue ?? [] }
