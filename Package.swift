@@ -60,7 +60,7 @@ func name(of path: String) -> String { String(path.split(separator: "/").last ??
 /// about a third of the time. `tools/build/swift-frontend` has the same list for dependencies.
 let unoptimizedModules: Set<String> = [
   "ClusterConfiguration", "ClusterMessages", "ClusterTools", "ContainerRuntime", "HostAgent",
-  "HostEnrollment", "LocalCluster", "TimelineUI", "taffrail",
+  "HostEnrollment", "LocalCluster", "TestAssets", "TimelineUI", "taffrail",
 ]
 
 func settings(of name: String) -> [SwiftSetting] {
@@ -195,7 +195,7 @@ let modules: [Target] = [
   module(
     "Server/APIServer",
     [
-      "APIRegistry", "Admission", "CZlib", "ConnectionSupport", "HTTPRelay", "HTTPServing",
+      "APIRegistry", "Admission", "CZlib", "ClusterConfiguration", "ConnectionSupport", "HTTPRelay", "HTTPServing",
       "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
       "LogHistory", "MetricFamilies", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio,
       nioHTTP1, nioPosix, nioSSL, nioWebSocket, x509, yams,
@@ -222,7 +222,7 @@ let modules: [Target] = [
       "ConnectionSupport", "ControllerManager", "EtcdStore", "EventStore", "HostEnrollment",
       "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules",
       "LogHistory", "MetricFamilies", "Raft", "Scheduler", "SecretEncryption", "StoreHistory",
-      logging,
+      "YAMLDocument", logging,
     ]),
 
   module("Node/PodNetwork", ["ChildProcesses", "JSONDocument", "KubernetesCore"]),
@@ -279,9 +279,15 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages", "EtcdStore",
       "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "SecretEncryption", logging,
+      "KubernetesCore", "SecretEncryption", asn1, crypto, logging, x509,
     ]),
   module("Tools/Linearizability"),
+  module(
+    "Tools/TestAssets",
+    [
+      "APIServer", "ChildProcesses", "ClusterConfiguration", "ControlPlane", "HTTPServing",
+      "JSONDocument", "KubernetesClient", "KubernetesCore", logging, nio, nioHTTP1, nioPosix,
+    ]),
   module("Tools/StoreSimulation", ["EventLog", "EventStore", "Keyspace", "Raft"]),
   module(
     "Tools/DevelopmentTools",
@@ -317,7 +323,7 @@ let modules: [Target] = [
       "EtcdStore", "EventStore", "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace",
       "Kubelet", "KubernetesClient", "KubernetesCore", "LocalCluster", "LogRevert", "LogTools",
       "PodNetwork", "Raft", "S3Client", "SecretEncryption", "StoreSimulation", "Supervision",
-      "TimelineUI", argumentParser, logging,
+      "TestAssets", "TimelineUI", argumentParser, logging,
     ]),
 ]
 
@@ -380,7 +386,7 @@ let testTargets: [Target] = [
   tests(
     "Server/ClusterBackupsTests",
     ["ClusterBackups", "EventStore", "Keyspace", "S3Client", "TestSupport"]),
-  tests("Server/ControlPlaneTests", ["ControlPlane"]),
+  tests("Server/ControlPlaneTests", ["ControlPlane", "JSONDocument", "KubernetesClient", "KubernetesCore", "TestSupport", logging]),
   tests(
     "Server/ControllerManagerTests",
     [
@@ -451,6 +457,7 @@ let testTargets: [Target] = [
       "EventStore", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools", logging,
     ]),
   tests("Tools/StoreSimulationTests", ["EventLog", "StoreSimulation"]),
+  tests("Tools/TestAssetsTests", ["APIServer", "ClusterConfiguration", "TestAssets"]),
   tests("Tools/TimelineUITests", ["JSONDocument", "Keyspace", "LogHistory", "TimelineUI"]),
 
   tests("Documentation", ["ChildProcesses", "TestSupport"]),

@@ -9,7 +9,6 @@ final class ShutdownSignal: Sendable {
 
   /// Starts listening. Until an action is set, the signal ends the process at once.
   init() {
-    signal(SIGPWR, SIG_IGN)
     source = Mutex(DispatchSource.makeSignalSource(signal: SIGPWR, queue: .global()))
     source.withLock { source in
       source.setEventHandler { [self] in handle() }
@@ -22,7 +21,10 @@ final class ShutdownSignal: Sendable {
   }
 
   /// Stops listening; the signal is ignored from then on.
-  func cancel() { source.withLock { $0.cancel() } }
+  func cancel() {
+    signal(SIGPWR, SIG_IGN)
+    source.withLock { $0.cancel() }
+  }
 
   private func handle() {
     cancel()

@@ -12,10 +12,8 @@ enum Signals {
   /// Returns the first of `numbers` that arrives. A second signal ends the process at once.
   static func waitForFirst(of numbers: [Int32]) async -> Int32 {
     signal(SIGPIPE, SIG_IGN)
-    let sources = numbers.map { number in
-      signal(number, SIG_IGN)
-      return DispatchSource.makeSignalSource(signal: number, queue: .global())
-    }
+    // Dispatch installs its handler asynchronously. Ignoring a signal until then would lose it.
+    let sources = numbers.map { DispatchSource.makeSignalSource(signal: $0, queue: .global()) }
     let first = await withCheckedContinuation { (continuation: CheckedContinuation<Int32, Never>) in
       let once = Once()
       for (number, source) in zip(numbers, sources) {

@@ -22,7 +22,8 @@ struct Taffrail: AsyncParsableCommand {
       BackupCommand.self,
       SecretsCommand.self, ServerCommand.self, KubeletCommand.self, EndpointCommand.self,
       SuperviseCommand.self,
-      ConfigCommand.self, ImagesCommand.self,
+      ConfigCommand.self, ImagesCommand.self, KubeconfigCommand.self, TestAssetsCommand.self,
+      RunTestAssetCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(

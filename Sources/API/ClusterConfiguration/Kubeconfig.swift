@@ -13,6 +13,18 @@ public struct Kubeconfig: Sendable, Hashable {
   /// The context's default namespace; nil leaves it unset.
   public var namespace: String?
 
+  public init(
+    cluster: String, user: String, server: String, authorityPEM: String, certificatePEM: String,
+    keyPEM: String
+  ) {
+    self.cluster = cluster
+    self.user = user
+    self.server = server
+    self.authorityPEM = authorityPEM
+    self.certificatePEM = certificatePEM
+    self.keyPEM = keyPEM
+  }
+
   /// Reads the three files that go inside.
   ///
   /// - Throws: `HomeError` if one is missing or unreadable.
@@ -38,23 +50,29 @@ public struct Kubeconfig: Sendable, Hashable {
       apiVersion: v1
       kind: Config
       clusters:
-      - name: "\(cluster)"
+      - name: \(Self.quoted(cluster))
         cluster:
-          server: "\(server)"
+          server: \(Self.quoted(server))
           certificate-authority-data: \(Self.base64(authorityPEM))
       users:
-      - name: "\(user)"
+      - name: \(Self.quoted(user))
         user:
           client-certificate-data: \(Self.base64(certificatePEM))
           client-key-data: \(Self.base64(keyPEM))
       contexts:
-      - name: "\(cluster)"
+      - name: \(Self.quoted(cluster))
         context:
-          cluster: "\(cluster)"
-          user: "\(user)"\(namespace.map { "\n    namespace: \($0.debugDescription)" } ?? "")
-      current-context: "\(cluster)"
+          cluster: \(Self.quoted(cluster))
+          user: \(Self.quoted(user))\(namespace.map { "\n    namespace: \($0.debugDescription)" } ?? "")
+      current-context: \(Self.quoted(cluster))
 
       """
+  }
+
+  /// A double-quoted YAML scalar of text without control characters.
+  private static func quoted(_ text: String) -> String {
+    let escaped = text.unicodeScalars.map { $0 == "\\" || $0 == "\"" ? "\\\($0)" : String($0) }
+    return "\"\(escaped.joined())\""
   }
 
   static func base64(_ text: String) -> String { Data(text.utf8).base64EncodedString() }

@@ -39,6 +39,8 @@ public struct TaffrailHome: Sendable, Hashable {
   public var registriesFolder: String { "\(path)/certs.d" }
   /// Drop-in files for the configuration of the nodes' containerd.
   public var containerdDropInDirectory: String { "\(path)/containerd.d" }
+  /// Manifests that the servers apply.
+  public var manifestsDirectory: String { "\(path)/manifests" }
   /// The configuration that the running processes were started with.
   public var runningConfiguration: String { "\(runFolder)/cluster.conf" }
   public func nodeFolder(_ name: String) -> String { "\(path)/nodes/\(name)" }
@@ -54,7 +56,7 @@ public struct TaffrailHome: Sendable, Hashable {
     let lock = try FileLock.wait(path: "\(path)/.lock")
     defer { withExtendedLifetime(lock) {} }
     if !exists, let entries = try? FileManager.default.contentsOfDirectory(atPath: path),
-      entries.contains(where: { $0 != ".lock" })
+      entries.contains(where: { $0 != ".lock" && "\(path)/\($0)" != manifestsDirectory })
     {
       throw HomeError(
         path: path,

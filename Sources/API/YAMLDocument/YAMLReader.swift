@@ -61,12 +61,21 @@ package struct YAMLReader: ~Copyable {
   }
 
   package static func read(_ bytes: some Collection<UInt8>) throws(Failure) -> Document {
-    let result: Result<Document, Failure> = Array(bytes).withUnsafeBufferPointer { buffer in
+    try read(bytes, limit: 1).first ?? Document(value: .null, repeated: [])
+  }
+
+  /// Reads the documents of a stream, up to `limit`. The size limits apply to all of them together.
+  package static func read(_ bytes: some Collection<UInt8>, limit: Int) throws(Failure)
+    -> [Document]
+  {
+    let result: Result<[Document], Failure> = Array(bytes).withUnsafeBufferPointer { buffer in
       var reader = YAMLReader()
       yaml_parser_set_encoding(reader.parser, YAML_UTF8_ENCODING)
       yaml_parser_set_input_string(reader.parser, buffer.baseAddress, buffer.count)
       do throws(Failure) {
-        return .success(try reader.document())
+        var documents: [Document] = []
+        while documents.count < limit, let next = try reader.document() { documents.append(next) }
+        return .success(documents)
       } catch {
         return .failure(error)
       }
@@ -74,12 +83,13 @@ package struct YAMLReader: ~Copyable {
     return try result.get()
   }
 
-  private mutating func document() throws(Failure) -> Document {
+  private mutating func document() throws(Failure) -> Document? {
+    (anchors, repeated) = ([:], [])
     while true {
       var event = try next()
       defer { yaml_event_delete(&event) }
       switch event.type {
-      case YAML_STREAM_START_EVENT: continue
+      case YAML_STREAM_START_EVENT, YAML_DOCUMENT_END_EVENT: continue
       case YAML_DOCUMENT_START_EVENT:
         if let version = event.data.document_start.version_directive?.pointee,
           version.major != 1 || version.minor != 1
@@ -87,7 +97,7 @@ package struct YAMLReader: ~Copyable {
           throw Failure(message: "found incompatible YAML document")
         }
         return Document(value: try node(depth: 0), repeated: repeated)
-      default: return Document(value: .null, repeated: [])
+      default: return nil
       }
     }
   }

@@ -16,7 +16,8 @@ extension APIServerConfiguration {
       notReadySeconds: defaultNotReadyTolerationSeconds,
       unreachableSeconds: defaultUnreachableTolerationSeconds)
     return AdmissionChain(
-      additionalAdmissionPlugins + AdmissionPlugins.ordered(tolerations: tolerations),
+      additionalAdmissionPlugins
+        + AdmissionPlugins.ordered(tolerations: tolerations, podSecurity: podSecurity),
       disabled: disabledAdmissionPlugins)
   }
 }

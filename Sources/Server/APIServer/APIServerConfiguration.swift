@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import HTTPServing
 import KubernetesCore
 
@@ -56,6 +57,8 @@ public struct APIServerConfiguration: Sendable {
   public var defaultNotReadyTolerationSeconds: Int64 = 300
   /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for an unreachable node.
   public var defaultUnreachableTolerationSeconds: Int64 = 300
+  /// The defaults and exemptions of the PodSecurity plugin.
+  public var podSecurity: PodSecuritySettings = PodSecuritySettings()
   /// Plugins that run before the built-in ones in each phase.
   package var additionalAdmissionPlugins: [any AdmissionStage] = []
   public var allowPrivileged: Bool

@@ -1,11 +1,13 @@
 import APIRegistry
+import ClusterConfiguration
 
 /// The built-in admission plugins.
 package enum AdmissionPlugins {
   /// Returns new instances of all plugins. Each phase runs its plugins in this order.
-  package static func ordered(tolerations: DefaultTolerations = DefaultTolerations())
-    -> [any AdmissionStage]
-  {
+  package static func ordered(
+    tolerations: DefaultTolerations = DefaultTolerations(),
+    podSecurity: PodSecuritySettings = PodSecuritySettings()
+  ) -> [any AdmissionStage] {
     [
       NamespaceLifecyclePlugin(),
       LimitRangerPlugin(),
@@ -29,7 +31,7 @@ package enum AdmissionPlugins {
       CertificateApprovalPlugin(),
       CertificateSigningPlugin(),
       CertificateSubjectRestrictionPlugin(),
-      PodSecurityPlugin(),
+      PodSecurityPlugin(podSecurity),
       // Add new plugins above: policies and webhooks must see the result of all built-in plugins.
       MutatingAdmissionPolicyPlugin(),
       MutatingAdmissionWebhookPlugin(),

@@ -77,7 +77,10 @@ public struct Server: Sendable {
         }, settings: settings, podRange: configuration.host == nil ? nil : configuration.podRange,
         logger: logger)
       reconcilers.deaths = deaths
+      async let deploying: Void = ManifestDeployer.run(
+        home: home, api: api, server: ServerDeaths.identity(ofServer: id), logger: logger)
       await reconcilers.run()
+      await deploying
     }
     logger.info(
       "serving",

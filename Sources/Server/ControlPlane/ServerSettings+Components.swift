@@ -54,6 +54,7 @@ extension APIServerConfiguration {
   mutating func apply(_ settings: ServerSettings) {
     disabledAdmissionPlugins = Set(settings.disabledAdmissionPlugins)
     allowPrivileged = settings.allowPrivileged
+    podSecurity = settings.podSecurity
     servesResourceMetrics = settings.enabledReconcilers.contains("resourcemetrics")
     defaultNotReadyTolerationSeconds = Int64(settings.defaultTolerationSeconds)
     defaultUnreachableTolerationSeconds = Int64(settings.defaultTolerationSeconds)

@@ -22,6 +22,9 @@ public struct StandaloneServer: Sendable {
   public var serviceRange: String
   public var logger: Logger
   public var build: BuildVersion = BuildVersion()
+  /// Changes the API server's configuration last. No kubeconfig is written if it replaces the
+  /// serving certificate or the client CA.
+  public var configure: @Sendable (inout APIServerConfiguration) -> Void = { _ in }
 
   public init(
     dataDirectory: String, host: String = "127.0.0.1", port: Int = 0,
@@ -81,8 +84,15 @@ public struct StandaloneServer: Sendable {
       directory: "\(dataDirectory)/pki", hosts: [host] + settings.customDomainNames,
       lifetimeSeconds: settings.certificateLifetimeSeconds)
     let renewer = CertificateRenewer(reporting: keys.certificates, logger: logger)
-    keys.serviceAccountKeys.completeInBackground(logger: logger)
-    let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
+    let configuration = apiConfiguration(keys: keys)
+    if configuration.serviceAccountKeyPath == keys.serviceAccountKeys.path {
+      keys.serviceAccountKeys.completeInBackground(logger: logger)
+    }
+    let servesOwnCertificate = configuration.certificatePath == keys.api.certificate
+    // The issuer of another certificate is unknown; clients can trust the certificate itself.
+    let rootCertificate =
+      try AtomicFile.read(servesOwnCertificate ? keys.authority : configuration.certificatePath)
+      ?? ""
     var replicaConfiguration = ReplicaConfiguration(
       clusterID: 1, id: 1, dataDirectory: "\(dataDirectory)/store",
       // There is no follower to send entries to.
@@ -93,17 +103,6 @@ public struct StandaloneServer: Sendable {
       replicaConfiguration,
       memberID: EtcdDirectory.standaloneID(directory: home.path, address: "\(host):\(port)"),
       settings: settings, home: home, logger: logger)
-    var configuration = APIServerConfiguration(
-      addresses: [.init(host: host, port: port)], certificatePath: keys.api.certificate,
-      keyPath: keys.api.key, clientCAPath: keys.authority,
-      serviceAccountKeyPath: keys.serviceAccountKeys.path, advertiseAddress: host,
-      serviceRange: serviceRange, kubeletClientCertificatePath: keys.kubeletClient.certificate,
-      kubeletClientKeyPath: keys.kubeletClient.key, kubeletCAPath: keys.authority,
-      anonymousAuth: anonymousAuth)
-    configuration.apply(settings)
-    configuration.frontProxyCertificatePath = keys.frontProxy.certificate
-    configuration.frontProxyKeyPath = keys.frontProxy.key
-    configuration.frontProxyCAPath = keys.frontProxyAuthority
     var startedEncryption: KeyCoordinator?
     do {
       let encryption = try await KeyCoordinator.start(on: store, logger: logger)
@@ -124,12 +123,15 @@ public struct StandaloneServer: Sendable {
       let address = api.boundAddresses.first ?? .init(host: host, port: port)
       await store.advertise(HostPort(host: address.host, port: address.port))
       let path = "\(dataDirectory)/kubeconfig"
-      let kubeconfig = try keys.kubeconfig(server: address.url)
-      try kubeconfig.write(to: path)
       var certificates = keys.certificates
-      certificates.addKubeconfig(
-        path, cluster: kubeconfig.cluster, user: kubeconfig.user, server: kubeconfig.server,
-        authority: keys.authority, credential: keys.admin)
+      let usesOwnCA = servesOwnCertificate && configuration.clientCAPath == keys.authority
+      if usesOwnCA {
+        let kubeconfig = try keys.kubeconfig(server: address.url)
+        try kubeconfig.write(to: path)
+        certificates.addKubeconfig(
+          path, cluster: kubeconfig.cluster, user: kubeconfig.user, server: kubeconfig.server,
+          authority: keys.authority, credential: keys.admin)
+      }
       ProgramPages.giveBack()
       return Running(
         api: api, keys: keys, kubeconfig: path, store: store, encryption: encryption,
@@ -138,7 +140,8 @@ public struct StandaloneServer: Sendable {
         reconcilers: runReconcilers(
           api, identity: settings.etcd.isEnabled ? "standalone-\(store.memberID)" : "standalone",
           rootCertificate: rootCertificate,
-          authorityKey: try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)))
+          authorityKey: usesOwnCA
+            ? try? String(contentsOfFile: keys.authorityKey, encoding: .utf8) : nil))
     } catch {
       await startedEncryption?.stop()
       await store.shutdown()
@@ -151,6 +154,22 @@ public struct StandaloneServer: Sendable {
     }
   }
 
+  private func apiConfiguration(keys: StandalonePKI) -> APIServerConfiguration {
+    var configuration = APIServerConfiguration(
+      addresses: [.init(host: host, port: port)], certificatePath: keys.api.certificate,
+      keyPath: keys.api.key, clientCAPath: keys.authority,
+      serviceAccountKeyPath: keys.serviceAccountKeys.path, advertiseAddress: host,
+      serviceRange: serviceRange, kubeletClientCertificatePath: keys.kubeletClient.certificate,
+      kubeletClientKeyPath: keys.kubeletClient.key, kubeletCAPath: keys.authority,
+      anonymousAuth: anonymousAuth)
+    configuration.apply(settings)
+    configuration.frontProxyCertificatePath = keys.frontProxy.certificate
+    configuration.frontProxyKeyPath = keys.frontProxy.key
+    configuration.frontProxyCAPath = keys.frontProxyAuthority
+    configure(&configuration)
+    return configuration
+  }
+
   private func runReconcilers(
     _ api: APIServer, identity: String, rootCertificate: String, authorityKey: String?
   ) -> Task<Void, Never> {
@@ -158,6 +177,11 @@ public struct StandaloneServer: Sendable {
       api: api, identity: identity, rootCertificate: rootCertificate,
       clientAuthority: authorityKey.map { .init(certificatePEM: rootCertificate, keyPEM: $0) },
       settings: settings, logger: logger)
-    return Task { await reconcilers.run() }
+    return Task {
+      async let deploying: Void = ManifestDeployer.run(
+        home: TaffrailHome(path: dataDirectory), api: api, server: identity, logger: logger)
+      await reconcilers.run()
+      await deploying
+    }
   }
 }

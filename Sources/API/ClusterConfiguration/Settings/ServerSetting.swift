@@ -31,6 +31,22 @@ struct ServerSetting: Sendable {
       expected: "a list of admission plugin names"
     ) { _ in true },
     flag("allowPrivileged", \.allowPrivileged, "Allow privileged containers."),
+    securityLevel("podSecurity.enforce", \.podSecurity.enforce, "enforced"),
+    securityLevel("podSecurity.audit", \.podSecurity.audit, "audited"),
+    securityLevel("podSecurity.warn", \.podSecurity.warn, "warned about"),
+    list(
+      "podSecurity.exemptNamespaces", \.podSecurity.exemptNamespaces,
+      "Namespaces that are exempt from Pod Security.", expected: "a list of namespace names"
+    ) { $0.allSatisfy { DNSLabel.isValid($0[...]) } },
+    list(
+      "podSecurity.exemptUsers", \.podSecurity.exemptUsers,
+      "Users whose requests are exempt from Pod Security.", expected: "a list of user names"
+    ) { _ in true },
+    list(
+      "podSecurity.exemptRuntimeClasses", \.podSecurity.exemptRuntimeClasses,
+      "RuntimeClasses whose pods are exempt from Pod Security.",
+      expected: "a list of RuntimeClass names"
+    ) { _ in true },
     // Kubelets renew their Lease every 10 seconds.
     duration(
       "nodeGracePeriod", \.nodeGracePeriodSeconds, 12...86_400,
@@ -163,6 +179,15 @@ struct ServerSetting: Sendable {
   {
     scalar(
       key, field, summary, expected: "true or false", parse: { Bool($0) }, format: { String($0) })
+  }
+
+  private static func securityLevel(_ key: String, _ field: any Field<String>, _ mode: String)
+    -> ServerSetting
+  {
+    scalar(
+      key, field, "Pod Security level that is \(mode) in namespaces without a label for it.",
+      expected: PodSecuritySettings.expectedLevel, form: .quoted,
+      parse: { PodSecuritySettings.isLevel($0) ? $0 : nil }, format: { $0 })
   }
 
   private static func duration(

@@ -38,6 +38,7 @@ public struct ServerSettings: Sendable, Hashable {
   public var controllers: [String] = ["all"]
   public var disabledAdmissionPlugins: [String] = []
   public var allowPrivileged: Bool = true
+  public var podSecurity: PodSecuritySettings = PodSecuritySettings()
   /// The time without a Lease renewal after which a node is marked unreachable.
   public var nodeGracePeriodSeconds: Int = 50
   /// The default `tolerationSeconds` for the not-ready and unreachable taints.

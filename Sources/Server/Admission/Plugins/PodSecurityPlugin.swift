@@ -1,4 +1,5 @@
 import APIRegistry
+import ClusterConfiguration
 import JSONDocument
 import Keyspace
 import KubernetesCore
@@ -12,6 +13,14 @@ final class PodSecurityPlugin: ValidatingAdmission {
   private static let maximumCheckedPods: Int = 3000
   /// Pod subresources that cannot make a pod less secure.
   private static let ignoredSubresources: Set<String> = ["status", "binding", "eviction"]
+
+  private let settings: PodSecuritySettings
+  private let defaults: SecurityPolicy
+
+  init(_ settings: PodSecuritySettings) {
+    self.settings = settings
+    defaults = SecurityPolicy(settings)
+  }
 
   func validates(_ target: AdmissionTarget) -> Bool {
     guard target.isCreateOrUpdate else { return false }
@@ -28,21 +37,33 @@ final class PodSecurityPlugin: ValidatingAdmission {
     if info.groupResource == "namespaces" {
       return try checkNamespaceLevels(object, old: request.oldObject, request)
     }
-    guard let labels = securityLabels(request) else { return }
+    guard !settings.exemptNamespaces.contains(request.namespace),
+      !settings.exemptUsers.contains(request.user.name)
+    else { return }
+    let policy = securityLabels(request).map(policy(of:)) ?? defaults
+    guard !policy.isFullyPrivileged else { return }
     if info.groupResource == "pods" {
       if let old = request.oldObject, !PodSecurity.isSignificant(new: object, old: old) { return }
-      try checkPod(object, labels, request)
+      if !isExempt(object) { try checkPod(object, policy, request) }
     } else if let path = PodSecurity.templatePath(group: info.group, resource: info.resource),
-      let template = object.at(path: path)
+      let template = object.at(path: path), !isExempt(template)
     {
-      warn(about: template, level: SecurityPolicy(labels: labels).warned, request)
+      warn(about: template, level: policy.warned, request)
     }
   }
 
+  private func policy(of labels: [String: String]) -> SecurityPolicy {
+    SecurityPolicy(labels: labels, defaults: defaults)
+  }
+
+  /// Whether the RuntimeClass of a pod or template is exempt.
+  private func isExempt(_ pod: JSONValue) -> Bool {
+    settings.exemptRuntimeClasses.contains(CoreV1.Pod(pod).spec.runtimeClassName)
+  }
+
   private func checkPod(
-    _ pod: JSONValue, _ labels: [String: String], _ request: AdmissionRequest
+    _ pod: JSONValue, _ policy: SecurityPolicy, _ request: AdmissionRequest
   ) throws(APIStatus) {
-    let policy = SecurityPolicy(labels: labels)
     let enforced = policy.enforced
     let violations = PodSecurity.violations(
       metadata: pod["metadata"], spec: pod["spec"], level: enforced)
@@ -76,18 +97,37 @@ final class PodSecurityPlugin: ValidatingAdmission {
   private func checkNamespaceLevels(
     _ namespace: JSONValue, old: JSONValue?, _ request: AdmissionRequest
   ) throws(APIStatus) {
-    let new = SecurityPolicy(labels: namespace.meta.labels.dictionary)
-    let previous = old.map { SecurityPolicy(labels: $0.meta.labels.dictionary) }
+    let new = policy(of: namespace.meta.labels.dictionary)
+    let previous = old.map { policy(of: $0.meta.labels.dictionary) }
     // An existing namespace may keep its invalid labels.
     guard new.problems.isEmpty || new.problems == previous?.problems else {
       throw APIStatus.invalid(
         kind: request.resource.kind, group: "", name: namespace.meta.name, errors: new.problems)
     }
+    let isExempt = settings.exemptNamespaces.contains(namespace.meta.name)
+    if isExempt, previous == nil { warnAboutExemption(of: namespace, new, request) }
     guard let before = previous?.enforced, new.enforced != before,
       new.enforced.level != .privileged,
       new.enforced.version != before.version || new.enforced.level > before.level
     else { return }
+    if isExempt { return warnAboutExemption(of: namespace, new, request) }
     warnAboutPods(of: namespace.meta.name, level: new.enforced, request)
+  }
+
+  /// Warns that the labels of an exempt namespace have no effect.
+  private func warnAboutExemption(
+    of namespace: JSONValue, _ policy: SecurityPolicy, _ request: AdmissionRequest
+  ) {
+    let ignored = policy.modes.filter { mode in
+      let label = SecurityLevel.prefix + mode.name
+      return mode.level.level != .privileged
+        && (namespace.meta.label(label) ?? namespace.meta.label(label + "-version")) != nil
+    }
+    guard !ignored.isEmpty, policy != defaults else { return }
+    let modes = ignored.map { "\($0.name)=\($0.level)" }.joined(separator: ", ")
+    request.warn(
+      "namespace \"\(namespace.meta.name)\" is exempt from Pod Security, and the policy "
+        + "(\(modes)) will be ignored")
   }
 
   /// Warns about existing pods that violate the new level.
@@ -99,7 +139,7 @@ final class PodSecurityPlugin: ValidatingAdmission {
     var more: [JSONValue] = []
     var owners: Set<String> = []
     for entry in request.cluster.entries(prefix: prefix) {
-      guard let pod = try? JSONValue(parsing: entry.value) else { continue }
+      guard let pod = try? JSONValue(parsing: entry.value), !isExempt(pod) else { continue }
       let owner = pod.at("metadata", "ownerReferences")?.arrayValue?.first {
         $0["controller"]?.boolValue == true
       }

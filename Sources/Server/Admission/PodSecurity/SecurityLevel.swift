@@ -23,6 +23,14 @@ struct SecurityLevel: Sendable, Hashable, CustomStringConvertible {
     self.version = version
   }
 
+  /// Reads `LEVEL` or `LEVEL:VERSION`. An unknown level counts as restricted.
+  init(setting: String) {
+    let parts = setting.split(separator: ":").map(String.init)
+    self.init(
+      parts.first.flatMap(Level.init) ?? .restricted,
+      version: parts.dropFirst().first.flatMap(Self.minor) ?? nil)
+  }
+
   /// Names the level as labels do, e.g. `restricted:v1.24`.
   var description: String { "\(level.rawValue):\(version.map { "v1.\($0)" } ?? "latest")" }
 
