@@ -51,6 +51,10 @@ public final class CustomResource: Sendable {
   public let schemaRevision: UInt64
   let rules: RuleValidator?
   let managers: (main: FieldManager, status: FieldManager)
+  let openAPIFragments: OpenAPI.FragmentCache = OpenAPI.FragmentCache()
+  let openAPIDigest: Memo<UInt64> = Memo()
+  /// The resource's entry in aggregated discovery.
+  package let discoveryEntry: Memo<JSONValue> = Memo()
 
   init(
     _ definition: CustomResourceDefinition, _ version: CustomResourceDefinition.Version,

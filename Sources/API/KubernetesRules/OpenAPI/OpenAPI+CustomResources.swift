@@ -3,30 +3,28 @@ import KubernetesCore
 import KubernetesSchema
 
 extension OpenAPI {
-  private static let objectMeta = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta"
+  static let objectMeta: String = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta"
   private static let listMeta = "io.k8s.apimachinery.pkg.apis.meta.v1.ListMeta"
+  private static let builtInFragments: FragmentCache = FragmentCache()
 
   /// The name under which a kind's schema is published: `com.example.stable.v1.Widget`.
+  ///
+  /// A name that a built-in type has gets the suffix `_v2`, which no kind can contain.
   static func definitionName(group: String, version: String, kind: String) -> String {
     let reversed = group.split(separator: ".").reversed().joined(separator: ".")
-    return "\(reversed).\(version).\(kind)"
+    let name = "\(reversed).\(version).\(kind)"
+    return Catalogue.shared.type(name) == nil ? name : name + "_v2"
   }
 
   /// The address of the document of a group and version, with a hash that changes with it.
   public static func v3IndexEntry(of resources: [ResourceInfo], group: String, version: String)
     -> JSONValue
   {
-    var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-    func combine(_ bytes: [UInt8]) {
-      for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-    }
-    combine(Array(edition.utf8))
+    var hash = fnv1a(edition.utf8)
     for resource in resources {
-      combine(Array(resource.resource.utf8))
-      for subresource in resource.subresources { combine(Array(subresource.name.utf8)) }
       guard let custom = resource.custom else { continue }
-      combine(custom.source.serialized())
-      for field in custom.selectableFields { combine(Array(field.name.utf8)) }
+      let digest = custom.openAPIDigest.value { contentDigest(of: resource, custom) }
+      hash = withUnsafeBytes(of: digest.littleEndian) { fnv1a($0, from: hash) }
     }
     let text = String(hash, radix: 16, uppercase: true)
     let padded = String(repeating: "0", count: 16 - text.count) + text
@@ -34,43 +32,84 @@ extension OpenAPI {
     return ["serverRelativeURL": .string("/openapi/v3/\(path)?hash=\(padded)")]
   }
 
-  /// The document of a group and version whose resources are custom ones.
-  public static func v3(custom resources: [ResourceInfo], catalogue: Catalogue = .shared)
-    -> [UInt8]
-  {
-    let haveScales = resources.contains { $0.subresources.contains { $0.name == "scale" } }
-    var schemas = Schemas(dialect: .v3, catalogue: catalogue)
-      .definitions(from: sharedTypes(catalogue, haveScales: haveScales))
-    let (definitions, names) = definitions(of: resources, dialect: .v3)
-    for (name, definition) in definitions { schemas[name] = definition }
-    let paths = Paths(dialect: .v3, catalogue: catalogue, custom: names)
-    let document: JSONValue = [
-      "openapi": "3.0.0", "info": ["title": "Kubernetes CRD Swagger", "version": "v0.1.0"],
-      "paths": .object(paths.all(of: resources)),
-      "components": ["schemas": .object(schemas)],
-    ]
-    return document.serialized()
+  /// Returns the v3 document of a group version, including its built-in resources if it has any.
+  ///
+  /// - Parameter resources: The custom resources of that group version.
+  package static func v3(custom resources: [ResourceInfo], encoding: Encoding = .json) -> [UInt8] {
+    let catalogue = Catalogue.shared
+    let (group, version) = (resources.first?.group ?? "", resources.first?.version ?? "")
+    let builtIn = catalogue.resources(group: group, version: version)
+    let haveScales = resources.contains { $0.custom?.scale != nil }
+    let roots =
+      sharedTypes(catalogue, haveScales: haveScales)
+      + (builtIn.isEmpty ? [] : rootTypes(group: group, version: version, catalogue))
+    let shared = Fragment(
+      paths: Paths(dialect: .v3, catalogue: catalogue).all(of: builtIn),
+      schemas: Schemas(dialect: .v3, catalogue: catalogue).definitions(from: roots), .v3, encoding)
+    return assemble(
+      header: [
+        "openapi": "3.0.0", "info": ["title": "Kubernetes CRD Swagger", "version": "v0.1.0"],
+      ],
+      [shared] + resources.compactMap { fragment(of: $0, .v3, encoding) }, .v3, encoding)
   }
 
-  /// The Swagger 2.0 document with custom resources beside the built-in ones.
-  static func v2Document(custom resources: [ResourceInfo], catalogue: Catalogue) -> JSONValue {
-    var document = v2Document(catalogue: catalogue)
-    guard !resources.isEmpty else { return document }
-    var schemas = document["definitions"]?.objectValue ?? [:]
-    var all = document["paths"]?.objectValue ?? [:]
-    let (definitions, names) = definitions(of: resources, dialect: .v2)
-    for (name, definition) in definitions { schemas[name] = definition }
-    let paths = Paths(dialect: .v2, catalogue: catalogue, custom: names).all(of: resources)
-    for (path, item) in paths { all[path] = item }
-    document["definitions"] = .object(schemas)
-    document["paths"] = .object(all)
-    return document
+  /// Returns the v2 document of built-in, custom and aggregated resources.
+  ///
+  /// - Parameter aggregated: The v2 documents of aggregated API servers.
+  package static func v2(
+    custom resources: [ResourceInfo], aggregated: [JSONValue] = [], encoding: Encoding = .json
+  ) -> [UInt8] {
+    let builtIn = builtInFragments.fragment(.v2, encoding) {
+      let document = v2Document(catalogue: .shared)
+      return Fragment(
+        paths: document["paths"]?.objectValue ?? [:],
+        schemas: document["definitions"]?.objectValue ?? [:], .v2, encoding)
+    }
+    var fragments = [builtIn] + resources.compactMap { fragment(of: $0, .v2, encoding) }
+    if !aggregated.isEmpty {
+      fragments.append(fragment(aggregating: aggregated, into: fragments, encoding))
+    }
+    return assemble(header: ["swagger": "2.0", "info": info], fragments, .v2, encoding)
   }
 
-  public static func v2(custom resources: [ResourceInfo], catalogue: Catalogue = .shared)
-    -> [UInt8]
+  /// Returns a custom resource's paths and schemas, which are cached until its CRD changes.
+  static func fragment(of resource: ResourceInfo, _ dialect: Dialect, _ encoding: Encoding)
+    -> Fragment?
   {
-    v2Document(custom: resources, catalogue: catalogue).serialized()
+    guard let custom = resource.custom else { return nil }
+    return custom.openAPIFragments.fragment(dialect, encoding) {
+      let (group, version) = (custom.group, custom.version)
+      let name = definitionName(group: group, version: version, kind: custom.kind)
+      let listName = definitionName(group: group, version: version, kind: custom.listKind)
+      let names: [(String, String)] = [
+        ("\(group)/\(version)/\(custom.kind)", name),
+        ("\(group)/\(version)/\(custom.listKind)", listName),
+      ]
+      let paths = Paths(
+        dialect: dialect, catalogue: .shared, custom: Dictionary(names) { first, _ in first })
+      let converter = CustomSchema(dialect: dialect)
+      let schemas: JSONObject = [
+        name: identified(converter.root(custom.source), as: custom.kind, custom),
+        listName: identified(list(of: name, custom, converter), as: custom.listKind, custom),
+      ]
+      return Fragment(paths: paths.all(of: [resource]), schemas: schemas, dialect, encoding)
+    }
+  }
+
+  /// Hashes every input of a resource's fragment.
+  private static func contentDigest(of resource: ResourceInfo, _ custom: CustomResource) -> UInt64 {
+    let names =
+      [resource.resource, custom.kind, custom.listKind, "\(resource.namespaced)"]
+      + resource.subresources.map(\.name) + custom.selectableFields.map(\.name)
+    return fnv1a(custom.source.serialized(), from: fnv1a(names.joined(separator: "/").utf8))
+  }
+
+  private static func fnv1a(
+    _ bytes: some Sequence<UInt8>, from hash: UInt64 = 0xcbf2_9ce4_8422_2325
+  )
+    -> UInt64
+  {
+    bytes.reduce(hash) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
   }
 
   private static func sharedTypes(_ catalogue: Catalogue, haveScales: Bool) -> [TypeID] {
@@ -83,126 +122,34 @@ extension OpenAPI {
       .compactMap { catalogue.type($0)?.id }
   }
 
-  private static func definitions(of resources: [ResourceInfo], dialect: Dialect) -> (
-    definitions: JSONObject, names: [String: String]
-  ) {
-    var definitions = JSONObject()
-    var names: [String: String] = [:]
-    for resource in resources {
-      guard let custom = resource.custom else { continue }
-      let (group, version) = (resource.group, resource.version)
-      let name = definitionName(group: group, version: version, kind: resource.kind)
-      let listName = definitionName(group: group, version: version, kind: resource.listKind)
-      names["\(group)/\(version)/\(resource.kind)"] = name
-      names["\(group)/\(version)/\(resource.kind)List"] = listName
-      definitions[name] = definition(of: custom, dialect: dialect)
-      definitions[listName] = listDefinition(of: custom, item: name, dialect: dialect)
-    }
-    return (definitions, names)
-  }
-
-  private static func kinds(_ custom: CustomResource, _ kind: String) -> JSONValue {
-    [
-      [
-        "group": .string(custom.group), "kind": .string(kind),
-        "version": .string(custom.version),
-      ]
-    ]
-  }
-
-  private static func reference(_ name: String, _ dialect: Dialect, _ description: String)
+  /// Adds the group, version, kind and selectable fields to a top-level schema.
+  private static func identified(_ schema: JSONValue, as kind: String, _ custom: CustomResource)
     -> JSONValue
   {
-    let target: JSONValue = ["$ref": .string(dialect.references + name)]
-    if dialect == .v2 {
-      return ["description": .string(description), "$ref": .string(dialect.references + name)]
+    var schema = schema
+    schema["x-kubernetes-group-version-kind"] = [
+      ["group": .string(custom.group), "kind": .string(kind), "version": .string(custom.version)]
+    ]
+    if !custom.selectableFields.isEmpty {
+      schema["x-kubernetes-selectable-fields"] = .array(
+        custom.selectableFields.map { ["fieldPath": .string($0.name)] })
     }
-    return ["description": .string(description), "allOf": [target]]
-  }
-
-  private static let typeMembers: JSONObject = [
-    "apiVersion": [
-      "type": "string",
-      "description": "APIVersion defines the group and version of the object's schema.",
-    ],
-    "kind": ["type": "string", "description": "Kind of this object."],
-  ]
-
-  private static func definition(of custom: CustomResource, dialect: Dialect) -> JSONValue {
-    let isOpen = custom.schema?.preservesUnknownFields ?? true
-    guard custom.source.objectValue != nil, dialect == .v3 || !isOpen else {
-      // A schema with nothing but type and metadata would make clients refuse all else.
-      return [
-        "type": "object", "x-kubernetes-group-version-kind": kinds(custom, custom.kind),
-      ]
-    }
-    var schema = published(custom.source, dialect, depth: 0)
-    addObjectMembers(&schema, dialect)
-    schema["x-kubernetes-group-version-kind"] = kinds(custom, custom.kind)
-    addSelectableFields(of: custom, to: &schema)
     return schema
   }
 
-  /// By which fields clients may select objects.
-  private static func addSelectableFields(of custom: CustomResource, to schema: inout JSONValue) {
-    guard !custom.selectableFields.isEmpty else { return }
-    schema["x-kubernetes-selectable-fields"] = .array(
-      custom.selectableFields.map { ["fieldPath": .string($0.name)] })
-  }
-
-  private static func addObjectMembers(_ schema: inout JSONValue, _ dialect: Dialect) {
-    var properties = schema["properties"]?.objectValue ?? [:]
-    for (name, member) in typeMembers { properties[name] = member }
-    properties["metadata"] = reference(objectMeta, dialect, Descriptions.objectMetadata)
-    schema["properties"] = .object(properties)
-  }
-
-  private static func listDefinition(of custom: CustomResource, item: String, dialect: Dialect)
+  private static func list(of item: String, _ custom: CustomResource, _ converter: CustomSchema)
     -> JSONValue
   {
-    var properties = typeMembers
+    var properties = CustomSchema.typeMembers
     properties["items"] = [
       "type": "array", "description": "Objects in the list.",
-      "items": ["$ref": .string(dialect.references + item)],
+      "items": ["$ref": .string(converter.dialect.references + item)],
     ]
-    properties["metadata"] = reference(
-      listMeta, dialect, "List metadata: the resourceVersion and the continue token.")
-    var schema: JSONValue = [
+    properties["metadata"] = converter.reference(
+      to: listMeta, "List metadata: the resourceVersion and the continue token.")
+    return [
       "type": "object", "description": .string("A list of \(custom.kind) objects."),
       "required": ["items"], "properties": .object(properties),
-      "x-kubernetes-group-version-kind": kinds(custom, custom.listKind),
     ]
-    addSelectableFields(of: custom, to: &schema)
-    return schema
-  }
-
-  /// A schema as clients see it. Swagger 2.0 lacks combinations and null.
-  private static func published(_ schema: JSONValue, _ dialect: Dialect, depth: Int) -> JSONValue {
-    guard case .object(var members) = schema, depth < StructuralSchema.maximumDepth else {
-      return schema
-    }
-    func visit(_ value: JSONValue) -> JSONValue { published(value, dialect, depth: depth + 1) }
-    if dialect == .v2 {
-      for name in ["allOf", "anyOf", "oneOf", "not"] { members[name] = nil }
-      if members["nullable"] == true {
-        for name in ["nullable", "type", "items", "properties"] { members[name] = nil }
-      }
-      if members["x-kubernetes-preserve-unknown-fields"] == true {
-        for name in ["items", "properties"] { members[name] = nil }
-      }
-    }
-    if let properties = members["properties"]?.objectValue {
-      members["properties"] = .object(JSONObject(properties.map { ($0, visit($1)) }))
-    }
-    for name in ["items", "additionalProperties"] {
-      if let child = members[name], child.objectValue != nil { members[name] = visit(child) }
-    }
-    var result = JSONValue.object(members)
-    if members["x-kubernetes-embedded-resource"] == true,
-      dialect == .v3 || members["x-kubernetes-preserve-unknown-fields"] != true
-    {
-      addObjectMembers(&result, dialect)
-    }
-    return result
   }
 }

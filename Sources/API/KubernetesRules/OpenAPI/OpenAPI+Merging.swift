@@ -1,25 +1,28 @@
 import JSONDocument
 
 extension OpenAPI {
-  /// A Swagger document together with what others say of their own API groups.
+  /// Returns the paths and schemas that aggregated API servers add to the v2 document.
   ///
-  /// Types that both have are taken to be the same: they are those of the API's machinery.
-  public static func merged(_ document: [UInt8], with others: [JSONValue]) -> JSONValue? {
-    guard var document = try? JSONValue(parsing: document) else { return nil }
-    for member in ["paths", "definitions"] {
-      var own = document[member]?.objectValue ?? [:]
-      for other in others {
-        for (name, value) in other[member]?.objectValue ?? [:] where own[name] == nil {
-          // What a server has beside its APIs, such as /healthz, is its own.
-          if member == "paths", !name.hasPrefix("/apis/") { continue }
-          own[name] = value
-        }
+  /// A schema whose name is taken is assumed equal: shared types are those of the API machinery.
+  static func fragment(
+    aggregating documents: [JSONValue], into own: [Fragment], _ encoding: Encoding
+  )
+    -> Fragment
+  {
+    var taken = Set(own.lazy.flatMap(\.names))
+    var paths: JSONObject = [:]
+    var schemas: JSONObject = [:]
+    for document in documents {
+      // Other paths, such as /healthz, are not proxied.
+      for (path, item) in document["paths"]?.objectValue ?? [:]
+      where path.hasPrefix("/apis/") && taken.insert(path).inserted {
+        paths[path] = item
       }
-      document[member] = .object(own)
+      for (name, schema) in document["definitions"]?.objectValue ?? [:]
+      where taken.insert(name).inserted {
+        schemas[name] = schema
+      }
     }
-    return document
+    return Fragment(paths: paths, schemas: schemas, .v2, encoding)
   }
-
-  /// A Swagger document in protocol buffers.
-  public static func protobuf(_ document: JSONValue) -> [UInt8] { Binary.document(document).bytes }
 }

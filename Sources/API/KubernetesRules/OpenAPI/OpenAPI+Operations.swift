@@ -80,7 +80,7 @@ extension OpenAPI.Paths {
     let kind =
       isList && target.subresource == nil ? target.resource.listKind : target.kind
     let type = catalogue.type(group: target.group, version: target.version, kind: kind)
-    let name = type?.name ?? custom["\(target.group)/\(target.version)/\(kind)"]
+    let name = custom["\(target.group)/\(target.version)/\(kind)"] ?? type?.name
     return name.map(reference)
   }
 

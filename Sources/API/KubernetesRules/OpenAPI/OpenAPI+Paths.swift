@@ -24,7 +24,9 @@ extension OpenAPI {
 
       var isNamespaced: Bool { resource.namespaced && !isEverywhere }
       /// Whether requests are for whoever is behind it: what they ask for is options, no object.
-      var isConnect: Bool { subresource?.kind.hasSuffix("Options") ?? false }
+      var isConnect: Bool {
+        resource.custom == nil && subresource?.kind.hasSuffix("Options") == true
+      }
       var isLog: Bool { subresource?.name == "log" }
 
       var group: String { subresource?.group ?? resource.group }

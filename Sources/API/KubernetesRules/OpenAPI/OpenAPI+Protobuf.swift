@@ -5,10 +5,8 @@ import KubernetesSchema
 extension OpenAPI {
   /// `v2` in protocol buffers, the only form that kubectl up to 1.28 asks for. Message and field
   /// numbers are those of the schema `openapi.v2`.
-  public static func v2Protobuf(
-    custom resources: [ResourceInfo] = [], catalogue: Catalogue = .shared
-  ) -> [UInt8] {
-    Binary.document(v2Document(custom: resources, catalogue: catalogue)).bytes
+  public static func v2Protobuf(catalogue: Catalogue = .shared) -> [UInt8] {
+    Binary.document(v2Document(catalogue: catalogue)).bytes
   }
 
   /// Turns parts of a Swagger 2.0 document into messages.
@@ -67,7 +65,32 @@ extension OpenAPI {
     /// A value of any kind is carried as its YAML, of which JSON is a part.
     static func any(_ value: JSONValue) -> ProtobufWriter {
       var writer = ProtobufWriter()
-      writer.string(String(decoding: value.serialized(), as: UTF8.self), field: 2)
+      writer.string(yaml(value), field: 2)
+      return writer
+    }
+
+    /// Returns JSON text, escaping the characters that YAML forbids or reads as line breaks.
+    private static func yaml(_ value: JSONValue) -> String {
+      let json = value.text
+      guard json.utf8.contains(where: { $0 >= 0x7F }) else { return json }
+      var text = ""
+      for scalar in json.unicodeScalars {
+        switch scalar.value {
+        case 0x7F...0x9F: text += "\\u00" + String(scalar.value, radix: 16)
+        case 0x2028, 0x2029, 0xFEFF, 0xFFFE, 0xFFFF: text += "\\u" + String(scalar.value, radix: 16)
+        default: text.unicodeScalars.append(scalar)
+        }
+      }
+      return text
+    }
+
+    /// Encodes `additionalProperties`, whose message is the same in both dialects.
+    static func schemaOrBoolean(_ value: JSONValue, _ schema: (JSONValue) -> ProtobufWriter)
+      -> ProtobufWriter
+    {
+      guard let isAllowed = value.boolValue else { return wrapped(schema(value), field: 1) }
+      var writer = ProtobufWriter()
+      writer.boolean(isAllowed, field: 2)
       return writer
     }
 
@@ -166,19 +189,25 @@ extension OpenAPI {
     }
 
     static func schema(_ value: JSONValue) -> ProtobufWriter {
-      encode(
-        value,
-        [
-          "$ref": (1, .string), "format": (2, .string), "title": (3, .string),
-          "description": (4, .string), "default": (5, .any), "pattern": (12, .string),
-          "uniqueItems": (16, .boolean), "required": (19, .strings), "enum": (20, .anys),
-          "additionalProperties": (21, .message { wrapped(schema($0), field: 1) }),
-          "type": (22, .message(typeItem)),
-          "items": (23, .message { wrapped(schema($0), field: 1) }),
-          "allOf": (24, .messages(schema)),
-          "properties": (25, .message { entries($0, field: 1, schema) }),
-        ], extensions: 31)
+      encode(value, schemaFields, extensions: 31)
     }
+
+    private static let schemaFields: Fields = [
+      "$ref": (1, .string), "format": (2, .string), "title": (3, .string),
+      "description": (4, .string), "default": (5, .any), "multipleOf": (6, .number),
+      "maximum": (7, .number), "exclusiveMaximum": (8, .boolean), "minimum": (9, .number),
+      "exclusiveMinimum": (10, .boolean), "maxLength": (11, .integer), "minLength": (12, .integer),
+      "pattern": (13, .string), "maxItems": (14, .integer), "minItems": (15, .integer),
+      "uniqueItems": (16, .boolean), "maxProperties": (17, .integer),
+      "minProperties": (18, .integer), "required": (19, .strings), "enum": (20, .anys),
+      "additionalProperties": (21, .message { schemaOrBoolean($0, schema) }),
+      "type": (22, .message(typeItem)), "items": (23, .message { wrapped(schema($0), field: 1) }),
+      "allOf": (24, .messages(schema)),
+      "properties": (25, .message { entries($0, field: 1, schema) }),
+      "externalDocs": (
+        29, .message { encode($0, ["description": (1, .string), "url": (2, .string)]) }
+      ), "example": (30, .any),
+    ]
 
     static func typeItem(_ value: JSONValue) -> ProtobufWriter {
       var writer = ProtobufWriter()

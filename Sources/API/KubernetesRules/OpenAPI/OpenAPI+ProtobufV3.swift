@@ -11,7 +11,7 @@ extension OpenAPI {
   }
 
   /// Turns parts of an OpenAPI 3 document into messages.
-  private enum BinaryV3 {
+  enum BinaryV3 {
     static func document(_ value: JSONValue) -> ProtobufWriter { encode(value, documentFields) }
 
     private static func encode(
@@ -128,19 +128,11 @@ extension OpenAPI {
       "type": (25, .string), "allOf": (26, .messages(schema)), "oneOf": (27, .messages(schema)),
       "anyOf": (28, .messages(schema)), "not": (29, .message(plainSchema)),
       "items": (30, .message { Binary.wrapped(schema($0), field: 1) }),
-      "properties": (31, entries(schema)), "additionalProperties": (32, .message(additional)),
+      "properties": (31, entries(schema)),
+      "additionalProperties": (32, .message { Binary.schemaOrBoolean($0, schema) }),
       "default": (33, .message(defaultValue)), "description": (34, .string),
       "format": (35, .string),
     ]
-
-    private static func additional(_ value: JSONValue) -> ProtobufWriter {
-      guard let isAllowed = value.boolValue else {
-        return Binary.wrapped(schema(value), field: 1)
-      }
-      var writer = ProtobufWriter()
-      writer.boolean(isAllowed, field: 2)
-      return writer
-    }
 
     /// There is a place for plain values only.
     private static func defaultValue(_ value: JSONValue) -> ProtobufWriter {

@@ -18,7 +18,7 @@ public enum OpenAPI {
 
   /// Counted up whenever the documents say more of the same types: clients keep them by their hashes.
   /// The digest makes an edit in `tools/api/descriptions` change the hashes automatically.
-  static let edition: String = "5-" + DescriptionTables.digest
+  static let edition: String = "6-" + DescriptionTables.digest
 
   /// The path of a group and version below `/openapi/v3/`, e.g. `api/v1`, `apis/apps/v1`.
   public static func path(group: String, version: String) -> String {
@@ -102,7 +102,7 @@ public enum OpenAPI {
   }
 
   /// The kinds of a group and version, their lists, and what every API answers with.
-  private static func rootTypes(group: String, version: String, _ catalogue: Catalogue)
+  static func rootTypes(group: String, version: String, _ catalogue: Catalogue)
     -> [TypeID]
   {
     var names: [TypeInfo?] = [

@@ -87,8 +87,8 @@ package struct AdmissionCluster: Sendable {
   /// Returns the other versions that serve the objects of a resource.
   package func equivalents(of info: ResourceInfo) -> [ResourceInfo] {
     let all =
-      info.custom == nil
-      ? Self.severalVersions[info.storageGVR] ?? [] : untracked.customResources.current().resources
+      info.custom.map { untracked.customResources.current().resources(ofDefinition: $0.definition) }
+      ?? Self.severalVersions[info.storageGVR] ?? []
     return all.filter { $0.storageGVR == info.storageGVR && $0.gvr != info.gvr }
   }
 

@@ -20,6 +20,11 @@ package final class ChangeSubscription: Sendable {
 
   /// Calls `changed` after each change from now on, on any thread. Only once.
   package func begin(_ changed: @escaping @Sendable () -> Void) {
+    beginWithEvents { _ in changed() }
+  }
+
+  /// Like `begin`, but passes each batch of events, or nil if events may have been missed.
+  package func beginWithEvents(_ changed: @escaping @Sendable ([Event]?) -> Void) {
     for prefix in prefixes { subscribe(prefix, changed) }
   }
 
@@ -32,11 +37,11 @@ package final class ChangeSubscription: Sendable {
     for handle in handles { handle.cancel() }
   }
 
-  private func subscribe(_ prefix: Key, _ changed: @escaping @Sendable () -> Void) {
+  private func subscribe(_ prefix: Key, _ changed: @escaping @Sendable ([Event]?) -> Void) {
     guard !state.withLock({ $0.isStopped }) else { return }
-    let sink = ChangeSink { [weak self] isEnd in
-      changed()
-      if isEnd { self?.resubscribe(prefix, changed) }
+    let sink = ChangeSink { [weak self] events in
+      changed(events)
+      if events == nil { self?.resubscribe(prefix, changed) }
     }
     do throws(StoreError) {
       let handle = try store.watch(prefix: prefix, after: store.current().revision, sink: sink)
@@ -50,24 +55,24 @@ package final class ChangeSubscription: Sendable {
     }
   }
 
-  private func resubscribe(_ prefix: Key, _ changed: @escaping @Sendable () -> Void) {
+  private func resubscribe(_ prefix: Key, _ changed: @escaping @Sendable ([Event]?) -> Void) {
     Task { [weak self] in
       try? await Task.sleep(nanoseconds: 100_000_000)
       self?.subscribe(prefix, changed)
       // Whatever happened in between was not told.
-      changed()
+      changed(nil)
     }
   }
 }
 
 private final class ChangeSink: WatchSink {
-  private let changed: @Sendable (_ isEnd: Bool) -> Void
+  private let changed: @Sendable ([Event]?) -> Void
 
-  init(changed: @escaping @Sendable (_ isEnd: Bool) -> Void) { self.changed = changed }
+  init(changed: @escaping @Sendable ([Event]?) -> Void) { self.changed = changed }
 
   func receive(_ events: [Event], upTo revision: Revision) {
-    if !events.isEmpty { changed(false) }
+    if !events.isEmpty { changed(events) }
   }
 
-  func end(_ error: StoreError) { changed(true) }
+  func end(_ error: StoreError) { changed(nil) }
 }

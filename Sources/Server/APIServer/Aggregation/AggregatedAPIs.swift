@@ -18,11 +18,13 @@ final class AggregatedAPIs: Sendable {
   }
 
   private struct State {
+    /// The APIServices that name a Service, and that of resource metrics, by name.
+    var objects: [String: JSONValue] = [:]
     var services: [AggregatedService] = []
     var ownMetrics: AggregatedService?
     var descriptions: [String: Description] = [:]
-    /// Each with this server's own, to which it was added.
-    var documents: [String: (own: [UInt8], all: [UInt8])] = [:]
+    /// Each with the generation of the custom resources that it includes.
+    var documents: [String: (generation: UInt64, bytes: [UInt8])] = [:]
     /// Counts changes, so that a document made of an older state is not kept.
     var changes = 0
   }
@@ -32,55 +34,66 @@ final class AggregatedAPIs: Sendable {
   static let prefix = Key(
     resource: resource.resource, group: resource.group, namespace: nil, name: "")
 
-  private let store: any EventStore
   private let servesResourceMetrics: Bool
   private let state = Mutex(State())
   /// Requests for everything else must not wait for the lock.
   private let hasAny = Atomic<Bool>(false)
-  private let subscription: ChangeSubscription
+  private let entries: ChangedEntries
   /// An element whenever something has changed that availability may hang on; several changes may
   /// come as one.
   let changes: AsyncStream<Void>
   private let changed: AsyncStream<Void>.Continuation
 
   init(store: any EventStore, servesResourceMetrics: Bool) {
-    self.store = store
     self.servesResourceMetrics = servesResourceMetrics
     (changes, changed) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    subscription = ChangeSubscription(store, prefixes: [Self.prefix])
-    subscription.begin { [weak self] in self?.refresh() }
+    entries = ChangedEntries(store, prefix: Self.prefix)
+    entries.begin { [weak self] in self?.refresh() }
     refresh()
   }
 
   func stop() {
-    subscription.stop()
+    entries.stop()
     changed.finish()
   }
 
   /// Has availability looked at again.
   func wake() { changed.yield() }
 
+  /// The number of APIService changes parsed since the start.
+  var parsedCount: Int { entries.takenCount }
+
   private func refresh() {
-    let objects = store.current().entries(prefix: Self.prefix)
-      .compactMap { try? JSONValue(parsing: $0.value) }
-    let services = objects.compactMap { AggregatedService($0) }
-      .sorted(by: AggregatedService.isBefore)
-    let registered = objects.first { $0.meta.name == ResourceMetricsAPI.serviceName }
-    let isBuiltIn = servesResourceMetrics && !services.contains { $0.group == ResourceMetricsAPI.group }
-    let ownMetrics = (registered ?? (isBuiltIn ? ResourceMetricsAPI.defaultAPIService : nil))
-      .flatMap { AggregatedService(ownMetrics: $0) }
-    state.withLock { state in
-      state.ownMetrics = ownMetrics
-      guard state.services != services else { return }
-      state.services = services
-      state.descriptions = state.descriptions.filter { name, _ in
-        services.contains { $0.name == name }
+    let isAffected = state.withLock { state in
+      let before = state.objects
+      for (key, value, _) in entries.take() {
+        let name = ChangedEntries.name(in: key)
+        let object = value.flatMap { try? JSONValue(parsing: $0) }
+        let isKept =
+          name == ResourceMetricsAPI.serviceName || object.flatMap { AggregatedService($0) } != nil
+        state.objects[name] = isKept ? object : nil
       }
-      state.documents = [:]
-      state.changes += 1
+      updateServices(&state)
+      return state.objects != before
     }
+    if isAffected { changed.yield() }
+  }
+
+  private func updateServices(_ state: inout State) {
+    let services = state.objects.sorted { $0.key < $1.key }
+      .compactMap { AggregatedService($0.value) }.sorted(by: AggregatedService.isBefore)
+    let registered = state.objects[ResourceMetricsAPI.serviceName]
+    let isBuiltIn = servesResourceMetrics && !services.contains { $0.group == ResourceMetricsAPI.group }
+    state.ownMetrics = (registered ?? (isBuiltIn ? ResourceMetricsAPI.defaultAPIService : nil))
+      .flatMap { AggregatedService(ownMetrics: $0) }
+    guard state.services != services else { return }
+    state.services = services
+    state.descriptions = state.descriptions.filter { name, _ in
+      services.contains { $0.name == name }
+    }
+    state.documents = [:]
+    state.changes += 1
     hasAny.store(!services.isEmpty, ordering: .releasing)
-    changed.yield()
   }
 
   // MARK: What there is
@@ -129,9 +142,9 @@ final class AggregatedAPIs: Sendable {
     }
   }
 
-  /// This server's document `own` with what there is to say of all of them, made when first asked
-  /// for.
-  func document(_ name: String, completing own: [UInt8], make: ([Description]) -> [UInt8])
+  /// Returns a document about the aggregated APIs and one generation of the custom resources,
+  /// cached until either changes.
+  func document(_ name: String, generation: UInt64, make: ([Description]) -> [UInt8])
     -> [UInt8]
   {
     let (known, changes, descriptions) = state.withLock { state in
@@ -140,10 +153,10 @@ final class AggregatedAPIs: Sendable {
         state.services.compactMap { state.descriptions[$0.name] }
       )
     }
-    if let known, known.own == own { return known.all }
+    if let known, known.generation == generation { return known.bytes }
     let bytes = make(descriptions)
     state.withLock { state in
-      if state.changes == changes { state.documents[name] = (own, bytes) }
+      if state.changes == changes { state.documents[name] = (generation, bytes) }
     }
     return bytes
   }

@@ -36,17 +36,9 @@ enum LocalAPIServices {
     object($0.group, $0.version, ofGroup: $0.ofGroup, ofVersion: $0.ofVersion, managed: "onstart")
   }
 
-  /// Those of what definitions of custom resources serve, in the order of their names.
-  static func objects(of definitions: [JSONValue]) -> [JSONValue] {
-    var found: [String: JSONValue] = [:]
-    for definition in definitions.map(CustomResourceDefinition.init) {
-      for version in definition.versions where version.isServed {
-        let object = object(
-          definition.group, version.name, ofGroup: 1_000, ofVersion: 100, managed: ofDefinition)
-        found[object.meta.name] = object
-      }
-    }
-    return found.sorted { $0.key < $1.key }.map(\.value)
+  /// Returns the APIService of a group version that CRDs serve.
+  static func object(of version: CustomCatalogue.GroupVersion) -> JSONValue {
+    object(version.group, version.version, ofGroup: 1_000, ofVersion: 100, managed: ofDefinition)
   }
 
   private static let managedLabel = "kube-aggregator.kubernetes.io/automanaged"

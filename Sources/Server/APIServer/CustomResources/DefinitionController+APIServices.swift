@@ -1,34 +1,37 @@
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import KubernetesRules
 
 extension DefinitionController {
-  /// Has an APIService for each group and version that definitions serve, so that a list of
-  /// APIServices tells of all there are. Those that somebody made himself stay as they are.
-  func keepAPIServices(of definitions: [JSONValue]) async throws(APIStatus) {
+  /// Returns the group version in the key of an APIService, whose name is `VERSION.GROUP`.
+  static func groupVersion(ofAPIService key: Key) -> CustomCatalogue.GroupVersion {
+    let name = ChangedEntries.name(in: key)
+    let version = name.prefix { $0 != "." }
+    return .init(group: String(name.dropFirst(version.count + 1)), version: String(version))
+  }
+
+  /// Creates or deletes the local APIService of a group version, so that it exists while a CRD
+  /// declares the version. An APIService that a user created is left alone.
+  func reconcileAPIService(of version: CustomCatalogue.GroupVersion) async throws(APIStatus) {
     let info = try registry.resource(AggregatedAPIs.resource)
-    let wanted = LocalAPIServices.objects(of: definitions)
-    let names = Set(wanted.map(\.meta.name))
-    var present: Set<String> = []
-    for entry in registry.store.current().entries(prefix: AggregatedAPIs.prefix) {
-      let object = try ObjectCodec.parse(entry.value, key: entry.key)
-      present.insert(object.meta.name)
-      guard !names.contains(object.meta.name), LocalAPIServices.isOfDefinition(object) else { continue }
-      do throws(APIStatus) {
+    let wanted = LocalAPIServices.object(of: version)
+    let name = wanted.meta.name
+    let entry = registry.store.current().get(registry.key(info, namespace: nil, name: name))
+    let isDeclared = registry.customResources.current().declares(version)
+    do throws(APIStatus) {
+      if isDeclared, entry == nil {
+        _ = try await registry.create(info, namespace: nil, object: wanted, context: context)
+      } else if !isDeclared, let entry {
+        let object = try ObjectCodec.parse(entry.value, key: entry.key)
+        guard LocalAPIServices.isOfDefinition(object) else { return }
         _ = try await registry.delete(
-          info, namespace: nil, name: object.meta.name,
+          info, namespace: nil, name: name,
           options: DeletionOptions(preconditionUID: object.meta.uid), context: context)
-      } catch {
-        // Another server was faster.
-        if error.code != 404, error.code != 409 { throw error }
       }
-    }
-    for object in wanted where !present.contains(object.meta.name) {
-      do throws(APIStatus) {
-        _ = try await registry.create(info, namespace: nil, object: object, context: context)
-      } catch {
-        if error.reason != "AlreadyExists" { throw error }
-      }
+    } catch {
+      // Another server was faster.
+      if error.code != 404, error.reason != "AlreadyExists" { throw error }
     }
   }
 }

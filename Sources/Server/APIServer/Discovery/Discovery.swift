@@ -39,24 +39,20 @@ struct Discovery: Sendable {
   }
 
   private var namedGroups: [(group: String, versions: [String])] {
-    var groups = catalogue.groups.filter { !$0.group.isEmpty }
-    for (group, versions) in custom.groups {
-      if let index = groups.firstIndex(where: { $0.group == group }) {
-        groups[index].versions += versions.filter { !groups[index].versions.contains($0) }
-      } else {
-        groups.append((group, versions))
-      }
+    let names =
+      catalogue.groups.map(\.group) + custom.groups.map(\.group) + aggregated.map(\.api.group)
+    var seen: Set<String> = [""]
+    return names.filter { seen.insert($0).inserted }.map { ($0, versions(of: $0)) }
+  }
+
+  /// Returns a group's built-in, custom and aggregated versions, in that order.
+  private func versions(of group: String) -> [String] {
+    var versions = catalogue.groups.first { $0.group == group }?.versions ?? []
+    let others = aggregated.filter { $0.api.group == group }.map(\.api.version)
+    for version in custom.versions(of: group) + others where !versions.contains(version) {
+      versions.append(version)
     }
-    for other in aggregated {
-      if let index = groups.firstIndex(where: { $0.group == other.api.group }) {
-        if !groups[index].versions.contains(other.api.version) {
-          groups[index].versions.append(other.api.version)
-        }
-      } else {
-        groups.append((other.api.group, [other.api.version]))
-      }
-    }
-    return groups
+    return versions
   }
 
   private func resources(_ group: String, _ version: String) -> [ResourceInfo] {
@@ -81,9 +77,10 @@ struct Discovery: Sendable {
   }
 
   func group(_ name: String) -> JSONValue? {
-    guard let found = namedGroups.first(where: { $0.group == name }) else { return nil }
+    let versions = versions(of: name)
+    guard !name.isEmpty, !versions.isEmpty else { return nil }
     var value: JSONValue = ["kind": "APIGroup", "apiVersion": "v1"]
-    for (key, member) in group(found.group, found.versions).objectValue ?? JSONObject() {
+    for (key, member) in group(name, versions).objectValue ?? JSONObject() {
       value[key] = member
     }
     return value
@@ -161,13 +158,17 @@ struct Discovery: Sendable {
                 return [
                   "version": .string(version),
                   "resources": .array(
-                    resources(group.group, version).map(aggregated)),
+                    resources(group.group, version).map(cachedEntry)),
                   "freshness": "Current",
                 ]
               }),
           ]
         }),
     ]
+  }
+
+  private func cachedEntry(_ resource: ResourceInfo) -> JSONValue {
+    resource.custom?.discoveryEntry.value { aggregated(resource) } ?? aggregated(resource)
   }
 
   private func aggregated(_ resource: ResourceInfo) -> JSONValue {

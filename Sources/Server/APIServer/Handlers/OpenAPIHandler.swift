@@ -30,26 +30,37 @@ struct OpenAPIHandler: Sendable {
   ]
 
   private func openAPIv2Bytes(isProtobuf: Bool = false) -> [UInt8] {
-    guard !aggregatedAPIs.isEmpty else { return ownOpenAPIv2(isProtobuf: isProtobuf) }
-    let own = ownOpenAPIv2()
-    return aggregatedAPIs.document(isProtobuf ? "v2 in protobuf" : "v2", completing: own) {
-      others in
-      guard let document = OpenAPI.merged(own, with: others.compactMap(\.openAPIv2)) else {
-        return ownOpenAPIv2(isProtobuf: isProtobuf)
+    let name = isProtobuf ? "v2 in protobuf" : "v2"
+    let encoding: OpenAPI.Encoding = isProtobuf ? .protobuf : .json
+    let custom = registry.customResources.current()
+    guard aggregatedAPIs.isEmpty else {
+      return aggregatedAPIs.document(name, generation: custom.generation) { others in
+        OpenAPI.v2(
+          custom: custom.resources, aggregated: others.compactMap(\.openAPIv2), encoding: encoding)
       }
-      return isProtobuf ? OpenAPI.protobuf(document) : document.serialized()
+    }
+    guard !custom.isEmpty else {
+      return isProtobuf ? OpenAPIDocuments.shared.v2Protobuf : OpenAPIDocuments.shared.v2
+    }
+    return registry.customResources.document(name) {
+      OpenAPI.v2(custom: $0.resources, encoding: encoding)
     }
   }
 
-  private func ownOpenAPIv2(isProtobuf: Bool = false) -> [UInt8] {
-    let documents = OpenAPIDocuments.shared
-    guard !registry.customResources.current().isEmpty else {
-      return isProtobuf ? documents.v2Protobuf : documents.v2
+  /// Returns the index entry of one v3 document without building the index.
+  private func indexEntry(_ path: [String]) -> JSONValue? {
+    if path.count == 3, path[0] == "apis" {
+      let (group, version) = (path[1], path[2])
+      if let api = aggregatedAPIs.service(group: group, version: version),
+        let entry = aggregatedAPIs.description(of: api)?.openAPIv3
+      {
+        return entry
+      }
+      let custom = registry.customResources.current().resources(group: group, version: version)
+      if !custom.isEmpty { return OpenAPI.v3IndexEntry(of: custom, group: group, version: version) }
     }
-    return registry.customResources.document(isProtobuf ? "v2 in protobuf" : "v2") { custom in
-      isProtobuf
-        ? OpenAPI.v2Protobuf(custom: custom.resources) : OpenAPI.v2(custom: custom.resources)
-    }
+    let builtIn = try? JSONValue(parsing: OpenAPIDocuments.shared.index)
+    return builtIn?.at("paths", path.joined(separator: "/"))
   }
 
   private func openAPIIndex() -> [UInt8] {
@@ -117,9 +128,8 @@ struct OpenAPIHandler: Sendable {
     guard accepted.isEmpty || type != nil else { return Self.nothing(.notAcceptable) }
     let isProtobuf = type.map { Self.openAPIv3Protobuf.contains($0) } ?? false
     if let hash = request.query["hash"], !hash.isEmpty,
-      let index = try? JSONValue(parsing: openAPIIndex()),
-      let address = index.at("paths", path.joined(separator: "/"), "serverRelativeURL")?
-        .stringValue, !address.hasSuffix("?hash=\(hash)")
+      let address = indexEntry(path)?["serverRelativeURL"]?.stringValue,
+      !address.hasSuffix("?hash=\(hash)")
     {
       return Self.redirection(from: address)
     }
@@ -173,11 +183,11 @@ struct OpenAPIHandler: Sendable {
       return OpenAPIDocuments.shared.document(
         group: group, version: version, isProtobuf: isProtobuf)
     }
-    let name = "\(group)/\(version)"
-    let document = registry.customResources.document(name) { _ in OpenAPI.v3(custom: custom) }
-    guard isProtobuf else { return document }
-    return registry.customResources.document(name + " in protobuf") { _ in
-      OpenAPI.protobufV3(document) ?? []
+    let name = "\(group)/\(version)" + (isProtobuf ? " in protobuf" : "")
+    return registry.customResources.document(name) {
+      OpenAPI.v3(
+        custom: $0.resources(group: group, version: version),
+        encoding: isProtobuf ? .protobuf : .json)
     }
   }
 }

@@ -18,6 +18,16 @@ struct GarbageCollector: Sendable {
   /// An element when what is served beside the built-in kinds may have changed.
   private let servedChanges: AsyncStream<Void>
   private let servedChanged: AsyncStream<Void>.Continuation
+  private let pending = NIOLockedValueBox(PendingChanges())
+
+  /// The changes that `followServed` has not handled yet.
+  private struct PendingChanges {
+    /// Resources that a CRD began or ceased to serve.
+    var resources: Set<GroupVersionResource> = []
+    /// Whether the aggregated APIs must be discovered again.
+    var needsDiscovery: Bool = true
+  }
+
   /// How often other servers are asked what they have; upstream's period.
   private static let discoverySeconds = 30
 
@@ -54,8 +64,17 @@ struct GarbageCollector: Sendable {
     let (changes, continuation) = AsyncStream<Void>.makeStream(
       bufferingPolicy: .bufferingNewest(1))
     (servedChanges, servedChanged) = (changes, continuation)
-    for informer in [served.definitions, served.services] {
-      informer.addHandler { _ in continuation.yield() }
+    let pending = pending
+    served.definitions.addHandler { delta in
+      let resources = [delta.old, delta.new].map { $0.flatMap(ServedDefinition.init)?.resource }
+      guard resources[0] != resources[1] else { return }
+      pending.withLockedValue { $0.resources.formUnion(resources.compactMap { $0 }) }
+      continuation.yield()
+    }
+    served.services.addHandler { delta in
+      guard !AggregatedAPI.all([delta.old, delta.new].compactMap { $0 }).isEmpty else { return }
+      pending.withLockedValue { $0.needsDiscovery = true }
+      continuation.yield()
     }
     continuation.yield()
   }
@@ -91,36 +110,57 @@ struct GarbageCollector: Sendable {
 
   /// Follows the objects of definitions and of other servers as long as they are served.
   private func followServed() async {
-    var followed: [GroupVersionResource: Task<Void, Never>] = [:]
+    var followed: [GroupVersionResource: (informer: Informer, task: Task<Void, Never>)] = [:]
+    var aggregated: Set<GroupVersionResource> = []
     for await _ in servedChanges {
-      var present = Set(served.definitions.list().compactMap { ServedDefinition($0)?.resource })
-      for api in served.aggregatedAPIs() {
-        do {
-          present.formUnion(try await served.resources(of: api).map(\.resource))
-        } catch {
-          // One that does not answer has what it had.
-          present.formUnion(followed.keys.filter { $0.group == api.group })
+      var changes = pending.withLockedValue { pending in
+        defer { pending = PendingChanges(needsDiscovery: false) }
+        return pending
+      }
+      if changes.needsDiscovery {
+        let discovered = await aggregatedResources(previous: aggregated)
+        changes.resources.formUnion(discovered.symmetricDifference(aggregated))
+        aggregated = discovered
+      }
+      for resource in changes.resources {
+        let isServed =
+          aggregated.contains(resource) || served.defined(resource)?.resource == resource
+        if isServed, followed[resource] == nil {
+          let informer = Self.metadataInformer(of: resource, context)
+          Self.follow(informer, graph: graph, queue: queue)
+          followed[resource] = (informer, Task { await informer.run() })
+        } else if !isServed, let (informer, task) = followed.removeValue(forKey: resource) {
+          task.cancel()
+          await informer.waitForHandlers()
+          let uids = informer.list().map(\.meta.uid)
+          let affected = graph.withLockedValue { $0.remove(uids, of: resource) }
+          for uid in affected { queue.add(uid, cause: 0) }
         }
-      }
-      for resource in present where followed[resource] == nil {
-        let informer = Self.metadataInformer(of: resource, context)
-        Self.follow(informer, graph: graph, queue: queue)
-        followed[resource] = Task { await informer.run() }
-      }
-      for (resource, task) in followed where !present.contains(resource) {
-        task.cancel()
-        followed[resource] = nil
-        let affected = graph.withLockedValue { $0.remove(all: resource) }
-        for uid in affected { queue.add(uid, cause: 0) }
       }
       if Task.isCancelled { break }
     }
-    for task in followed.values { task.cancel() }
+    for (_, task) in followed.values { task.cancel() }
+  }
+
+  /// Discovers the resources of aggregated APIs. An unreachable API keeps its previous resources.
+  private func aggregatedResources(previous: Set<GroupVersionResource>) async
+    -> Set<GroupVersionResource>
+  {
+    var resources: Set<GroupVersionResource> = []
+    for api in served.aggregatedAPIs() {
+      do {
+        resources.formUnion(try await served.resources(of: api).map(\.resource))
+      } catch {
+        resources.formUnion(previous.filter { $0.group == api.group })
+      }
+    }
+    return resources
   }
 
   private func lookForServed() async {
     while (try? await Task.sleep(for: .seconds(Self.discoverySeconds))) != nil {
-      if !served.aggregatedAPIs().isEmpty { servedChanged.yield() }
+      pending.withLockedValue { $0.needsDiscovery = true }
+      servedChanged.yield()
     }
   }
 
@@ -171,8 +211,7 @@ struct GarbageCollector: Sendable {
   private func report(_ owner: OwnerReference, of node: OwnershipGraph.Node) {
     let kind =
       BuiltInResources.resource(node.resource)?.kind
-      ?? served.definitions.list().compactMap { ServedDefinition($0)?.served }
-      .first { $0.resource == node.resource }?.kind
+      ?? served.defined(node.resource)?.kind
     guard let kind else { return }
     context.recorder.record(
       about: ObjectReference(

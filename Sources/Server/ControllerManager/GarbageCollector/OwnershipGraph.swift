@@ -75,9 +75,11 @@ struct OwnershipGraph: Sendable {
     return affected
   }
 
-  /// All objects of a resource are gone; returns the uids to look at.
-  mutating func remove(all resource: GroupVersionResource) -> [String] {
-    nodes.values.filter { $0.resource == resource }.flatMap { remove($0.uid) }
+  /// Removes objects of a resource that is no longer served; returns the uids to look at.
+  ///
+  /// An object that was observed through another version since then stays.
+  mutating func remove(_ uids: [String], of resource: GroupVersionResource) -> [String] {
+    uids.filter { nodes[$0]?.resource == resource }.flatMap { remove($0) }
   }
 
   /// This owner goes without its dependents. One that an informer shows only after the owner is gone

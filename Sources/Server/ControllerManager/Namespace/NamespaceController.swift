@@ -36,12 +36,12 @@ struct NamespaceController: Sendable {
 
   /// What may stand in a namespace beside what every cluster has. Servers that do not answer are noted:
   /// they may hold something.
-  private func otherContents(_ remaining: inout Remaining) async -> [GroupVersionResource] {
+  private func otherContents(_ remaining: inout Remaining, asOf revision: UInt64) async
+    -> [GroupVersionResource]
+  {
     var resources: [ServedResource] = []
     do {
-      let list = try await context.client.list(
-        ServedDefinition.definitions, namespace: nil, options: ListOptions())
-      resources = list.items.compactMap { ServedDefinition($0)?.served }
+      resources = try await definitions(asOf: revision).compactMap { ServedDefinition($0)?.served }
     } catch {
       remaining.failures.append("\(ServedDefinition.definitions): \(error)")
     }
@@ -54,6 +54,14 @@ struct NamespaceController: Sendable {
       }
     }
     return resources.filter(\.isNamespaced).map(\.resource)
+  }
+
+  /// Returns the CRDs from the informer if it has reached `revision`, otherwise from the server.
+  private func definitions(asOf revision: UInt64) async throws -> [JSONValue] {
+    if served.definitions.observedRevision >= revision { return served.definitions.list() }
+    return try await context.client.list(
+      ServedDefinition.definitions, namespace: nil, options: ListOptions()
+    ).items
   }
 
   /// What is left of a namespace, by resource; the pods' grace periods say how long they need.
@@ -74,7 +82,7 @@ struct NamespaceController: Sendable {
     guard finalizers.contains("kubernetes") else { return nil }
     let waiting = NamespacePlanner.milliseconds(toLeave: namespace, now: .now)
     guard waiting == 0 else { return .after(milliseconds: waiting) }
-    let remaining = await empty(name)
+    let remaining = await empty(name, asOf: UInt64(namespace.meta.resourceVersion) ?? .max)
     let conditions = NamespacePlanner.conditions(
       of: namespace, remaining: remaining, now: Timestamp.now.rfc3339())
     if let conditions {
@@ -101,12 +109,13 @@ struct NamespaceController: Sendable {
 
   /// Deletes what is there and tells what was found. Pods go first: until the last is gone they have
   /// what they run on.
-  private func empty(_ namespace: String) async -> Remaining {
+  private func empty(_ namespace: String, asOf revision: UInt64) async -> Remaining {
     var remaining = Remaining()
     await empty(namespace, of: .pods, &remaining)
     guard remaining.isEmpty else { return remaining }
     let contents =
-      Self.contents.map(\.gvr).filter { $0 != .pods } + (await otherContents(&remaining))
+      Self.contents.map(\.gvr).filter { $0 != .pods }
+      + (await otherContents(&remaining, asOf: revision))
     for resource in contents { await empty(namespace, of: resource, &remaining) }
     return remaining
   }

@@ -70,8 +70,10 @@ struct ResourceQuotaController: Sendable {
       try await context.client.get(Self.quotas, namespace: key.namespace, name: key.name)
     }
     guard let quota = found, !quota.meta.isBeingDeleted else { return nil }
-    let resources = QuotaPlanner.resources(
-      countedBy: quota, definitions: definitions.list().compactMap(ServedDefinition.init))
+    let counted = QuotaPlanner.definitionNames(countedBy: quota).compactMap {
+      definitions.get(name: $0).flatMap(ServedDefinition.init)
+    }
+    let resources = QuotaPlanner.resources(countedBy: quota, definitions: counted)
     var objects: [(resource: GroupVersionResource, objects: [JSONValue])] = []
     for resource in resources {
       let list = try await context.client.list(
@@ -110,6 +112,13 @@ enum QuotaPlanner {
     (quota.at("spec", "hard")?.objectValue ?? [:]).contains {
       QuotaUsage.tracks($0.0, resource)
     }
+  }
+
+  /// Returns the CRD names that a quota's `count/PLURAL.GROUP` limits may refer to.
+  static func definitionNames(countedBy quota: JSONValue) -> [String] {
+    let prefix = "count/"
+    return (quota.at("spec", "hard")?.objectValue ?? [:]).keys.filter { $0.hasPrefix(prefix) }
+      .map { String($0.dropFirst(prefix.count)) }
   }
 
   /// The kinds that a quota counts, by the names of its limits.

@@ -16,6 +16,11 @@ struct ServedResources: Sendable {
   static let apiServices = GroupVersionResource(
     group: "apiregistration.k8s.io", resource: "apiservices")
 
+  /// CRDs by `GROUP/KIND`.
+  private static let kindIndex: String = "servedKind"
+  /// APIServices that name a Service, all under the empty value.
+  private static let aggregatedIndex: String = "aggregated"
+
   private let client: any KubernetesClient
   let definitions: Informer
   let services: Informer
@@ -24,6 +29,15 @@ struct ServedResources: Sendable {
     client = context.client
     definitions = context.informers.informer(ServedDefinition.definitions)
     services = context.informers.informer(Self.apiServices)
+    definitions.addIndex(Self.kindIndex) { crd in
+      ServedDefinition(crd).map { ["\($0.resource.group)/\($0.served.kind)"] } ?? []
+    }
+    services.addIndex(Self.aggregatedIndex) { AggregatedAPI.all([$0]).isEmpty ? [] : [""] }
+  }
+
+  /// Returns the resource of the CRD with the same plural and group, in the version to follow.
+  func defined(_ resource: GroupVersionResource) -> ServedResource? {
+    definitions.get(name: resource.description).flatMap(ServedDefinition.init)?.served
   }
 
   /// What serves the objects that a reference is to.
@@ -36,8 +50,10 @@ struct ServedResources: Sendable {
     {
       return ServedResource(resource: known.gvr, kind: known.kind, isNamespaced: known.namespaced)
     }
-    let defined = definitions.list().compactMap { ServedDefinition($0)?.served }
-      .first { $0.resource.group == reference.group && $0.kind == reference.kind }
+    let defined = definitions.list(
+      index: Self.kindIndex, value: "\(reference.group)/\(reference.kind)"
+    )
+    .first.flatMap(ServedDefinition.init)?.served
     if let defined { return defined }
     let api = AggregatedAPI(group: reference.group, version: reference.version)
     guard aggregatedAPIs().contains(api) else { return nil }
@@ -45,7 +61,9 @@ struct ServedResources: Sendable {
   }
 
   /// In one version for each group: others show the same objects.
-  func aggregatedAPIs() -> [AggregatedAPI] { AggregatedAPI.all(services.list()) }
+  func aggregatedAPIs() -> [AggregatedAPI] {
+    AggregatedAPI.all(services.list(index: Self.aggregatedIndex, value: ""))
+  }
 
   /// The kinds whose objects can be listed and deleted.
   func resources(of api: AggregatedAPI) async throws -> [ServedResource] {
