@@ -2,7 +2,6 @@ import ArgumentParser
 import DevelopmentTools
 import Foundation
 import JSONDocument
-import LogTools
 
 /// `taffrail bench cluster`.
 struct BenchClusterCommand: AsyncParsableCommand {
@@ -42,20 +41,11 @@ struct BenchClusterCommand: AsyncParsableCommand {
     try await Signals.untilStopped(withinMilliseconds: 30_000) {
       var bench = try bench()
       do { try await bench.run() } catch {
-        try publish(bench)
+        try bench.report.publish(targets: bench.targets, jsonPath: json)
         throw error
       }
-      try publish(bench)
+      try bench.report.publish(targets: bench.targets, jsonPath: json)
     }
-  }
-
-  private func publish(_ bench: ClusterBench) throws {
-    guard !bench.report.rows.isEmpty else { return }
-    let table = bench.report.table()
-    print(ColumnText.render(header: table.header, rows: table.rows) + "\n")
-    print(ColumnText.render(header: BenchTarget.header, rows: bench.targets.map(\.cells)))
-    guard let json else { return }
-    try (bench.report.json.text + "\n").write(toFile: json, atomically: true, encoding: .utf8)
   }
 
   private func bench() throws -> ClusterBench {

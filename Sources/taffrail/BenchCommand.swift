@@ -13,7 +13,10 @@ struct BenchCommand: AsyncParsableCommand {
     commandName: "bench",
     abstract:
       "Benchmark the store, the API and failover on temporary servers.",
-    subcommands: [Run.self, BenchClusterCommand.self, BenchServiceProxyCommand.self, BenchTakeoverCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self, StoreReplica.self], defaultSubcommand: Run.self)
+    subcommands: [
+      Run.self, BenchClusterCommand.self, BenchServiceProxyCommand.self, BenchTakeoverCommand.self,
+      BenchGrowthCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self, StoreReplica.self,
+    ], defaultSubcommand: Run.self)
 
   enum Part: String, ExpressibleByArgument, CaseIterable { case store, api, all }
   enum Servers: String, ExpressibleByArgument, CaseIterable { case one, three, both }

@@ -1,8 +1,6 @@
 import ArgumentParser
 import DevelopmentTools
 import Foundation
-import JSONDocument
-import LogTools
 
 /// `taffrail bench takeover`.
 struct BenchTakeoverCommand: AsyncParsableCommand {
@@ -44,11 +42,7 @@ struct BenchTakeoverCommand: AsyncParsableCommand {
       ) { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
       (bench.pods, bench.nodes, bench.rounds) = (pods, nodes, rounds)
       try await bench.run()
-      let table = bench.report.table()
-      print(ColumnText.render(header: table.header, rows: table.rows) + "\n")
-      print(ColumnText.render(header: BenchTarget.header, rows: bench.targets.map(\.cells)))
-      guard let json else { return }
-      try (bench.report.json.text + "\n").write(toFile: json, atomically: true, encoding: .utf8)
+      try bench.report.publish(targets: bench.targets, jsonPath: json)
     }
   }
 }

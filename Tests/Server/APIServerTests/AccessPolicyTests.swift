@@ -1,4 +1,5 @@
 import JSONDocument
+import Keyspace
 import Testing
 
 @testable import APIRegistry
@@ -24,30 +25,40 @@ import Testing
 
   private func policy() -> AccessPolicy {
     var policy = AccessPolicy()
-    policy.add(
-      role: role(
+    func add(_ resource: String, _ object: JSONValue) {
+      let key = Key(
+        resource: resource, group: Authorizer.group, namespace: object.namespace, name: object.name)
+      policy.set(key, to: object)
+    }
+    add(
+      "clusterroles",
+      role(
         "reader",
         [
           ["verbs": ["get", "list"], "apiGroups": [""], "resources": ["pods", "*/log"]],
           ["verbs": ["get"], "nonResourceURLs": ["/metrics", "/debug/*"]],
-        ]), isCluster: true)
-    policy.add(
-      role: role(
+        ]))
+    add(
+      "roles",
+      role(
         "one", namespace: "a",
         [
           [
             "verbs": ["*"], "apiGroups": ["*"], "resources": ["secrets"],
             "resourceNames": ["mine"],
           ]
-        ]), isCluster: false)
-    policy.add(
-      binding: binding("all", "ClusterRole", "reader", [["kind": "Group", "name": "readers"]]))
-    policy.add(
-      binding: binding(
+        ]))
+    add(
+      "clusterrolebindings",
+      binding("all", "ClusterRole", "reader", [["kind": "Group", "name": "readers"]]))
+    add(
+      "rolebindings",
+      binding(
         "one", namespace: "a", "Role", "one",
         [["kind": "User", "name": "ann"], ["kind": "ServiceAccount", "name": "robot"]]))
-    policy.add(
-      binding: binding(
+    add(
+      "rolebindings",
+      binding(
         "lost", namespace: "a", "Role", "nowhere", [["kind": "User", "name": "bob"]]))
     return policy
   }

@@ -11,17 +11,20 @@ import Synchronization
 /// Every API server runs one, since each has to reach them itself. It looks whenever an APIService,
 /// its Service or that one's endpoints change, and otherwise now and then.
 final class AggregationController: Sendable {
+  /// The inputs of an availability check.
+  private struct Input: Equatable {
+    var api: AggregatedService
+    /// The revision of the APIService.
+    var revision: Revision?
+    var serviceChanges: Int
+  }
+
   private let apis: AggregatedAPIs
   private let client: AggregationClient
   private let registry: Registry
   private let logger: Logger
   private let context: RequestContext
 
-  /// How long until all are looked at again; sooner where one does not answer.
-  private static let resyncSeconds = 30.0
-  private static let firstRetrySeconds = 0.5
-  /// One that is just starting is to be served soon after it answers.
-  private static let maximumRetrySeconds = 5.0
   /// As many endpoints of one API are asked at once.
   private static let attempts = 5
 
@@ -37,44 +40,52 @@ final class AggregationController: Sendable {
 
   /// Works until the task is cancelled or the server stops.
   func run() async {
-    var retrySeconds = Self.firstRetrySeconds
+    var schedule = AvailabilitySchedule<Input>()
+    var watches = ServiceWatches(store: registry.store) { [apis] in apis.wake() }
     var later: Task<Void, Never>?
-    var watched: (prefixes: [Key], subscription: ChangeSubscription)?
     for await _ in apis.changes {
       if Task.isCancelled { break }
       later?.cancel()
-      later = nil
       let services = apis.services
-      // Endpoints change all the time: only those that matter are looked at.
-      let prefixes = services.flatMap { api in
-        [
-          Key(resource: "services", group: "", namespace: api.namespace, name: api.service),
-          Key(
-            resource: "endpointslices", group: "discovery.k8s.io", namespace: api.namespace,
-            name: api.service),
-        ]
+      watches.follow(services)
+      let due = schedule.due(among: inputs(of: services, watches), now: .now)
+      for (name, isAvailable) in await check(services.filter { due.contains($0.name) }) {
+        schedule.record(name, isAvailable: isAvailable, now: .now)
       }
-      if watched?.prefixes ?? [] != prefixes {
-        watched?.subscription.stop()
-        let subscription = ChangeSubscription(registry.store, prefixes: Array(Set(prefixes)))
-        subscription.begin { [apis] in apis.wake() }
-        watched = (prefixes, subscription)
-      }
-      guard !services.isEmpty else { continue }
-      let areAllThere = await withTaskGroup(of: Bool.self) { group in
-        for api in services { group.addTask { await self.check(api) } }
-        return await group.reduce(true) { $0 && $1 }
-      }
-      retrySeconds =
-        areAllThere ? Self.firstRetrySeconds : min(retrySeconds * 2, Self.maximumRetrySeconds)
-      let seconds = areAllThere ? Self.resyncSeconds : retrySeconds
+      guard let next = schedule.nextCheck else { continue }
       later = Task { [apis] in
-        try? await Task.sleep(for: .seconds(seconds))
+        try? await Task.sleep(until: next)
         if !Task.isCancelled { apis.wake() }
       }
     }
     later?.cancel()
-    watched?.subscription.stop()
+    watches.follow([])
+  }
+
+  private func inputs(of services: [AggregatedService], _ watches: ServiceWatches)
+    -> [String: Input]
+  {
+    let state = registry.store.current()
+    let resource = AggregatedAPIs.resource
+    var inputs: [String: Input] = [:]
+    for api in services {
+      let key = Key(
+        resource: resource.resource, group: resource.group, namespace: "", name: api.name)
+      inputs[api.name] = Input(
+        api: api, revision: state.get(key)?.modRevision,
+        serviceChanges: watches.changeCount(of: api))
+    }
+    return inputs
+  }
+
+  /// Checks APIs concurrently, and returns the result of each by name.
+  private func check(_ services: [AggregatedService]) async -> [String: Bool] {
+    await withTaskGroup(of: (String, Bool).self) { group in
+      for api in services { group.addTask { (api.name, await self.check(api)) } }
+      var results: [String: Bool] = [:]
+      for await (name, isAvailable) in group { results[name] = isAvailable }
+      return results
+    }
   }
 
   /// - Returns: whether the API is available and its condition says so.

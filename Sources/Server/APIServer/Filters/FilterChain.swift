@@ -159,9 +159,7 @@ final class FilterChain: Sendable {
     case .probe, .authorized: break
     }
     let access = AccessAttributes(request.info, user: request.user, query: request.http?.query)
-    if request.http == nil ? authorizer.allowsComponent(access) : authorizer.allows(access) {
-      return
-    }
+    if authorizer.allows(access) { return }
     throw access.denial(authorizer.decide(access).reason)
   }
 }

@@ -42,12 +42,25 @@ struct FlowClassifier: Sendable {
   }
 
   /// In the order in which they are tried.
-  private let schemas: [Schema]
+  private var schemas: [Schema] = []
+  private var levels: Set<String>
 
   /// - Parameter levels: the names of those that there are; schemas of others are left out.
   init(schemas: [JSONValue], levels: Set<String>) {
-    self.schemas = schemas.map(Schema.init).filter { levels.contains($0.level) }
-      .sorted { ($0.precedence, $0.name) < ($1.precedence, $1.name) }
+    self.levels = levels
+    for schema in schemas { setSchema(schema.meta.name, to: schema) }
+  }
+
+  /// Replaces the schema of this name; `nil` removes it.
+  mutating func setSchema(_ name: String, to object: JSONValue?) {
+    if let index = schemas.firstIndex(where: { $0.name == name }) { schemas.remove(at: index) }
+    guard let new = object.map(Schema.init) else { return }
+    let index = schemas.firstIndex { (new.precedence, new.name) < ($0.precedence, $0.name) }
+    schemas.insert(new, at: index ?? schemas.endIndex)
+  }
+
+  mutating func setLevel(_ name: String, exists: Bool) {
+    if exists { levels.insert(name) } else { levels.remove(name) }
   }
 
   /// Nil where no schema takes the request, which the mandatory ones don't let happen.
@@ -56,6 +69,7 @@ struct FlowClassifier: Sendable {
       info.subresource.isEmpty ? info.resource : "\(info.resource)/\(info.subresource)"
     return schemas.first { schema in
       schema.rules.contains { $0.matches(info, resource: resource, user) }
+        && levels.contains(schema.level)
     }
   }
 }

@@ -33,31 +33,22 @@ final class FlowControl: Sendable {
 
   private struct Level: Sendable {
     let uid: String
+    let resourceVersion: String
+    /// The shares of all levels, from which `limits` was computed.
+    let shares: Int64
     let limits: FairQueues.Limits?
     let queue: RequestQueue?
-  }
-
-  private struct Compiled: Sendable {
-    var classifier: FlowClassifier
-    var levels: [String: Level]
-  }
-
-  private struct State {
-    var compiled: Compiled?
-    /// The levels as they last were: who still is in their queues goes on there.
-    var levels: [String: Level] = [:]
-    /// Counts changes, so that what was compiled from an older state is not kept.
-    var changes = 0
   }
 
   static let group = "flowcontrol.apiserver.k8s.io"
   static let schemaHeader: String = "X-Kubernetes-PF-FlowSchema-UID"
   static let levelHeader: String = "X-Kubernetes-PF-PriorityLevel-UID"
 
-  private let store: any EventStore
+  private let configuration: WatchedIndex<FlowConfiguration>
   private let places: Int
   private let waitMilliseconds: UInt64
-  private let state = Mutex(State())
+  /// The levels in use, by name.
+  private let levels: Mutex<[String: Level]> = Mutex([:])
   private let subscription: ChangeSubscription
   /// Yields after levels or schemas have changed; for one reader.
   let changes: AsyncStream<Void>
@@ -66,83 +57,57 @@ final class FlowControl: Sendable {
   ///   - places: requests of all limited levels that are worked on at one time.
   ///   - waitMilliseconds: after which one that waits is refused.
   init(store: any EventStore, places: Int, waitMilliseconds: UInt64) {
-    self.store = store
+    configuration = WatchedIndex(store: store)
     self.places = places
     self.waitMilliseconds = waitMilliseconds
     let (changes, signal) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     self.changes = changes
-    subscription = ChangeSubscription(
-      store, prefixes: [Self.prefix("flowschemas"), Self.prefix("prioritylevelconfigurations")])
-    subscription.begin { [weak self] in
-      self?.state.withLock { state in
-        state.compiled = nil
-        state.changes += 1
-      }
-      signal.yield()
-    }
+    subscription = ChangeSubscription(store, prefixes: FlowConfiguration.prefixes)
+    subscription.begin { signal.yield() }
   }
 
   static func prefix(_ resource: String) -> Key {
     Key(resource: resource, group: group, namespace: nil, name: "")
   }
 
-  func stop() { subscription.stop() }
+  func stop() {
+    subscription.stop()
+    configuration.stop()
+  }
 
   func place(of info: RequestInfo, _ user: UserInfo) -> Place? {
-    let compiled = current()
-    guard let schema = compiled.classifier.schema(of: info, user),
-      let level = compiled.levels[schema.level]
-    else { return nil }
-    return Place(
-      schemaUID: schema.uid, levelUID: level.uid, queue: level.queue,
-      flow: level.queue == nil ? "" : schema.flow(of: info, user))
+    configuration.read { configuration -> Place? in
+      guard let schema = configuration.classifier.schema(of: info, user),
+        let level = self.level(schema.level, in: configuration)
+      else { return nil }
+      return Place(
+        schemaUID: schema.uid, levelUID: level.uid, queue: level.queue,
+        flow: level.queue == nil ? "" : schema.flow(of: info, user))
+    }
   }
 
-  private func current() -> Compiled {
-    if let compiled = state.withLock({ $0.compiled }) { return compiled }
-    let (levels, changes) = state.withLock { ($0.levels, $0.changes) }
-    let made = compile(store.current(), keeping: levels)
-    state.withLock { state in
-      guard state.changes == changes else { return }
-      state.compiled = made
-      state.levels = made.levels
-    }
-    return made
-  }
-
-  private func compile(_ reader: any KeyspaceReader, keeping old: [String: Level]) -> Compiled {
-    func objects(_ resource: String) -> [JSONValue] {
-      reader.entries(prefix: Self.prefix(resource)).compactMap { try? JSONValue(parsing: $0.value) }
-    }
-    // Those that every cluster has hold also before they are written.
-    func withMandatory(_ objects: [JSONValue], _ kind: String) -> [JSONValue] {
-      let names = Set(objects.map(\.meta.name))
-      return objects
-        + FlowControlObjects.mandatory.filter {
-          $0["kind"]?.stringValue == kind && !names.contains($0.meta.name)
-        }
-    }
-    let levels = withMandatory(
-      objects("prioritylevelconfigurations"), "PriorityLevelConfiguration")
-    let shares = levels.reduce(0) { $0 + Self.shares(of: $1) }
-    var compiled: [String: Level] = [:]
-    for level in levels {
-      let limits = Self.limits(of: level, shares: shares, places: places)
-      if let known = old[level.meta.name], known.limits == limits, known.uid == level.meta.uid {
-        compiled[level.meta.name] = known
-      } else {
-        compiled[level.meta.name] = Level(
-          uid: level.meta.uid, limits: limits,
-          queue: limits.map { RequestQueue(limits: $0, waitMilliseconds: waitMilliseconds) })
+  /// Returns a level with its current limits. It keeps its queue while they stay the same.
+  private func level(_ name: String, in configuration: FlowConfiguration) -> Level? {
+    guard let object = configuration.levels[name] else { return nil }
+    let (version, shares) = (object.meta.resourceVersion, configuration.shares)
+    let old = levels.withLock { $0[name] }
+    if let old, old.resourceVersion == version, old.shares == shares { return old }
+    let limits = Self.limits(of: object, shares: shares, places: places)
+    let queue =
+      old?.uid == object.meta.uid && old?.limits == limits
+      ? old?.queue : limits.map { RequestQueue(limits: $0, waitMilliseconds: waitMilliseconds) }
+    let level = Level(
+      uid: object.meta.uid, resourceVersion: version, shares: shares, limits: limits, queue: queue)
+    levels.withLock { levels in
+      levels[name] = level
+      if levels.count > configuration.levels.count {
+        levels = levels.filter { configuration.levels[$0.key] != nil }
       }
     }
-    return Compiled(
-      classifier: FlowClassifier(
-        schemas: withMandatory(objects("flowschemas"), "FlowSchema"), levels: Set(compiled.keys)),
-      levels: compiled)
+    return level
   }
 
-  private static func shares(of level: JSONValue) -> Int64 {
+  static func shares(of level: JSONValue) -> Int64 {
     let limited = level.at("spec", "limited")
     return limited.map { $0["nominalConcurrencyShares"]?.intValue ?? 30 } ?? 0
   }
@@ -169,7 +134,11 @@ final class FlowControl: Sendable {
   // MARK: Figures
 
   var families: [MetricFamily] {
-    let levels = state.withLock { $0.levels }.sorted { $0.key < $1.key }
+    let levels = configuration.read { configuration -> [(String, Level)] in
+      configuration.levels.keys.sorted().compactMap { name in
+        self.level(name, in: configuration).map { (name, $0) }
+      }
+    }
     var seats = MetricFamily(
       "apiserver_flowcontrol_nominal_limit_seats", .gauge,
       "Concurrency limit of a priority level, in seats.")

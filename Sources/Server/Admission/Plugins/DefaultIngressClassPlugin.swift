@@ -6,6 +6,10 @@ import KubernetesCore
 final class DefaultIngressClassPlugin: MutatingAdmission {
   let name: String = "DefaultIngressClass"
 
+  private let classes: DefaultClasses = DefaultClasses(
+    "ingressclasses", group: "networking.k8s.io",
+    annotations: ["ingressclass.kubernetes.io/is-default-class"])
+
   func mutates(_ target: AdmissionTarget) -> Bool {
     target.matches(.create, "ingresses.networking.k8s.io")
   }
@@ -13,9 +17,7 @@ final class DefaultIngressClassPlugin: MutatingAdmission {
   func mutate(_ ingress: inout JSONValue, _ request: AdmissionRequest) {
     guard ingress.at("spec", "ingressClassName")?.isNull ?? true,
       ingress.meta.annotations["kubernetes.io/ingress.class"] == nil,
-      let name = request.cluster.defaultClass(
-        "ingressclasses", group: "networking.k8s.io",
-        annotations: ["ingressclass.kubernetes.io/is-default-class"])
+      let name = classes.name(in: request.cluster)
     else { return }
     ingress.set(.string(name), at: "spec", "ingressClassName")
   }

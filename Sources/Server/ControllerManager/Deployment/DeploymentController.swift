@@ -22,7 +22,7 @@ struct DeploymentController: Sendable {
     replicaSets = OwnedObjects(.replicaSets, of: .deployment, context)
     pods = context.informers.informer(.pods)
     pods.addIndex(SharedIndex.owner, StandardIndex.ownerUID)
-    deployments.addIndex(SharedIndex.namespace, StandardIndex.namespace)
+    let selectors = SelectorIndex(deployments) { PodOwnerKind.deployment.selector(of: $0) }
     causes = CauseTracker(owners: deployments, dependents: [replicaSets.informer])
     let (queue, deployments, replicaSets, causes) = (queue, deployments, replicaSets.informer, causes)
     deployments.addHandler { queue.add($0.key, for: $0) }
@@ -38,9 +38,7 @@ struct DeploymentController: Sendable {
         queue.wake(owner, by: delta.revision)
       }
       guard let orphan = delta.new, orphan.meta.controller == nil else { return }
-      for deployment in deployments.list(
-        index: SharedIndex.namespace, value: delta.key.namespace)
-      where PodOwnerKind.deployment.selector(of: deployment).matches(orphan.meta.labelObject) {
+      for deployment in selectors.objects(selecting: orphan) {
         queue.add(deployment.key, cause: delta.revision)
       }
     }

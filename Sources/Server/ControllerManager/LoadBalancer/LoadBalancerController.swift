@@ -8,6 +8,7 @@ import NIOConcurrencyHelpers
 /// Services compete for ports, so one pass plans all of them.
 struct LoadBalancerController: Sendable {
   private static let index: String = "loadbalancer"
+  private static let portIndex: String = "node-ports"
   private static let everything: ObjectKey = ObjectKey(namespace: "", name: "services")
 
   private let context: ControllerContext
@@ -31,10 +32,14 @@ struct LoadBalancerController: Sendable {
     nodes = context.informers.informer(.nodes)
     pods = context.informers.informer(.pods)
     services.addIndex(Self.index) { LoadBalancerPlanner.isRelevant(CoreV1.Service($0)) ? [""] : [] }
+    services.addIndex(Self.portIndex) { Self.competesForPorts($0) ? [""] : [] }
     slices.addIndex(Self.index) { ["\(Self.service(of: $0))"] }
     pods.addIndex(Self.index) { Self.hasHostPorts($0) ? [""] : [] }
     let replan: Informer.Handler = { [queue] in queue.add(Self.everything, cause: $0.revision) }
-    services.addHandler { [queue] in queue.add(Self.everything, for: $0) }
+    services.addHandler { [queue] delta in
+      guard Self.competesForPorts(delta.old) || Self.competesForPorts(delta.new) else { return }
+      queue.add(Self.everything, for: delta)
+    }
     slices.addHandler { [services] delta in
       let service = services[Self.service(of: delta.object)].map { CoreV1.Service($0) }
       if service?.spec.type == "LoadBalancer" { replan(delta) }
@@ -47,6 +52,11 @@ struct LoadBalancerController: Sendable {
     pods.addHandler { delta in
       if Self.hasHostPorts(delta.old) != Self.hasHostPorts(delta.new) { replan(delta) }
     }
+  }
+
+  private static func competesForPorts(_ object: JSONValue?) -> Bool {
+    guard let service = object.map({ CoreV1.Service($0) }) else { return false }
+    return LoadBalancerPlanner.isRelevant(service) || service.spec.type == "NodePort"
   }
 
   private static func hasHostPorts(_ pod: JSONValue?) -> Bool {
@@ -68,7 +78,7 @@ struct LoadBalancerController: Sendable {
     guard !relevant.isEmpty else { return nil }
     var planner = LoadBalancerPlanner(
       isEnabled: context.options.servesLoadBalancers,
-      services: services.list().map { CoreV1.Service($0) },
+      services: services.list(index: Self.portIndex, value: "").map { CoreV1.Service($0) },
       nodes: nodes.list().compactMap(LoadBalancerNode.init),
       hostPortPods: pods.list(index: Self.index, value: "").map { CoreV1.Pod($0) }, now: .now)
     for key in relevant.map(\.key) {

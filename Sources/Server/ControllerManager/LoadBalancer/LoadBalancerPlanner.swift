@@ -18,7 +18,7 @@ struct LoadBalancerPlanner: Sendable {
 
   /// If false, published addresses are withdrawn.
   var isEnabled: Bool = true
-  /// All Services, because node ports conflict too.
+  /// The relevant Services and those with node ports, which conflict too.
   var services: [CoreV1.Service]
   var nodes: [LoadBalancerNode]
   /// The endpoints of Services of type LoadBalancer.

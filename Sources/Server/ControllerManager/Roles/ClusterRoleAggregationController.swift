@@ -7,8 +7,11 @@ struct ClusterRoleAggregationController: Sendable {
   static let clusterRoles = GroupVersionResource(
     group: "rbac.authorization.k8s.io", resource: "clusterroles")
 
+  private static let unionIndex: String = "aggregated"
+
   private let context: ControllerContext
   private let roles: Informer
+  private let labeledRoles: LabelIndex
   private let queue = WorkQueue<String>()
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
@@ -20,17 +23,18 @@ struct ClusterRoleAggregationController: Sendable {
     self.context = context
     let roles = context.informers.informer(Self.clusterRoles)
     self.roles = roles
+    labeledRoles = LabelIndex(roles)
+    roles.addIndex(Self.unionIndex) { RoleAggregation.isUnion($0) ? [""] : [] }
     let queue = queue
     roles.addHandler { delta in
-      // Any role may be part of any union.
-      for role in roles.list() where RoleAggregation.isUnion(role) {
-        let labels = delta.object.meta.labelObject
-        let selectors = role.at("aggregationRule", "clusterRoleSelectors")?.arrayValue ?? []
-        if delta.old == nil && delta.key == role.key
-          || selectors.contains(where: { LabelSelector(object: $0).matches(labels) })
-        {
+      for role in roles.list(index: Self.unionIndex, value: "") {
+        let selectors = RoleAggregation.selectors(of: role)
+        func selects(_ member: JSONValue?) -> Bool {
+          member.map { member in selectors.contains { $0.matches(member.meta.labelObject) } } ?? false
+        }
+        if delta.old == nil && delta.key == role.key || selects(delta.object) {
           queue.add(role.meta.name, cause: delta.revision)
-        } else {
+        } else if delta.key == role.key || selects(delta.old) {
           queue.wake(role.meta.name, by: delta.revision)
         }
       }
@@ -41,7 +45,9 @@ struct ClusterRoleAggregationController: Sendable {
     guard let role = roles.get(name: name), RoleAggregation.isUnion(role),
       !role.meta.isBeingDeleted
     else { return nil }
-    let rules = RoleAggregation.rules(of: role, among: roles.list())
+    let members = RoleAggregation.selectors(of: role)
+      .flatMap { labeledRoles.objects(in: "", matching: $0) }
+    let rules = RoleAggregation.rules(of: role, among: members)
     if role["rules"] ?? [] == .array(rules) { return nil }
     do {
       _ = try await ignoringNotFound {
@@ -63,6 +69,11 @@ enum RoleAggregation {
     role["aggregationRule"].map { !$0.isNull } ?? false
   }
 
+  static func selectors(of union: JSONValue) -> [LabelSelector] {
+    (union.at("aggregationRule", "clusterRoleSelectors")?.arrayValue ?? [])
+      .map { LabelSelector(object: $0) }
+  }
+
   /// What the controller says of a union, also that it has no rules: those that somebody else gave it
   /// would stay. Of one that is gone nothing is made anew: it has its uid.
   static func configuration(of union: JSONValue, rules: [JSONValue]) -> JSONValue {
@@ -75,8 +86,7 @@ enum RoleAggregation {
 
   /// The rules of all roles that the union's selectors select, by name, each once; never its own.
   static func rules(of union: JSONValue, among roles: [JSONValue]) -> [JSONValue] {
-    let selectors = (union.at("aggregationRule", "clusterRoleSelectors")?.arrayValue ?? [])
-      .map { LabelSelector(object: $0) }
+    let selectors = selectors(of: union)
     let members = roles.filter { role in
       role.meta.name != union.meta.name
         && selectors.contains { $0.matches(role["metadata"]?["labels"]?.objectValue) }

@@ -52,6 +52,8 @@ struct TokenSecret {
 /// Fills Secrets that are made for the tokens of service accounts, and removes them with their
 /// accounts.
 struct TokenSecretController: Sendable {
+  private static let accountIndex: String = "account"
+
   private let context: ControllerContext
   private let accounts: Informer
   /// Of this type alone: others may be large, and are nobody's business here.
@@ -71,16 +73,17 @@ struct TokenSecretController: Sendable {
       options: ListOptions(fieldSelector: "type=\(TokenSecret.type)"))
     self.secrets = secrets
     context.informers.include(secrets)
+    secrets.addIndex(Self.accountIndex) { secret in
+      guard let account = TokenSecret(secret)?.account else { return [] }
+      return [ObjectKey(namespace: secret.meta.namespace, name: account).description]
+    }
     let queue = queue
     secrets.addHandler { delta in
       if delta.new != nil { queue.add(delta.key, cause: delta.revision) }
     }
     accounts.addHandler { delta in
       guard delta.new == nil || delta.old == nil else { return }
-      for secret in secrets.list()
-      where secret.meta.namespace == delta.key.namespace
-        && TokenSecret(secret)?.account == delta.key.name
-      {
+      for secret in secrets.list(index: Self.accountIndex, value: delta.key.description) {
         queue.add(secret.key, cause: delta.revision)
       }
     }

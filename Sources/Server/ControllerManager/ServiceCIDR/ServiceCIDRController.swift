@@ -41,8 +41,11 @@ struct ServiceCIDRController: Sendable {
 
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
     guard let range = ranges[key] else { return nil }
+    // Only a deletion depends on other objects.
+    let isLeaving = range.meta.isBeingDeleted
     let planner = ServiceCIDRPlanner(
-      ranges: ranges.list(), addresses: addresses.list().map(\.meta.name), now: .now)
+      ranges: isLeaving ? ranges.list() : [range],
+      addresses: isLeaving ? addresses.list().map(\.meta.name) : [], now: .now)
     switch planner.step(for: range) {
     case .serve:
       var current = range

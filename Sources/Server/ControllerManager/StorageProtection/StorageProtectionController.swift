@@ -27,7 +27,10 @@ struct StorageProtectionController: Sendable {
   static let classes = GroupVersionResource(
     group: "storage.k8s.io", resource: "volumeattributesclasses")
 
+  private static let claimIndex: String = "claims"
+
   private let context: ControllerContext
+  private let pods: Informer
   private let queue = WorkQueue<Item>()
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
@@ -37,6 +40,12 @@ struct StorageProtectionController: Sendable {
 
   private init(_ context: ControllerContext) {
     self.context = context
+    pods = context.informers.informer(.pods)
+    pods.addIndex(Self.claimIndex) { pod in
+      StorageProtection.claims(of: pod).map {
+        ObjectKey(namespace: pod.meta.namespace, name: $0).description
+      }
+    }
     let queue = queue
     for (kind, resource) in [
       (Kind.claim, Self.claims), (.volume, Self.volumes), (.attributesClass, Self.classes),
@@ -48,7 +57,7 @@ struct StorageProtectionController: Sendable {
         queue.add(Item(kind: kind, key: delta.key), cause: delta.revision)
       }
     }
-    context.informers.informer(.pods).addHandler { delta in
+    pods.addHandler { delta in
       guard let old = delta.old, delta.new.map(StorageProtection.isShutDown) ?? true else { return }
       for name in StorageProtection.claims(of: old) {
         let key = ObjectKey(namespace: delta.key.namespace, name: name)
@@ -93,12 +102,28 @@ struct StorageProtectionController: Sendable {
     return nil
   }
 
+  /// Returns at least the pods that name a claim, no older than a consistent list.
+  private func currentPods(naming claim: ObjectKey) async throws -> [JSONValue] {
+    // Only the informers of a replica learn of revisions at which no pod changed.
+    if context.client is any ReplicaClient {
+      let probe = try await context.client.list(
+        .pods, namespace: claim.namespace,
+        options: ListOptions(fieldSelector: "metadata.name=\(claim.name)"))
+      if let revision = UInt64(probe.resourceVersion) {
+        try await pods.wait(for: revision)
+        return pods.list(index: Self.claimIndex, value: claim.description)
+      }
+    }
+    return try await context.client.list(.pods, namespace: claim.namespace, options: ListOptions())
+      .items
+  }
+
   private func isUsed(_ object: JSONValue, _ item: Item) async throws -> Bool {
     switch item.kind {
     case .claim:
-      let pods = try await context.client.list(
-        .pods, namespace: item.key.namespace, options: ListOptions())
-      return pods.items.contains { StorageProtection.uses(CoreV1.Pod($0), claim: object) }
+      return try await currentPods(naming: item.key).contains {
+        StorageProtection.uses(CoreV1.Pod($0), claim: object)
+      }
     case .volume: return object.at("status", "phase")?.stringValue == "Bound"
     case .attributesClass:
       for resource in [Self.claims, Self.volumes] {

@@ -55,7 +55,8 @@ struct OwnedObjects: Sendable {
   private func adopt(for owner: JSONValue) async throws -> [JSONValue] {
     guard !owner.meta.isBeingDeleted else { return [] }
     let selector = kind.selector(of: owner)
-    let orphans = informer.list(index: SharedIndex.orphans, value: owner.meta.namespace)
+    let value = SharedIndex.orphanValue(for: owner, kind, in: informer)
+    let orphans = informer.list(index: SharedIndex.orphans, value: value)
       .filter { !$0.meta.isBeingDeleted && selector.matches($0.meta.labelObject) }
     guard !orphans.isEmpty, try await context.mayAdopt(owner, kind) else { return [] }
     let reference = kind.reference(to: owner).json

@@ -22,9 +22,9 @@ struct OwnedPods: Sendable {
     pods = context.informers.informer(.pods)
     pods.addIndex(SharedIndex.owner, StandardIndex.ownerUID)
     pods.addIndex(SharedIndex.orphans, SharedIndex.withoutController)
-    owners.addIndex(SharedIndex.namespace, StandardIndex.namespace)
+    let selectors = SelectorIndex(owners) { kind.selector(of: $0) }
     causes = CauseTracker(owners: owners, dependents: [pods] + others)
-    let (queue, pending, owners, causes) = (queue, pending, owners, causes)
+    let (queue, pending, causes) = (queue, pending, causes)
     let changes = NIOLockedValueBox(PodChanges())
     owners.addHandler { delta in
       if delta.new == nil { pending.withLockedValue { $0.forget(delta.key) } }
@@ -36,14 +36,14 @@ struct OwnedPods: Sendable {
         changes.withLockedValue { causes.record(delta, from: oldOwner, to: newOwner, kind, &$0) }
       }
       Self.podChanged(
-        delta, from: oldOwner, to: newOwner, kind, queue: queue, pending: pending, owners: owners)
+        delta, from: oldOwner, to: newOwner, kind, queue: queue, pending: pending, owners: selectors)
     }
   }
 
   private static func podChanged(
     _ delta: InformerDelta, from oldOwner: ObjectKey?, to newOwner: ObjectKey?,
     _ kind: PodOwnerKind, queue: WorkQueue<ObjectKey>, pending: NIOLockedValueBox<PendingPods>,
-    owners: Informer
+    owners: SelectorIndex
   ) {
     let object = delta.object
     if let key = newOwner ?? oldOwner {
@@ -59,11 +59,7 @@ struct OwnedPods: Sendable {
     if let oldOwner, oldOwner != newOwner { queue.wake(oldOwner, by: delta.revision) }
     guard let pod = delta.new, pod.meta.controller == nil, !pod.meta.isBeingDeleted else { return }
     // An orphan: whoever selects it may adopt it.
-    let labels = pod.meta.labelObject
-    for owner in owners.list(index: SharedIndex.namespace, value: delta.key.namespace)
-    where kind.selector(of: owner).matches(labels) {
-      queue.wake(owner.key, by: delta.revision)
-    }
+    for owner in owners.objects(selecting: pod) { queue.wake(owner.key, by: delta.revision) }
   }
 
   // MARK: What is there
@@ -80,7 +76,7 @@ struct OwnedPods: Sendable {
     let uid = owner.meta.uid
     let found = pods.lists(
       (index: SharedIndex.owner, value: uid),
-      (index: SharedIndex.orphans, value: owner.meta.namespace))
+      (index: SharedIndex.orphans, value: SharedIndex.orphanValue(for: owner, kind, in: pods)))
     return (found[0].filter { $0.isControlled(by: owner) }, found[1])
   }
 

@@ -14,15 +14,24 @@ struct LabelIndex: Sendable {
 
   func objects(in namespace: String, matching selector: LabelSelector) -> [JSONValue] {
     if selector.matchesNothing { return [] }
-    let narrowest = Self.requiredValues(of: selector, in: namespace)
-      .map { (value: $0, count: informer.count(index: Self.name, value: $0)) }
-      .min { $0.count < $1.count }
-    return informer.list(index: Self.name, value: narrowest?.value ?? namespace)
+    let value = Self.narrowestValue(of: selector, in: namespace, index: Self.name, informer)
+    return informer.list(index: Self.name, value: value)
       .filter { selector.matches($0.meta.labelObject) }
   }
 
+  /// Returns the entry with the fewest objects that holds all matches of a selector.
+  ///
+  /// - Parameter index: An index that files objects under `values`.
+  static func narrowestValue(
+    of selector: LabelSelector, in namespace: String, index: String, _ informer: Informer
+  ) -> String {
+    requiredValues(of: selector, in: namespace)
+      .map { (value: $0, count: informer.count(index: index, value: $0)) }
+      .min { $0.count < $1.count }?.value ?? namespace
+  }
+
   /// The object's namespace, and each of its labels qualified by the namespace.
-  @Sendable fileprivate static func values(_ object: JSONValue) -> [String] {
+  @Sendable static func values(_ object: JSONValue) -> [String] {
     let namespace = object.meta.namespace
     var values = [namespace]
     for (key, value) in object.meta.labelObject ?? [:] {

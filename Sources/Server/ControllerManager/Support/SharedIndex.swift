@@ -9,8 +9,16 @@ enum SharedIndex {
   static let namespace = "namespace"
   static let node: String = "node"
 
-  /// By namespace, what has no controller.
+  /// Objects without a controller, by `LabelIndex.values`.
   static let withoutController: IndexFunction = { object in
-    object.meta.controller == nil ? [object.meta.namespace] : []
+    object.meta.controller == nil ? LabelIndex.values(object) : []
+  }
+
+  /// Returns the entry of `orphans` that holds every object that an owner may adopt.
+  static func orphanValue(for owner: JSONValue, _ kind: PodOwnerKind, in informer: Informer)
+    -> String
+  {
+    LabelIndex.narrowestValue(
+      of: kind.selector(of: owner), in: owner.meta.namespace, index: orphans, informer)
   }
 }

@@ -5,6 +5,7 @@ struct LoadRequest: Sendable {
   var method: String
   var path: String
   var contentType = ""
+  var accept: String = "application/json"
   var body = ByteBuffer()
   /// Over plain TCP.
   var isPlain = false
@@ -89,7 +90,7 @@ enum LoadFrames {
     output.writeInteger(UInt8(request.isPlain ? 0x86 : 0x87))  // :scheme http or https
     writeField(1, authority, into: &output)
     writeField(4, request.path, into: &output)
-    writeField(19, "application/json", into: &output)
+    writeField(19, request.accept, into: &output)
     writeField(58, "taffrail-bench", into: &output)
     if hasBody {
       writeField(31, request.contentType, into: &output)

@@ -43,10 +43,11 @@ final class HollowCluster {
     try await cluster.wait(for: "the API server") {
       (try? await client.raw(method: "GET", path: "/readyz").status) == 200
     }
+    let readiness = NodeReadiness(client: client)
+    guard nodes > 0 else { return try await body(cluster, client, readiness) }
     try cluster.spawn(
       "hollow-nodes",
       [binary, "kubelet", "--hollow", String(nodes), "--kubeconfig", cluster.kubeconfigPath])
-    let readiness = NodeReadiness(client: client)
     let watching = Task { await readiness.run() }
     defer { watching.cancel() }
     try await cluster.wait(for: "\(nodes) nodes", seconds: 600) {

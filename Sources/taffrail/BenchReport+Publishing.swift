@@ -1,0 +1,17 @@
+import DevelopmentTools
+import Foundation
+import JSONDocument
+import LogTools
+
+extension BenchReport {
+  /// Prints the results and their targets, and saves the results if `jsonPath` is set. Does nothing
+  /// for an empty report.
+  func publish(targets: [BenchTarget], jsonPath: String?) throws {
+    guard !rows.isEmpty else { return }
+    let table = table()
+    print(ColumnText.render(header: table.header, rows: table.rows) + "\n")
+    print(ColumnText.render(header: BenchTarget.header, rows: targets.map(\.cells)))
+    guard let jsonPath else { return }
+    try (json.text + "\n").write(toFile: jsonPath, atomically: true, encoding: .utf8)
+  }
+}
