@@ -27,6 +27,7 @@ package enum AdmissionPlugins {
       DefaultIngressClassPlugin(),
       PersistentVolumeClaimResizePlugin(),
       NodeDeclaredFeatureValidatorPlugin(),
+      JobValidationPlugin(),
       PodResizeValidatorPlugin(),
       CertificateApprovalPlugin(),
       CertificateSigningPlugin(),
@@ -48,7 +49,7 @@ package enum AdmissionPlugins {
   package static let upstreamOnlyNames: Set<String> = [
     "AlwaysAdmit", "AlwaysDeny", "AlwaysPullImages", "ClusterTrustBundleAttest",
     "DenyServiceExternalIPs", "EventRateLimit", "ExtendedResourceToleration", "ImagePolicyWebhook",
-    "JobValidation", "LimitPodHardAntiAffinityTopology", "NamespaceAutoProvision",
+    "LimitPodHardAntiAffinityTopology", "NamespaceAutoProvision",
     "NamespaceExists", "OwnerReferencesPermissionEnforcement", "PodNodeSelector",
     "PodTolerationRestriction",
   ]

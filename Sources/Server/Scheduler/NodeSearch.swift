@@ -35,10 +35,15 @@ extension ClusterSnapshot {
         nodes: nodes.count, reasons: search.reasons,
         yielding: search.yielding.map { nodes.slots[$0].name })
     }
-    if let steps = filters.volumes?.steps(best) {
-      return .awaitVolumes(node: best.name, steps: steps)
+    return decision(for: best, filters)
+  }
+
+  /// Returns the decision for a node that has passed `filters`.
+  func decision(for node: SchedulingNode, _ filters: PodFilters) -> Decision {
+    if let steps = filters.volumes?.steps(node) {
+      return .awaitVolumes(node: node.name, steps: steps)
     }
-    return .place(node: best.name, devices: filters.devices?.steps(best) ?? [])
+    return .place(node: node.name, devices: filters.devices?.steps(node) ?? [])
   }
 
   private struct Search {
@@ -68,7 +73,7 @@ extension ClusterSnapshot {
     }
   }
 
-  private func obstacles(
+  func obstacles(
     _ node: SchedulingNode, _ eligibility: NodeEligibility, _ filters: inout PodFilters
   ) -> [Obstacle] {
     let nominees = hasNominations ? nominees(on: node.name, against: filters.pod) : []

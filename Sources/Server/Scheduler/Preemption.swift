@@ -3,6 +3,7 @@ import JSONDocument
 /// The pods of lower priority that give way to one which fits nowhere.
 public struct Preemption: Sendable {
   public var node: String
+  /// Includes the members on other nodes of a gang that is preempted whole.
   public var victims: [SchedulingPod]
 }
 
@@ -34,11 +35,12 @@ extension ClusterSnapshot {
       return .none(Decision.message(nodes.count, reasons))
     }
     var filters = PodFilters(pod, self)
+    var disruption = GangDisruption(preemptor: pod)
     var candidates = 0
     var best: (loss: Loss, preemption: Preemption)?
     for node in yielding.lazy.compactMap({ nodes[$0] }) {
       if candidates >= Self.sampleSize, best?.loss.violations == 0 { break }
-      switch room(for: pod, on: node, &filters) {
+      switch room(for: pod, on: node, &filters, &disruption) {
       case .none(let obstacles):
         for reason in obstacles { reasons[reason, default: 0] += 1 }
       case .made(let victims, let violations):
@@ -64,7 +66,7 @@ extension ClusterSnapshot {
     return node.pods.values.contains { $0.isBeingDeleted && $0.priority < pod.priority }
   }
 
-  private struct Loss: Comparable {
+  struct Loss: Comparable {
     /// Pods that go though their budgets do not allow it.
     var violations: Int
     var highest: Int64
@@ -88,20 +90,29 @@ extension ClusterSnapshot {
     }
   }
 
-  private enum Room {
+  enum Room {
     case made([SchedulingPod], violations: Int)
     /// What is in the way also without those that could go.
     case none([String])
   }
 
   /// As few as make room, the least important first, and those that a disruption budget protects last.
-  private func room(
-    for pod: SchedulingPod, on node: SchedulingNode, _ filters: inout PodFilters
+  func room(
+    for pod: SchedulingPod, on node: SchedulingNode, _ filters: inout PodFilters,
+    _ disruption: inout GangDisruption
   ) -> Room {
     // A pod never preempts a member of its own group.
-    let lower = node.pods.values.filter {
+    var lower = node.pods.values.filter {
       $0.priority < pod.priority && (pod.group == nil || $0.group != pod.group)
     }
+    // Among equal priorities a gang's member is spared first, because others may go with it.
+    lower.sort { left, right in
+      guard left.priority == right.priority, isInGang(left) != isInGang(right) else {
+        return left.isMoreImportant(than: right)
+      }
+      return isInGang(left)
+    }
+    lower = disruption.candidates(among: lower, in: self)
     guard !lower.isEmpty else { return .none([Self.noVictims]) }
     let nominees = nominees(on: node.name, against: pod)
     var rest = node
@@ -111,20 +122,39 @@ extension ClusterSnapshot {
     // Who goes leaves its devices only later.
     if lasting.isEmpty { lasting = filters.deviceObstacles(node) }
     guard lasting.isEmpty else { return .none(lasting.map(\.reason)) }
-    var victims: [SchedulingPod] = []
-    let ranked = lower.sorted { $0.isMoreImportant(than: $1) }
-    let protected = budgets.violations(by: ranked)
+    let protected = budgets.violations(by: lower)
     let isProtected = { (other: SchedulingPod) in protected.contains(other.uid) }
     // Who comes first stays, if there is room.
-    for other in ranked.filter(isProtected) + ranked.filter({ !isProtected($0) }) {
-      rest.add(other)
-      let leaving = lower.filter { rest.pods[$0.uid] == nil }
-      if filters.conflicts(on: rest, without: leaving, with: nominees).isEmpty { continue }
-      rest.remove(other.uid)
-      victims.append(other)
+    func reprieve(_ pods: [SchedulingPod]) -> [SchedulingPod] {
+      var victims: [SchedulingPod] = []
+      for other in pods {
+        rest.add(other)
+        let leaving = lower.filter { rest.pods[$0.uid] == nil }
+        if filters.conflicts(on: rest, without: leaving, with: nominees).isEmpty { continue }
+        rest.remove(other.uid)
+        victims.append(other)
+      }
+      return victims
     }
-    return victims.isEmpty
-      ? .none([Self.noVictims]) : .made(victims, violations: victims.count(where: isProtected))
+    var victims = reprieve(lower.filter(isProtected) + lower.filter { !isProtected($0) })
+    guard !victims.isEmpty else { return .none([Self.noVictims]) }
+    var members = disruption.membersOfGangs(brokenBy: victims)
+    guard !members.isEmpty else {
+      return .made(victims, violations: victims.count(where: isProtected))
+    }
+    // The other members on this node free resources too, which may spare some victims.
+    let groups = Set(members.map(\.group))
+    for member in members { rest.remove(member.uid) }
+    victims = reprieve(victims.filter { $0.isBeingDeleted || !groups.contains($0.group) })
+    // This node's members go last, so that a retry after a failed deletion finds the gang again.
+    members =
+      members.filter { $0.nodeName != node.name } + members.filter { $0.nodeName == node.name }
+    victims = members + victims
+    return .made(victims, violations: budgets.violations(by: victims).count)
+  }
+
+  private func isInGang(_ pod: SchedulingPod) -> Bool {
+    pod.group.flatMap { gangs.minimums[$0] } != nil
   }
 }
 

@@ -7,7 +7,11 @@ extension SchedulerState {
   mutating func podChanged(_ old: JSONValue?, _ new: JSONValue?, revision: UInt64, now: Int64) {
     guard let new, !CoreV1.Pod(new).isTerminal else {
       if let old, old.meta.uid != new?.meta.uid { podRemoved(old, revision: revision) }
-      if let new { podRemoved(new, revision: revision) }
+      if let new {
+        // A pod that exits with 0 when it is evicted has not done its work.
+        let hasSucceeded = CoreV1.Pod(new).status.phase == "Succeeded" && !new.meta.isBeingDeleted
+        podRemoved(new, hasSucceeded: hasSucceeded, revision: revision)
+      }
       return
     }
     // A relist folds a deletion and a creation under one name into one change.
@@ -63,7 +67,11 @@ extension SchedulerState {
   }
 
   /// Forgets a pod that is gone, has finished or is not this scheduler's to place.
-  private mutating func podRemoved(_ object: JSONValue, revision: UInt64) {
+  ///
+  /// - Parameter hasSucceeded: The pod still exists, and counts for its PodGroup.
+  private mutating func podRemoved(
+    _ object: JSONValue, hasSucceeded: Bool = false, revision: UInt64
+  ) {
     let uid = object.meta.uid
     let name = CoreV1.Pod(object).spec.schedulingGroup.podGroupName
     let key = name.isEmpty ? nil : ObjectKey(namespace: object.meta.namespace, name: name)
@@ -73,7 +81,11 @@ extension SchedulerState {
     for node in [cluster.withdraw(uid), cluster.remove(uid)?.nodeName] {
       if let node { changed(.room, on: node, revision: revision) }
     }
-    if let key { update(key, revision: revision) { $0.set(uid, nil, revision: revision) } }
+    cluster.gangs.forgetVictim(uid)
+    guard let key else { return }
+    update(key, revision: revision) {
+      $0.set(object, hasSucceeded ? .succeeded : nil, revision: revision)
+    }
   }
 
   private mutating func changed(_ change: SchedulingQueue.Change, on node: String, revision: UInt64)

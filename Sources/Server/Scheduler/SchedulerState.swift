@@ -148,6 +148,7 @@ struct SchedulerState: Sendable {
     case .found(let preemption):
       attempt.preemption = preemption
       cluster.nominate(pod, on: preemption.node)
+      cluster.gangs.recordVictims(preemption.victims, of: pod)
     case .none(let reason):
       let claims =
         pod.deviceClaims.isEmpty && cluster.devices.classes(for: pod).isEmpty

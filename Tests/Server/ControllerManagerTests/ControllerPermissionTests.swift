@@ -41,7 +41,10 @@ import Testing
       "get statefulsets.apps", "update statefulsets.apps/status",
       "create,update persistentvolumeclaims", ownedPods, revisions, events,
     ],
-    "job": ["get jobs.batch", "update jobs.batch/status", ownedPods, events],
+    "job": [
+      "get jobs.batch", "update jobs.batch/status", ownedPods, events,
+      "get,create workloads.scheduling.k8s.io", "get,create podgroups.scheduling.k8s.io",
+    ],
     "ttlafterfinished": ["delete jobs.batch"],
     "cronjob": ["get,create,delete jobs.batch", "update cronjobs.batch/status", events],
     "horizontalpodautoscaler": [

@@ -9,9 +9,9 @@ import Testing
 
 /// The PodGroup API, the atomic binding and gang scheduling on a real API server.
 @Suite(.serialized) struct GangSchedulingTests {
-  private static let namespace: String = "default"
+  static let namespace: String = "default"
 
-  private static func withServer(
+  static func withServer(
     reconcilers: Set<String>, _ body: (StandaloneServer.Running, HTTPSClient) async throws -> Void
   ) async throws {
     let directory = NSTemporaryDirectory() + "gangs-\(UUID().uuidString)"
@@ -36,7 +36,7 @@ import Testing
   }
 
   @discardableResult
-  private static func create(
+  static func create(
     _ resource: GroupVersionResource, _ kind: String, _ name: String, _ spec: String,
     _ client: HTTPSClient
   ) async throws -> JSONValue {
@@ -56,13 +56,13 @@ import Testing
     try await create(.pods, "Pod", name, spec, client)
   }
 
-  private static func boundPods(_ client: HTTPSClient) async throws -> [JSONValue] {
+  static func boundPods(_ client: HTTPSClient) async throws -> [JSONValue] {
     try await client.list(.pods, namespace: namespace, options: ListOptions()).items
       .filter { !CoreV1.Pod($0).spec.nodeName.isEmpty }
   }
 
   /// Returns the status code of a call; 200 if it succeeds.
-  private static func code(_ call: () async throws -> Void) async -> Int {
+  static func code(_ call: () async throws -> Void) async -> Int {
     do { try await call() } catch { return (error as? APIStatus)?.code ?? 0 }
     return 200
   }

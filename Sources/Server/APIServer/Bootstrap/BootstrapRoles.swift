@@ -307,6 +307,7 @@ enum BootstrapRoles {
     update | batch | jobs/finalizers
     create delete list patch watch | core | pods
     events
+    create read | scheduling.k8s.io | podgroups workloads
     role namespace-controller
     delete read | core | namespaces
     update | core | namespaces/finalize namespaces/status

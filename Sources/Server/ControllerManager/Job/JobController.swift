@@ -85,10 +85,12 @@ struct JobController: Sendable {
       job: job, pods: pods, isSettled: isSettled,
       backoff: backoffs.withLockedValue { $0[job.meta.uid] }, now: .now)
     var plan = planner.plan()
+    let group = try await JobGangControl(context: context)
+      .podGroupName(for: planner, createsPods: !plan.create.isEmpty)
     var failure: (any Error)?
     let ending = await cause(ofEnding: job, status: plan.status)
     do {
-      try await carryOut(plan, planner, ending: ending)
+      try await carryOut(plan, planner, podGroup: group, ending: ending)
     } catch {
       failure = error
       plan.status = planner.plan(isCarriedOut: false).status
@@ -138,9 +140,9 @@ struct JobController: Sendable {
     return written.withLockedValue { $0.isOutdated(job) }
   }
 
-  private func carryOut(_ plan: JobPlanner.Plan, _ planner: JobPlanner, ending: WriteCause?)
-    async throws
-  {
+  private func carryOut(
+    _ plan: JobPlanner.Plan, _ planner: JobPlanner, podGroup: String?, ending: WriteCause?
+  ) async throws {
     let job = planner.job
     try await members.removeFinalizer(from: plan.discard)
     try await members.delete(plan.discard + plan.end, for: job, cause: ending)
@@ -148,9 +150,12 @@ struct JobController: Sendable {
     try await members.create(create.count, for: job) { position in
       let new = create[position]
       let prefix = new.index.map { "\(job.meta.name)-\($0)-" } ?? "\(job.meta.name)-"
+      var template = CoreV1.PodTemplateSpec(planner.template(new))
+      // The PodGroup is not an owner of the pod: its finalizer waits for the pod, so the garbage
+      // collector would delete neither.
+      if let podGroup { template.spec.schedulingGroup.podGroupName = podGroup }
       return kind.pod(
-        of: job, template: planner.template(new), name: NameSuffix.name(prefix: prefix),
-        prefix: prefix)
+        of: job, template: template.json, name: NameSuffix.name(prefix: prefix), prefix: prefix)
     }
   }
 }

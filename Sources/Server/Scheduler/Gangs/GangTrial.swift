@@ -21,9 +21,12 @@ struct GangTrial: Sendable {
     case doesNotFit(count: Int, reason: String)
   }
 
-  /// One greedy attempt.
+  /// One attempt.
   private struct Pass: Sendable {
-    var isLargestFirst: Bool
+    /// The greedy methods place each member on the node with the highest score.
+    enum Method { case largestFirst, smallestFirst, backtracking }
+
+    var method: Method
     var preempts: Bool
   }
 
@@ -37,6 +40,12 @@ struct GangTrial: Sendable {
   /// Pods that an earlier trial preempted are still terminating.
   let awaitsVictims: Bool
 
+  /// The work of the finished searches, in the unit of `GangSearch.work`.
+  private(set) var searchWork: Int = 0
+  /// Whether a search ended before it had tried every placement.
+  private(set) var hitSearchLimit: Bool = false
+
+  private var search: GangSearch?
   /// The current pass, then the remaining ones.
   private var passes: [Pass] = []
   /// Indices of the members that this pass has yet to try, the next one last.
@@ -64,13 +73,15 @@ struct GangTrial: Sendable {
     self.nominations = nominations
 
     // Large pods first packs best; small pods first reaches a count when not all are needed.
-    let orders = members.count > needed && Set(sizes).count > 1 ? [true, false] : [true]
+    let methods: [Pass.Method] =
+      members.count > needed && Set(sizes).count > 1
+      ? [.largestFirst, .smallestFirst, .backtracking] : [.largestFirst, .backtracking]
     let mayPreempt =
       !awaitsVictims && members.contains { $0.mayPreempt && cluster.hasPods(below: $0.priority) }
     for preempts in mayPreempt ? [false, true] : [false] {
-      passes += orders.map { Pass(isLargestFirst: $0, preempts: preempts) }
+      passes += methods.map { Pass(method: $0, preempts: preempts) }
     }
-    startPass()
+    startPass(in: cluster)
   }
 
   private static func size(of pod: SchedulingPod) -> [Int64] {
@@ -87,37 +98,76 @@ struct GangTrial: Sendable {
 
   /// Tries one member. Returns the outcome, with the snapshot restored, or nil to be called again.
   mutating func advance(in cluster: inout ClusterSnapshot) -> Outcome? {
+    let continues = search == nil ? advanceGreedily(in: &cluster) : advanceSearch(in: &cluster)
+    if placements.count == needed {
+      let found = placements
+      rollBack(in: &cluster)
+      return .fits(found)
+    }
+    guard !continues else { return nil }
+    rollBack(in: &cluster)
+    passes.removeFirst()
+    guard !passes.isEmpty else { return .doesNotFit(count: best.count, reason: best.reason) }
+    startPass(in: cluster)
+    return nil
+  }
+
+  /// Returns whether the pass goes on.
+  private mutating func advanceGreedily(in cluster: inout ClusterSnapshot) -> Bool {
     if untried.isEmpty, placements.count > placedBeforeDeferred {
       (untried, deferred, placedBeforeDeferred) = (deferred.reversed(), [], placements.count)
     }
     let possible = placements.count + untried.count + deferred.count
     if possible >= needed, let index = untried.popLast() {
       place(index, in: &cluster)
-      guard placements.count == needed else { return nil }
-      let found = placements
-      rollBack(in: &cluster)
-      return .fits(found)
+      return true
     }
     if placements.count > best.count { best = (placements.count, reason ?? "") }
-    rollBack(in: &cluster)
-    passes.removeFirst()
-    guard !passes.isEmpty else { return .doesNotFit(count: best.count, reason: best.reason) }
-    startPass()
-    return nil
+    return false
+  }
+
+  /// Returns whether the pass goes on.
+  private mutating func advanceSearch(in cluster: inout ClusterSnapshot) -> Bool {
+    switch search?.step(in: &cluster) {
+    case .place(let placement): apply(placement, in: &cluster)
+    case .undo: undo(in: &cluster)
+    case .proceed: break
+    case .giveUp, nil:
+      searchWork += search?.work ?? 0
+      hitSearchLimit = hitSearchLimit || search?.hitLimit == true
+      return false
+    }
+    return true
   }
 
   /// Removes the tentative placements from the snapshot.
   mutating func rollBack(in cluster: inout ClusterSnapshot) {
-    for placement in placements {
-      cluster.remove(placement.pod.uid)
-      cluster.forget(placement.decision)
-      for victim in placement.victims ?? [] { cluster.add(victim) }
-    }
-    placements = []
+    while !placements.isEmpty { undo(in: &cluster) }
   }
 
-  private mutating func startPass() {
-    untried = passes[0].isLargestFirst ? members.indices.reversed() : Array(members.indices)
+  private mutating func apply(_ placement: Placement, in cluster: inout ClusterSnapshot) {
+    for victim in placement.victims ?? [] {
+      cluster.remove(victim.uid)
+      uids.insert(victim.uid)
+    }
+    cluster.assume(placement.decision)
+    cluster.add(placement.pod.placed(on: placement.node))
+    placements.append(placement)
+  }
+
+  private mutating func undo(in cluster: inout ClusterSnapshot) {
+    guard let placement = placements.popLast() else { return }
+    cluster.remove(placement.pod.uid)
+    cluster.forget(placement.decision)
+    for victim in placement.victims ?? [] { cluster.add(victim) }
+  }
+
+  private mutating func startPass(in cluster: ClusterSnapshot) {
+    let pass = passes[0]
+    search =
+      pass.method == .backtracking
+      ? GangSearch(members: members, needed: needed, preempts: pass.preempts, in: cluster) : nil
+    untried = pass.method == .largestFirst ? members.indices.reversed() : Array(members.indices)
     (deferred, placedBeforeDeferred, reason) = ([], 0, nil)
   }
 
@@ -132,18 +182,12 @@ struct GangTrial: Sendable {
       case .found(let preemption) = cluster.preemption(for: pod, on: yielding)
     {
       (placement.node, placement.victims) = (preemption.node, preemption.victims)
-      for victim in preemption.victims {
-        cluster.remove(victim.uid)
-        uids.insert(victim.uid)
-      }
     }
     guard !placement.node.isEmpty else {
       reason = "pod \(pod.key.name): \(decision.message)"
       if SchedulingQueue.Change.neighbours.mayHelp(pod) { deferred.append(index) }
       return
     }
-    cluster.assume(decision)
-    cluster.add(pod.placed(on: placement.node))
-    placements.append(placement)
+    apply(placement, in: &cluster)
   }
 }

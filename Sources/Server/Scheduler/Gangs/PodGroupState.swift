@@ -2,7 +2,7 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 
-/// One PodGroup and its pods. Terminating, finished and gated pods are not members.
+/// One PodGroup and its pods. Terminating, failed and gated pods are not members.
 struct PodGroupState: Sendable {
   enum Membership {
     /// In the scheduling queue.
@@ -10,6 +10,7 @@ struct PodGroupState: Sendable {
     /// Assumed on a node; its binding has not been observed.
     case binding
     case bound
+    case succeeded
   }
 
   /// The reason why a group that was tried is not scheduled.
@@ -25,33 +26,49 @@ struct PodGroupState: Sendable {
   private(set) var pending: Set<String> = []
   private(set) var binding: Set<String> = []
   private var bound: Set<String> = []
+  private var succeeded: SucceededMembers = SucceededMembers()
   /// Pending members that wait for the group to be complete, or for its bindings in flight.
   var parked: Set<String> = []
   var failure: Failure?
   /// The number of consecutive failed gang bindings.
   var failedBindings: Int = 0
+  /// Whether a `GangSizeCheck` is in flight.
+  var isCheckingSize: Bool = false
+  /// The last check that the store passed.
+  var passedSizeCheck: GangSizeCheck?
   /// No gang trial starts before this time.
   var retryAt: Int64 = .min
   /// The revision at which `minCount` members were first seen bound.
   private var scheduledAt: UInt64?
 
   var minCount: Int { object?.minCount ?? .max }
-  var memberCount: Int { pending.count + binding.count + bound.count }
+  var memberCount: Int { pending.count + binding.count + bound.count + succeeded.count }
   var isComplete: Bool { memberCount >= minCount }
-  var isUnused: Bool { object == nil && memberCount == 0 }
+  var isUnused: Bool { object == nil && succeeded.isEmpty }
   /// The number of pods that must be bound together. Up to 1, members are scheduled individually.
-  var missingCount: Int { minCount - bound.count }
+  var missingCount: Int { minRunningCount - bound.count }
+  /// The number of pods that must run at the same time.
+  var minRunningCount: Int { minCount - succeeded.count }
+  /// Whether the members must wait for the result of a request before the next trial.
+  var awaitsResponse: Bool { !binding.isEmpty || isCheckingSize }
 
   mutating func setObject(_ new: JSONValue?, revision: UInt64) {
     if new?.meta.uid != object?.metadata.uid {
       (failure, failedBindings, retryAt, scheduledAt) = (nil, 0, .min, nil)
     }
     object = new.map { SchedulingV1alpha2.PodGroup($0) }
+    succeeded.setMinCount(minCount)
     noteScheduled(revision: revision)
   }
 
   /// - Parameter membership: nil for a pod that is no member any more.
-  mutating func set(_ uid: String, _ membership: Membership?, revision: UInt64) {
+  mutating func set(_ pod: JSONValue, _ membership: Membership?, revision: UInt64) {
+    let uid = pod.meta.uid
+    succeeded.remove(uid)
+    if let membership {
+      succeeded.insert(
+        uid, controller: pod.meta.controller?.uid ?? "", hasSucceeded: membership == .succeeded)
+    }
     pending.remove(uid)
     binding.remove(uid)
     bound.remove(uid)
@@ -60,7 +77,7 @@ struct PodGroupState: Sendable {
     case .pending: pending.insert(uid)
     case .binding: binding.insert(uid)
     case .bound: bound.insert(uid)
-    case nil: break
+    case .succeeded, nil: break
     }
     noteScheduled(revision: revision)
   }

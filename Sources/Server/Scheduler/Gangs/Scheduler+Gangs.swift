@@ -6,6 +6,7 @@ import NIOConcurrencyHelpers
 extension Scheduler {
   /// Allocates a gang's devices, then binds its pods in one transaction.
   func carryOut(_ gang: GangBinding, _ state: NIOLockedValueBox<SchedulerState>) async {
+    if let check = gang.sizeCheck { return await carryOut(check, of: gang, state) }
     var acquired: [DeviceSnapshot.Return] = []
     var mayBeBound = false
     do {
@@ -35,6 +36,27 @@ extension Scheduler {
       if !mayBeBound || status.code < 500 { await release(acquired) }
       for report in reports { await self.report(report) }
     }
+  }
+
+  private func carryOut(
+    _ check: GangSizeCheck, of gang: GangBinding, _ state: NIOLockedValueBox<SchedulerState>
+  ) async {
+    var failure: APIStatus?
+    do {
+      guard let client = client as? any BindingSizeClient else {
+        throw APIStatus(
+          code: 501, reason: "NotImplemented",
+          message: "gang preemption needs the scheduler that runs inside the server")
+      }
+      try await client.checkBindingSize(ofPods: check.pods, namespace: gang.group.namespace)
+    } catch {
+      guard !Task.isCancelled else { return }
+      failure =
+        error as? APIStatus ?? APIStatus(code: 500, reason: "InternalError", message: "\(error)")
+      logger.warning("checking the size of pod group \(gang.group): \(error)")
+    }
+    let reports = state.withLockedValue { $0.sizeChecked(gang, error: failure, now: Self.now) }
+    for report in reports { await self.report(report) }
   }
 
   /// Writes the `PodGroupScheduled` condition of each queued group.

@@ -8,6 +8,8 @@ struct GangBinding: Sendable {
   var cause: UInt64
   /// Each has the decision `.place`.
   var attempts: [SchedulerState.Attempt]
+  /// If set, the transaction is only checked, and `attempts` is empty.
+  var sizeCheck: GangSizeCheck?
 }
 
 /// The transitions of PodGroups and their members.
@@ -29,7 +31,7 @@ extension SchedulerState {
     of pod: SchedulingPod, _ membership: PodGroupState.Membership?, revision: UInt64 = 0
   ) {
     guard let key = pod.group else { return }
-    update(key, revision: revision) { $0.set(pod.uid, membership, revision: revision) }
+    update(key, revision: revision) { $0.set(pod.object, membership, revision: revision) }
   }
 
   /// Changes a group, and wakes the members for which that ends a wait.
@@ -43,11 +45,12 @@ extension SchedulerState {
       // They must give up their nominations and report the new reason.
       for uid in group.pending { queue.wake(uid) }
       group.parked = []
-    } else if group.isComplete, group.binding.isEmpty || group.missingCount <= 1 {
+    } else if group.isComplete, !group.awaitsResponse || group.missingCount <= 1 {
       let isReleased = wasGang && group.missingCount <= 1
       for uid in isReleased ? group.pending : group.parked { queue.wake(uid, cause: revision) }
       group.parked = []
     }
+    cluster.gangs.setMinimum(group.object == nil ? 0 : group.minRunningCount, of: key)
     groups[key] = group.isUnused ? nil : group
     changedGroups[key] = group.object == nil ? nil : max(revision, changedGroups[key] ?? 0)
   }
@@ -60,7 +63,7 @@ extension SchedulerState {
   /// Starts a trial for the group of a popped pod, or makes the pod wait.
   mutating func beginGang(with pod: SchedulingPod, of key: ObjectKey, now: Int64) -> Step {
     guard groups[key]?.isComplete == true else { return awaitMembers(pod, of: key, now: now) }
-    guard let group = groups[key], group.binding.isEmpty else {
+    guard let group = groups[key], !group.awaitsResponse else {
       groups[key]?.parked.insert(pod.uid)
       queue.park(pod.uid, now: now)
       return .busy
@@ -102,7 +105,7 @@ extension SchedulerState {
     for member in trial.members { queue.wake(member.uid) }
   }
 
-  private mutating func restoreNominations(of trial: GangTrial) {
+  mutating func restoreNominations(of trial: GangTrial) {
     for member in trial.members {
       if let node = trial.nominations[member.uid] { cluster.nominate(member, on: node) }
     }
@@ -117,8 +120,14 @@ extension SchedulerState {
       let message =
         "pod group \"\(trial.group.name)\" needs \(trial.needed) pods to fit together, "
         + "but only \(count) did; \(reason)"
+        + (trial.hitSearchLimit ? " The search for another placement reached its limit." : "")
       return reject(trial, message, now: now)
     case .fits(let placements):
+      if placements.contains(where: { $0.victims != nil }),
+        groups[trial.group]?.passedSizeCheck?.covers(placements) != true
+      {
+        return checkSize(trial, placements, now: now)
+      }
       let nodes = Dictionary(uniqueKeysWithValues: placements.map { ($0.pod.uid, $0.node) })
       if trial.nominations.contains(where: { nodes[$0.key] != $0.value }) { queue.clusterChanged() }
       let isReady = placements.allSatisfy {
@@ -163,6 +172,7 @@ extension SchedulerState {
         cluster.nominate(pod, on: placement.node)
         if preempts {
           attempt.preemption = Preemption(node: placement.node, victims: placement.victims ?? [])
+          cluster.gangs.recordVictims(placement.victims ?? [], of: pod)
         } else if case .awaitVolumes = placement.decision {
           attempt.decision = placement.decision
           cluster.assume(placement.decision)
@@ -188,8 +198,8 @@ extension SchedulerState {
   private mutating func reject(_ trial: GangTrial, _ message: String, now: Int64) -> Step {
     for member in trial.members { queue.failed(member.uid, now: now) }
     // Trials of a large gang are expensive, and every change of the cluster may start one.
-    groups[trial.group]?.retryAt =
-      now &+ min(Int64(2 * trial.members.count), SchedulingQueue.maximumBackoffMilliseconds)
+    let pause = Int64(2 * trial.members.count + trial.searchWork / 500)
+    groups[trial.group]?.retryAt = now &+ min(pause, SchedulingQueue.maximumBackoffMilliseconds)
     guard !trial.awaitsVictims else {
       restoreNominations(of: trial)
       return .busy
@@ -214,23 +224,33 @@ extension SchedulerState {
   {
     let released = gang.attempts.filter { bindingFailed($0, retries: true, now: now) }
     // No pod is left if the transaction was committed after all.
-    guard !released.isEmpty else { return [] }
+    guard !released.isEmpty,
+      let message = recordFailure(of: gang, count: gang.attempts.count, error, now: now)
+    else { return [] }
+    return released.compactMap { queue[$0.pod.uid] }
+      .map { Attempt(pod: $0, cause: gang.cause, decision: .failed(message)) }.filter(\.hasNews)
+  }
+
+  /// Delays the next trial after a failed transaction of `count` pods, and returns the message to
+  /// report, if any.
+  mutating func recordFailure(of gang: GangBinding, count: Int, _ error: APIStatus, now: Int64)
+    -> String?
+  {
     // A deleted or changed member is a race, which the next trial resolves.
     let isRace = error.code == 404 || error.code == 409
     let isTooLarge = error.code == 413
     let message =
-      "cannot bind \(gang.attempts.count) pods of pod group \"\(gang.group.name)\" in one "
+      "cannot bind \(count) pods of pod group \"\(gang.group.name)\" in one "
       + "transaction: \(error.message)" + (isTooLarge ? "; a lower minCount avoids this limit" : "")
     update(gang.group, revision: gang.cause) { group in
       group.failedBindings += 1
+      group.passedSizeCheck = nil
       let delay =
         isTooLarge
         ? SchedulingQueue.maximumWaitMilliseconds : SchedulingQueue.backoff(group.failedBindings)
       group.retryAt = now &+ delay
       if !isRace { group.failure = .error(message) }
     }
-    guard !isRace else { return [] }
-    return released.compactMap { queue[$0.pod.uid] }
-      .map { Attempt(pod: $0, cause: gang.cause, decision: .failed(message)) }.filter(\.hasNews)
+    return isRace ? nil : message
   }
 }

@@ -20,6 +20,7 @@ public struct ClusterSnapshot: Sendable {
   var storage = StorageSnapshot()
   var devices = DeviceSnapshot()
   var budgets = DisruptionBudgets()
+  var gangs: RunningGangs = RunningGangs()
   /// The position in `NodeTable.samplingOrder` at which the next search starts.
   var searchStart: Int = 0
 
@@ -66,6 +67,7 @@ public struct ClusterSnapshot: Sendable {
     let slot = nodes.add(pod)
     slotOfPod[pod.uid] = slot
     pods.add(pod, at: slot)
+    gangs.add(pod)
     priorities.adjust(pod.priority, by: 1)
     return old
   }
@@ -75,8 +77,13 @@ public struct ClusterSnapshot: Sendable {
     guard let slot = slotOfPod.removeValue(forKey: uid), let pod = nodes.removePod(uid, at: slot)
     else { return nil }
     pods.remove(pod, at: slot)
+    gangs.remove(pod)
     priorities.adjust(pod.priority, by: -1)
     return pod
+  }
+
+  func placedPod(_ uid: String) -> SchedulingPod? {
+    slotOfPod[uid].flatMap { nodes.slots[$0].pods[uid] }
   }
 
   mutating func setService(_ key: ObjectKey, _ service: JSONValue?) {
