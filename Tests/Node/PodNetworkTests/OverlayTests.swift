@@ -33,6 +33,43 @@ import Testing
     #expect(plan.mtu == 1_450)
   }
 
+  private func upstream(_ address: String, _ pods: String) throws -> OverlayPlan.Node {
+    var peer = try node(address + "/32", pods)
+    peer.hasTunnel = false
+    return peer
+  }
+
+  @Test(.enabled(if: TestHost.isSupported))
+  func upstreamNodesGetAPlainRouteOrAWarning() async throws {
+    let peers = [
+      try upstream("192.0.2.2", "10.1.1.0/24"), try upstream("203.0.113.3", "10.1.2.0/24"),
+    ]
+    func plan(_ peers: [OverlayPlan.Node]) throws -> OverlayPlan {
+      OverlayPlan(
+        node: try node("192.0.2.1/24", "10.1.0.0/24", tunnel: true), peers: peers,
+        clusterRange: try #require(IPRange("10.1.0.0/16")),
+        serviceRange: try #require(IPRange("10.2.0.0/16")), uplinkMTU: 1_500)
+    }
+    try await TestHost.with("") { host in
+      let overlay = OverlayHost(launcher: host.launcher)
+      try await overlay.recordSettings()
+      let warnings = try await overlay.apply(try plan(peers))
+      #expect(warnings.count == 1 && warnings.joined().contains("10.1.2.0/24"))
+      let routes = try await host.shell("ip -4 route; bridge fdb show dev taffrail-vxlan")
+      #expect(routes.contains("10.1.1.0/24 via 192.0.2.2 dev uplink"))
+      #expect(!routes.contains("10.1.2.0") && !routes.contains("02:7a:0a:01:01:00"))
+      let rules = try await host.shell("nft list table ip taffrail-overlay")
+      #expect(rules.contains("192.0.2.2") && rules.contains("203.0.113.3"))
+
+      // An administrator's route stays, and that of a node that moves off the subnet goes.
+      _ = try await host.shell("ip route add 10.1.2.0/24 via 192.0.2.9")
+      _ = try await overlay.apply(try plan([try upstream("203.0.113.2", "10.1.1.0/24"), peers[1]]))
+      let later = try await host.shell("ip -4 route")
+      #expect(later.contains("10.1.2.0/24 via 192.0.2.9") && !later.contains("10.1.1.0"))
+      #expect(await overlay.remove() == [])
+    }
+  }
+
   @Test func listeningPortsAreThoseThatTheNodeAddressReaches() throws {
     let sockets = [
       "tcp 0.0.0.0:22", "tcp [::]:22", "tcp *:80", "tcp 127.0.0.1:25", "tcp 192.0.2.1:6443",

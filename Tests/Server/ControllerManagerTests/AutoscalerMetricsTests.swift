@@ -11,6 +11,9 @@ import Testing
     var message: String
 
     func read(path: String) async throws -> JSONValue {
+      if message != AutoscalerMetricsTests.missing, path.hasSuffix(".metrics.k8s.io") {
+        return ["versions": [["version": "v1beta1"]]]
+      }
       throw APIStatus(code: 404, reason: "NotFound", message: message)
     }
 
@@ -51,7 +54,8 @@ import Testing
       source: [
         "type": "Object",
         "object": [
-          "metric": ["name": "q"], "describedObject": ["kind": "Service", "name": "s"],
+          "metric": ["name": "q"],
+          "describedObject": ["apiVersion": "v1", "kind": "Service", "name": "s"],
           "target": ["averageValue": "1"],
         ],
       ], answer: "no q",

@@ -145,6 +145,7 @@ struct NodeNetworkAgent: Sendable {
   ///   because one node could claim another's range. Nodes with a fixed range ignore all others,
   ///   such as the hosts in a restored backup.
   static func overlayNode(_ node: JSONValue, usesFixedRanges: Bool) -> OverlayPlan.Node? {
+    if !usesFixedRanges, isNew(node) { return UpstreamNode.peer(CoreV1.Node(node)) }
     let range =
       usesFixedRanges
       ? node.meta.annotation(NodeAnnotation.fixedPodRange) ?? "" : CoreV1.Node(node).spec.podCIDR
@@ -165,10 +166,10 @@ struct NodeNetworkAgent: Sendable {
     node.meta.annotation(NodeAnnotation.forcesVXLAN).map { $0 == "true" } ?? isNew(node)
   }
 
-  /// Drops the status, which is most of a Node and is cached by every host.
-  @Sendable private static func trimmed(_ node: JSONValue) -> JSONValue {
+  /// Drops nearly all of the status, which is most of a Node and is cached by every host.
+  @Sendable static func trimmed(_ node: JSONValue) -> JSONValue {
     var node = Informer.withoutManagedFields(node)
-    node["status"] = nil
+    node["status"] = isNew(node) ? UpstreamNode.trimmed(CoreV1.Node(node).status).json : nil
     return node
   }
 }

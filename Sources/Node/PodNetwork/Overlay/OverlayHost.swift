@@ -123,7 +123,7 @@ public struct OverlayHost: Sendable {
         warnings.append("The pods of some nodes are unreachable: \(error)")
       }
     }
-    return warnings
+    return warnings + plan.routeWarnings
   }
 
   /// Removes the node's devices, routes and rules, and restores the kernel settings.

@@ -4,7 +4,7 @@ import KubernetesCore
 /// The routes that connect the pods of a real host to those of the other hosts.
 ///
 /// Peers are reached through one VXLAN device, or by a plain route if they share the host's subnet
-/// and neither side requires the tunnel.
+/// and neither side requires the tunnel. A peer without a tunnel gets a plain route or none.
 /// Each end of a tunnel has the first address of its node's pod range and an Ethernet address
 /// derived from it, so nodes exchange nothing but their addresses and pod ranges.
 public struct OverlayPlan: Sendable, Hashable {
@@ -16,9 +16,15 @@ public struct OverlayPlan: Sendable, Hashable {
     public var podRange: IPRange
     /// Whether the node's subnet drops packets with pod addresses, as most clouds do.
     public var requiresTunnel: Bool
+    /// False for a node with an upstream kubelet, which has no VXLAN device and does not publish
+    /// its subnet.
+    public var hasTunnel: Bool
 
     /// Creates a node.
-    public init(network: IPRange, podRange: IPRange, requiresTunnel: Bool = false) {
+    public init(
+      network: IPRange, podRange: IPRange, requiresTunnel: Bool = false, hasTunnel: Bool = true
+    ) {
+      self.hasTunnel = hasTunnel
       self.network = network
       self.podRange = podRange
       self.requiresTunnel = requiresTunnel
@@ -33,7 +39,8 @@ public struct OverlayPlan: Sendable, Hashable {
 
     /// Symmetric, because reverse path filters drop a reply that takes the other path.
     func hasPlainRoute(to other: Node) -> Bool {
-      !requiresTunnel && !other.requiresTunnel && network.contains(other.address)
+      guard other.hasTunnel else { return network.contains(other.address) }
+      return !requiresTunnel && !other.requiresTunnel && network.contains(other.address)
         && other.network.contains(address)
     }
   }
@@ -83,7 +90,17 @@ public struct OverlayPlan: Sendable, Hashable {
     mtu = uplinkMTU - Self.tunnelOverheadBytes
   }
 
-  var tunneledPeers: [Node] { peers.filter { !node.hasPlainRoute(to: $0) } }
+  var tunneledPeers: [Node] { peers.filter { $0.hasTunnel && !node.hasPlainRoute(to: $0) } }
+
+  private var routedPeers: [Node] { peers.filter { $0.hasTunnel || node.hasPlainRoute(to: $0) } }
+
+  /// A warning for each of the first ten peers that neither a plain route nor the tunnel reaches.
+  var routeWarnings: [String] {
+    peers.filter { !$0.hasTunnel && !node.hasPlainRoute(to: $0) }.prefix(10).map {
+      "the node \($0.address) runs an upstream kubelet outside this host's subnet, so its pods get "
+        + "no route; add one to \($0.podRange) on this host and on the routers in between"
+    }
+  }
 
   /// Commands that create the VXLAN device or correct it.
   ///
@@ -112,13 +129,13 @@ public struct OverlayPlan: Sendable, Hashable {
   {
     let device = "dev \(Self.device)"
     let owner = "proto \(Self.routeProtocol)"
-    let tunneled = tunneledPeers
+    let (routed, tunneled) = (routedPeers, tunneledPeers)
     func stale(_ entries: [JSONValue], _ key: String, wanted: [String]) -> [String] {
       Set(entries.compactMap { $0[key]?.stringValue }).subtracting(wanted).sorted()
     }
     var bridge = stale(forwarding, "mac", wanted: tunneled.map(\.tunnelEthernetAddress))
       .map { "fdb delete \($0) \(device)" }
-    let destinations = [clusterRange, serviceRange] + peers.map(\.podRange)
+    let destinations = [clusterRange, serviceRange] + routed.map(\.podRange)
     var ip =
       stale(routes, "dst", wanted: destinations.map(\.description))
       .map { "route flush exact \($0) \(owner)" }
@@ -128,7 +145,7 @@ public struct OverlayPlan: Sendable, Hashable {
     ip.append("route replace unreachable \(clusterRange) \(owner)")
     // The host's own connections to a Service need a route before they are translated.
     ip.append("route replace \(serviceRange) \(device) src \(node.address) \(owner)")
-    for peer in peers {
+    for peer in routed {
       if node.hasPlainRoute(to: peer) {
         ip.append("route replace \(peer.podRange) via \(peer.address) \(owner)")
         continue

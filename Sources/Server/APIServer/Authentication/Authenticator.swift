@@ -47,7 +47,7 @@ struct Authenticator: Sendable {
       }
       isWrong = true
     }
-    guard !isWrong, anonymousAuth || request.info.access != .authorized else {
+    guard !isWrong, anonymousAuth || request.info.acceptsAnonymous else {
       throw Self.unauthorized
     }
     return .anonymous

@@ -58,7 +58,7 @@ struct CronJobPlanner {
     let earliest = max(last, editedAt ?? last)
     // An `@every` schedule counts from the last run, not from this reconcile.
     let pending = timetable.next(after: earliest, offset: zone.offset).flatMap { $0 > now ? $0 : nil }
-    plan.waitMilliseconds = max(1, min(next, pending ?? next).milliseconds(since: now))
+    plan.waitMilliseconds = Deadline(min(next, pending ?? next)).remainingMilliseconds(at: now) ?? 1
     if missed(since: earliest, timetable, zone) > Self.maximumMissed {
       plan.events.append(
         .init(

@@ -154,8 +154,8 @@ extension DeploymentPlanner {
       update(
         &conditions, progress("True", "ReplicaSetUpdated", "\(subject) is progressing."),
         always: true)
-    } else if reason != "ProgressDeadlineExceeded", let rest = progressRest(current, deadline),
-      rest < 0
+    } else if reason != "ProgressDeadlineExceeded", let end = progressDeadline(current, deadline),
+      end.time < now
     {
       update(
         &conditions,
@@ -173,10 +173,10 @@ extension DeploymentPlanner {
       || count(status, "availableReplicas") > count(old, "availableReplicas")
   }
 
-  /// Milliseconds until the update counts as stuck.
-  private func progressRest(_ condition: JSONValue?, _ deadline: Int64) -> Int64? {
+  /// Returns the time after which the update counts as stuck.
+  private func progressDeadline(_ condition: JSONValue?, _ seconds: Int64) -> Deadline? {
     condition?["lastUpdateTime"]?.stringValue.flatMap { Timestamp(parsing: $0) }
-      .map { $0.adding(seconds: deadline).milliseconds(since: now) }
+      .map { Deadline(seconds: seconds, after: $0) }
   }
 
   /// When to look again though nothing happens: at the progress deadline.
@@ -187,6 +187,7 @@ extension DeploymentPlanner {
     let condition = Conditions.find("Progressing", in: object["status"])
     let reason = condition?["reason"]?.stringValue
     if reason == "NewReplicaSetAvailable" || reason == "ProgressDeadlineExceeded" { return nil }
-    return progressRest(condition, deadline).map { max(0, $0) + 1_000 }
+    return progressDeadline(condition, deadline)
+      .map { ($0.remainingMilliseconds(at: now) ?? 0) + 1_000 }
   }
 }

@@ -63,9 +63,10 @@ struct DeviceTaintController: Sendable {
         result, in: slices.list(index: Self.poolIndex, value: pool))
     }
     guard let deadline else { return nil }
-    let left = deadline.milliseconds(since: now)
-    // Some are tolerated for longer than clocks count.
-    if left > 0 { return .after(milliseconds: min(left, 3_600_000) + 1) }
+    if let left = Deadline(deadline).remainingMilliseconds(at: now) {
+      // Some are tolerated for longer than clocks count.
+      return .after(milliseconds: min(left, 3_600_000))
+    }
     for user in claim.at("status", "reservedFor")?.arrayValue ?? [] {
       guard user["resource"] == "pods", let name = user["name"]?.stringValue,
         let pod = pods.get(namespace: key.namespace, name: name),

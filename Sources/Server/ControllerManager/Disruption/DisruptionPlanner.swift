@@ -48,10 +48,10 @@ struct DisruptionPlanner {
       uniquingKeysWith: { first, _ in first })
     for (name, value) in budget.at("status", "disruptedPods")?.objectValue ?? [:] {
       guard staying[name] != nil,
-        let time = value.stringValue.flatMap({ Timestamp(parsing: $0) })
+        let time = value.stringValue.flatMap({ Timestamp(parsing: $0) }),
+        let rest = Deadline(seconds: Self.evictionSeconds, after: time)
+          .remainingMilliseconds(at: now)
       else { continue }
-      let rest = time.adding(seconds: Self.evictionSeconds).milliseconds(since: now)
-      guard rest > 0 else { continue }
       disrupted.append((name, value))
       wait = min(wait ?? rest, rest)
     }

@@ -14,8 +14,6 @@ struct AutoscalerMetrics: Sendable {
   let calculator: ReplicaCalculator
 
   private typealias Problem = AutoscalerPlanner.Problem
-  private static let custom = "/apis/custom.metrics.k8s.io/v1beta2"
-  private static let external = "/apis/external.metrics.k8s.io/v1beta1"
 
   /// - Parameter object: one entry of `spec.metrics`.
   func evaluate(_ object: JSONValue) async -> AutoscalerPlanner.Metric {
@@ -98,22 +96,37 @@ struct AutoscalerMetrics: Sendable {
     return problem
   }
 
-  /// Reads a metric that only another server has.
-  private func read(_ path: String, from api: String, missing: String) async throws -> JSONValue {
+  /// Reads from an adapter, in the first version that it serves and whose format is known.
+  ///
+  /// - Parameters:
+  ///   - path: The path below the group and version.
+  ///   - api: `custom` or `external`.
+  ///   - missing: The error message for a group that is not registered.
+  private func read(_ path: String, from api: String, versions known: [String], missing: String)
+    async throws -> JSONValue
+  {
+    let group = "\(api).metrics.k8s.io"
+    let cause: String
     do {
-      return try await client.read(path: path)
+      let served = try await APIDiscovery(client: client).versions(of: group)
+      if let version = served.first(where: known.contains) {
+        return try await client.read(path: "/apis/\(group)/\(version)\(path)")
+      }
+      cause =
+        served.isEmpty
+        ? missing
+        : "\(group) is served only in \(served.joined(separator: ", ")); register an adapter for "
+          + known.joined(separator: " or ")
     } catch {
-      // So the server answers where nothing serves the group.
-      let isMissing = error.apiMessage == "the server could not find the requested resource"
-      throw ReplicaCalculator.Problem(
-        "unable to fetch metrics from \(api) metrics API: "
-          + (isMissing ? missing : error.apiMessage))
+      cause = error.apiMessage
     }
+    throw ReplicaCalculator.Problem("unable to fetch metrics from \(api) metrics API: \(cause)")
   }
 
   private func readCustom(_ path: String) async throws -> JSONValue {
     try await read(
-      path, from: "custom",
+      "/namespaces/\(ResourcePath.encoded(namespace))\(path)", from: "custom",
+      versions: ["v1beta2", "v1beta1"],
       missing: "no custom metrics API (custom.metrics.k8s.io) registered")
   }
 
@@ -183,8 +196,7 @@ struct AutoscalerMetrics: Sendable {
     let name = source.at("metric", "name")?.stringValue ?? ""
     let list = try await readCustom(
       path(
-        "\(Self.custom)/namespaces/\(ResourcePath.encoded(namespace))/pods/*/"
-          + ResourcePath.encoded(name),
+        "/pods/*/" + ResourcePath.encoded(name),
         [
           ("labelSelector", selector),
           ("metricLabelSelector", Self.text(source.at("metric", "selector"))),
@@ -208,18 +220,18 @@ struct AutoscalerMetrics: Sendable {
     let name = ResourcePath.encoded(described["name"]?.stringValue ?? "")
     let metric = ResourcePath.encoded(source.at("metric", "name")?.stringValue ?? "")
     let start: String
-    if kind == "Namespace" {
-      start = "\(Self.custom)/namespaces/\(name)/metrics/\(metric)"
+    let reference = OwnerReference(described)
+    if kind == "Namespace", reference.group.isEmpty {
+      // The name is ignored, so that an autoscaler cannot read another namespace's metrics.
+      start = "/metrics/\(metric)"
     } else {
-      let reference = OwnerReference(described)
-      let resource = BuiltInResources.resource(
-        group: reference.group, version: reference.version, kind: kind)
-      // As the API's own plural, or the rule by which plurals are made.
-      let plural = resource?.resource ?? kind.lowercased() + "s"
-      let group = reference.group.isEmpty ? plural : "\(plural).\(reference.group)"
-      let place =
-        resource?.namespaced == false ? "" : "/namespaces/\(ResourcePath.encoded(namespace))"
-      start = "\(Self.custom)\(place)/\(group)/\(name)/\(metric)"
+      guard let resource = try await APIDiscovery(client: client).resource(of: reference) else {
+        throw ReplicaCalculator.Problem(
+          "unable to fetch metrics from custom metrics API: no matches for kind \"\(kind)\" in "
+            + "group \"\(reference.group)\"")
+      }
+      let qualified = resource.resource + (resource.group.isEmpty ? "" : ".\(resource.group)")
+      start = "/\(ResourcePath.encoded(qualified))/\(name)/\(metric)"
     }
     let list = try await readCustom(
       path(start, [("metricLabelSelector", Self.text(source.at("metric", "selector")))]))
@@ -233,9 +245,9 @@ struct AutoscalerMetrics: Sendable {
     let name = source.at("metric", "name")?.stringValue ?? ""
     let list = try await read(
       path(
-        "\(Self.external)/namespaces/\(ResourcePath.encoded(namespace))/"
-          + ResourcePath.encoded(name),
+        "/namespaces/\(ResourcePath.encoded(namespace))/" + ResourcePath.encoded(name),
         [("labelSelector", Self.text(source.at("metric", "selector")))]), from: "external",
+      versions: ["v1beta1"],
       missing: "the server could not find the requested resource "
         + "(get \(name).external.metrics.k8s.io)")
     let items = list["items"]?.arrayValue ?? []

@@ -203,6 +203,14 @@ struct ReplicaCalculator {
   private func requests(of resource: String, container: String) throws(Problem) -> [String: Int64] {
     var requests: [String: Int64] = [:]
     for pod in pods {
+      // A ContainerResource metric is relative to its container, also with pod-level requests.
+      if container.isEmpty, !CoreV1.Pod(pod).spec.resources.requests.isEmpty {
+        guard let amount = PodResources.total(of: pod, .requests)[resource] else {
+          throw Problem("missing pod-level request for \(resource) in Pod \(pod.meta.name)")
+        }
+        requests[pod.meta.name] = amount.milliValue
+        continue
+      }
       let sidecars = (pod.at("spec", "initContainers")?.arrayValue ?? [])
         .filter { $0["restartPolicy"] == "Always" }
       let all = (pod.at("spec", "containers")?.arrayValue ?? []) + sidecars

@@ -5,18 +5,18 @@ import KubernetesCore
 /// Reads the `scale` of whatever has one, built in or custom.
 struct ScaleReader: Sendable {
   private let client: any KubernetesClient
-  private let resources: ServedResources
+  private let discovery: APIDiscovery
 
   init(_ context: ControllerContext) {
     client = context.client
-    resources = ServedResources(context)
+    discovery = APIDiscovery(client: context.client)
   }
 
   /// - Throws: `APIStatus`; of code 404 where the object is not there or has no scale.
   func read(_ reference: OwnerReference, namespace: String) async throws
     -> (target: GroupVersionResource, scale: JSONValue)
   {
-    guard let target = try await resources.find(reference)?.resource else {
+    guard let target = try await discovery.resource(of: reference, preferring: "scale") else {
       throw APIStatus(
         code: 404, reason: "NotFound",
         message: "no matches for kind \"\(reference.kind)\" in group \"\(reference.group)\"")

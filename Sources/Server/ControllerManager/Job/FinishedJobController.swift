@@ -16,8 +16,9 @@ enum FinishedJobController {
           let seconds = job.at("spec", "ttlSecondsAfterFinished")?.intValue,
           let end = JobFacts(object: job).finishedAt
         else { return nil }
-        let rest = end.adding(seconds: seconds).milliseconds(since: .now)
-        if rest > 0 { return .after(milliseconds: rest) }
+        if let rest = Deadline(seconds: seconds, after: end).remainingMilliseconds(at: .now) {
+          return .after(milliseconds: rest)
+        }
         // With the version: one whose time was extended meanwhile stays.
         let cause = WriteCause(reason: "ttlSecondsAfterFinished (\(seconds) s) ran out")
         _ = try await ignoringNotFound {

@@ -181,7 +181,8 @@ struct NodeLifecyclePlanner {
       let since = max(added, start ?? added)
       for toleration in matching {
         guard let seconds = toleration["tolerationSeconds"]?.intValue else { continue }
-        let left = since.adding(seconds: max(0, seconds)).milliseconds(since: now)
+        let deadline = Deadline(seconds: max(0, seconds), after: since)
+        let left = deadline.remainingMilliseconds(at: now) ?? 0
         rest = min(rest ?? left, left)
       }
     }

@@ -110,11 +110,6 @@ struct ReplicaSetPlanner {
 
   /// When the next pod becomes available by mere waiting; nil: none does.
   func nextAvailability(active: [JSONValue]) -> Int64? {
-    guard minReadySeconds > 0 else { return nil }
-    return active.compactMap { pod -> Int64? in
-      guard let since = CoreV1.Pod(pod).readySince else { return nil }
-      let rest = since.adding(seconds: minReadySeconds).milliseconds(since: now)
-      return rest > 0 ? rest : nil
-    }.min()
+    Deadline.millisecondsUntilAvailable(active, minReadySeconds: minReadySeconds, now: now)
   }
 }

@@ -95,6 +95,24 @@ extension StatefulPod {
     return steps
   }
 
+  /// Returns the claims of a pod that exist already.
+  func existingClaims(_ ordinal: Int, _ find: (ObjectKey) -> JSONValue?) -> [JSONValue] {
+    templates.compactMap { find(claimKey($0, ordinal)) }
+  }
+
+  /// Returns whether a `Delete` retention policy cannot apply to a claim, because it belongs to
+  /// another controller or to an earlier StatefulSet of the same name.
+  func hasConflictingController(_ claim: JSONValue) -> Bool {
+    guard deletesClaims("whenDeleted") || deletesClaims("whenScaled") else { return false }
+    return claim.meta.ownerReferences.contains { owner in
+      if owner.kind == "StatefulSet", owner.group == "apps", owner.name == statefulSet.meta.name {
+        return owner.uid != statefulSet.meta.uid
+      }
+      let isMember = owner.kind == "Pod" && owner.group.isEmpty && ordinal(ofName: owner.name) != nil
+      return owner.isController && !isMember
+    }
+  }
+
   /// By `persistentVolumeClaimRetentionPolicy`; nil: the claim has these owners.
   private func newOwners(of claim: JSONValue, pod: JSONValue, isWanted: Bool)
     -> [OwnerReference]?

@@ -125,6 +125,7 @@ struct StatefulSetController: Sendable {
       }
       let pod = names.pod(ordinal, revision: revision(ordinal))
       try await members.create(1, for: statefulSet) { _ in pod }
+      for claim in names.existingClaims(ordinal, { claims[$0] }) { reportConflict(claim, names) }
     case .delete(let pod, _): try await members.delete([pod], for: statefulSet)
     }
   }
@@ -136,6 +137,7 @@ struct StatefulSetController: Sendable {
       switch step {
       case .create(let claim): try await create(claim, for: names.statefulSet, pod: pod)
       case .update(let claim):
+        reportConflict(claim, names)
         _ = try await ignoringNotFound {
           try await context.client.update(
             .persistentVolumeClaims, namespace: claim.meta.namespace, name: claim.meta.name,
@@ -143,6 +145,16 @@ struct StatefulSetController: Sendable {
         }
       }
     }
+  }
+
+  /// Warns if the retention policy is ignored for a claim.
+  private func reportConflict(_ claim: JSONValue, _ names: StatefulPod) {
+    guard names.hasConflictingController(claim) else { return }
+    context.recorder.record(
+      about: members.kind.eventReference(to: names.statefulSet), .warning,
+      reason: "ConflictingController",
+      message: "The retention policy is ignored for PersistentVolumeClaim \(claim.meta.name), "
+        + "which another controller owns. Remove that owner reference to apply the policy.")
   }
 
   private func create(_ claim: JSONValue, for statefulSet: JSONValue, pod: String) async throws {

@@ -160,11 +160,6 @@ struct StatefulSetPlanner {
 
   /// When the next pod becomes available by mere waiting; nil: none does.
   func nextAvailability() -> Int64? {
-    guard minReadySeconds > 0 else { return nil }
-    return pods.values.compactMap { pod -> Int64? in
-      guard let since = CoreV1.Pod(pod).readySince else { return nil }
-      let rest = since.adding(seconds: minReadySeconds).milliseconds(since: now)
-      return rest > 0 ? rest : nil
-    }.min()
+    Deadline.millisecondsUntilAvailable(pods.values, minReadySeconds: minReadySeconds, now: now)
   }
 }
