@@ -166,8 +166,8 @@ let modules: [Target] = [
   module(
     "API/KubernetesClient",
     [
-      "ConnectionSupport", "JSONDocument", "KubernetesCore", heap, logging, nio, nioHTTP1, nioLocks,
-      nioPosix, nioSSL, nioTLS, yams,
+      "ConnectionSupport", "JSONDocument", "KubernetesCore", "MetricFamilies", heap, logging, nio,
+      nioHTTP1, nioLocks, nioPosix, nioSSL, nioTLS, yams,
     ]),
   module(
     "API/ClusterMessages",
@@ -211,7 +211,10 @@ let modules: [Target] = [
     ["JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto, logging, nioLocks, x509]),
   module(
     "Server/Scheduler",
-    ["CEL", "JSONDocument", "KubernetesClient", "KubernetesCore", heap, logging, nioLocks]),
+    [
+      "CEL", "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", heap, logging,
+      nioLocks,
+    ]),
   module(
     "Server/StoreHistory",
     ["EtcdStore", "EventStore", "Keyspace", "LogHistory", "SecretEncryption"]),
@@ -229,8 +232,8 @@ let modules: [Target] = [
   module(
     "Node/ClusterDNS",
     [
-      "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore", "PodNetwork", nio,
-      nioPosix,
+      "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies",
+      "PodNetwork", nio, nioPosix,
     ]),
   module(
     "Node/ContainerRuntime",
@@ -242,7 +245,7 @@ let modules: [Target] = [
     "Node/ServiceProxy",
     [
       "ChildProcesses", "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore",
-      "PodNetwork", logging, nio, nioHTTP1, nioPosix,
+      "MetricFamilies", "PodNetwork", logging, nio, nioHTTP1, nioPosix,
     ]),
   module(
     "Node/Kubelet",
@@ -370,8 +373,8 @@ let testTargets: [Target] = [
   tests(
     "API/KubernetesClientTests",
     [
-      "JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto, nio, nioHTTP1, nioLocks,
-      nioPosix, nioSSL, x509,
+      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", asn1, crypto, nio,
+      nioHTTP1, nioLocks, nioPosix, nioSSL, x509,
     ]),
 
   tests(
@@ -395,11 +398,14 @@ let testTargets: [Target] = [
     ]),
   tests(
     "Server/SchedulerTests",
-    ["JSONDocument", "KubernetesClient", "KubernetesCore", "Scheduler", "TestSupport"]),
+    [
+      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "Scheduler",
+      "TestSupport",
+    ]),
 
   tests(
     "Node/ClusterDNSTests",
-    ["ClusterDNS", "JSONDocument", "PodNetwork", "TestSupport", nio, nioPosix]),
+    ["ClusterDNS", "JSONDocument", "MetricFamilies", "PodNetwork", "TestSupport", nio, nioPosix]),
   tests(
     "Node/ContainerRuntimeTests",
     [
@@ -419,8 +425,8 @@ let testTargets: [Target] = [
   tests(
     "Node/ServiceProxyTests",
     [
-      "ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork", "ServiceProxy",
-      "TestSupport", logging,
+      "ChildProcesses", "JSONDocument", "KubernetesCore", "MetricFamilies", "PodNetwork",
+      "ServiceProxy", "TestSupport", logging,
     ]),
 
   tests(
@@ -470,7 +476,7 @@ let testTargets: [Target] = [
       "ConnectionSupport", "EtcdStore", "EventStore", "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesSchema", "S3Client", "SecretEncryption",
       "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
-    ], exclude: ["KubectlTour", "Releases", "TimelinePage"]),
+    ], exclude: ["KubectlTour", "Monitoring", "Releases", "TimelinePage"]),
   tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Guest", "Host", "Registry"]),
 ]
 

@@ -267,6 +267,21 @@ install_etcd() {
   PATH="$1/usr/bin:$PATH"
 }
 
+# unpack_promtool DIRECTORY: unpacks Debian's prometheus there, without starting its service.
+unpack_promtool() {
+  rm -rf "$1" && mkdir -p "$1" && cd "$1" || return
+  apt-get download prometheus || { apt-get update -q && apt-get download prometheus; } || return
+  dpkg-deb --extract prometheus_*.deb . && rm prometheus_*.deb
+}
+
+# install_promtool DIRECTORY: puts Debian's promtool last in PATH; conda-forge's prometheus has none.
+install_promtool() {
+  PATH="$PATH:$1/usr/bin"
+  if ! command -v promtool >/dev/null && command -v apt-get >/dev/null; then
+    (step "Installing promtool" unpack_promtool "$1") || true
+  fi
+}
+
 # install_program NAME PACKAGE [PROGRAM]: unless NAME is in PATH, installs a conda-forge package under
 # .build and puts its PROGRAM into PATH as NAME. Without micromamba, it only says what is missing.
 install_program() {

@@ -32,6 +32,7 @@ struct ClusterTests {
       ("what a node decides about its pods", PodDecisions.run),
       ("images, hooks and refusals", Images.run),
       ("names and ports", Names.run),
+      ("proxy and DNS metrics", NodeMetrics.run),
       ("a StatefulSet with its data", Storage.run),
       ("the examples in Docs", Examples.run),
       ("the operator testing guide", OperatorGuide.run),

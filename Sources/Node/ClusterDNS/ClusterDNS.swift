@@ -1,5 +1,6 @@
 import ConnectionSupport
 import KubernetesClient
+import MetricFamilies
 import NIOCore
 import NIOPosix
 import PodNetwork
@@ -58,6 +59,9 @@ public final class ClusterDNS: Sendable {
   }
 
   public var boundPort: Int { datagrams.localAddress?.port ?? 0 }
+
+  /// The `coredns_*` metrics.
+  public var metrics: [MetricFamily] { responder.statistics.withLock { $0 }.families }
 
   /// - Parameters:
   ///   - services: all Services; whoever made the informers runs them.

@@ -1,3 +1,4 @@
+import KubernetesClient
 import NIOCore
 import Synchronization
 
@@ -10,6 +11,7 @@ final class DNSResponder: Sendable {
   let isReady: @Sendable () -> Bool
   private let waitUntilReady: @Sendable () async -> Void
   private let waiting = Atomic(0)
+  let statistics: Mutex<DNSStatistics> = Mutex(DNSStatistics())
 
   /// Queries that wait for others at one time. What comes on top gets SERVFAIL.
   static let maximumWaiting = 1_000
@@ -35,27 +37,41 @@ final class DNSResponder: Sendable {
     to message: ByteBuffer, over transport: Transport,
     reply: @escaping @Sendable ([UInt8]) -> Void
   ) {
+    let (start, size) = (MonotonicClock.nowNanoseconds, message.readableBytes)
     guard let query = DNSQuery(Array(message.readableBytesView)) else { return }
+    @Sendable func send(_ response: [UInt8], from plugin: DNSStatistics.Plugin = .kubernetes) {
+      let nanoseconds = MonotonicClock.nowNanoseconds - start
+      statistics.withLock {
+        $0.record(
+          query, bytes: size, over: transport, response: response, plugin: plugin,
+          nanoseconds: nanoseconds)
+      }
+      reply(response)
+    }
     let limit = transport == .udp ? query.maximumDatagramBytes : Int(UInt16.max)
     let isReady = isReady()
     if isReady, case .answer(let response) = DNSDecision(query, zone: zone) {
-      return reply(response.bytes(to: query, limit: limit))
+      return send(response.bytes(to: query, limit: limit))
     }
     let before = waiting.add(1, ordering: .relaxed).oldValue
     guard before < Self.maximumWaiting else {
       waiting.subtract(1, ordering: .relaxed)
-      return reply(DNSResponse(code: .serverFailure).bytes(to: query, limit: limit))
+      return send(DNSResponse(code: .serverFailure).bytes(to: query, limit: limit))
     }
     Task {
       if !isReady { await waitUntilReady() }
-      reply(await answer(query, over: transport, limit: limit))
+      let decision = DNSDecision(query, zone: zone)
+      let plugin: DNSStatistics.Plugin = if case .forward = decision { .forward } else { .kubernetes }
+      send(await answer(query, decision, over: transport, limit: limit), from: plugin)
       waiting.subtract(1, ordering: .relaxed)
     }
   }
 
-  private func answer(_ query: DNSQuery, over transport: Transport, limit: Int) async -> [UInt8] {
+  private func answer(
+    _ query: DNSQuery, _ decision: DNSDecision, over transport: Transport, limit: Int
+  ) async -> [UInt8] {
     let failure = DNSResponse(code: .serverFailure)
-    switch DNSDecision(query, zone: zone) {
+    switch decision {
     case .answer(let response):
       // "There is no such name" must not be said by who knows nothing yet.
       return (isReady() ? response : failure).bytes(to: query, limit: limit)

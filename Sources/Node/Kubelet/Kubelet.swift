@@ -63,7 +63,7 @@ public final class Kubelet: Sendable {
       configuration: configuration, cgroups: cgroups, allocatable: node.allocatable)
     let images = ImageCollector(runtime: runtime, configuration: configuration, logger: logger)
     let eviction = EvictionManager(node: node, monitor: pressure, pods: manager, images: images)
-    let server = try await startServer(PodAccess(node: node, pods: manager))
+    let server = try await startServer(PodAccess(node: node, pods: manager), services)
     let reporter = NodeReporter(
       configuration: services.configuration, client: heartbeatClient, runtime: runtime,
       facts: facts,
@@ -165,13 +165,16 @@ public final class Kubelet: Sendable {
   }
 
   /// Answers at the agent's port.
-  private func startServer(_ access: PodAccess) async throws -> KubeletServer {
+  private func startServer(_ access: PodAccess, _ services: NodeServices) async throws
+    -> KubeletServer
+  {
     let pages = NodePages(
       configuration: configuration, facts: access.node.facts, cgroups: cgroups,
       sampler: UsageSampler(
         runtime: runtime, configuration: configuration, logger: logger,
         pods: { await access.measuredPods() }),
-      metrics: metrics, pods: { [informers] in informers.pods.list() },
+      metrics: metrics, serviceMetrics: services.metrics,
+      pods: { [informers] in informers.pods.list() },
       probes: { await access.probeCounts() })
     return try await KubeletServer.start(
       KubeletServer.Configuration(

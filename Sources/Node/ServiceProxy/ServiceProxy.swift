@@ -4,6 +4,7 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import Logging
+import MetricFamilies
 import Synchronization
 
 /// Keeps a node's nftables rules equal to the cluster's services. Runs inside the node's network
@@ -24,6 +25,7 @@ public final class ServiceProxy: Sendable {
   private let changedServices: Mutex<Set<ObjectKey>> = Mutex([])
   /// The UDP ports as last written.
   private let udpPorts: Mutex<ServiceTable?> = Mutex(nil)
+  private let statistics: Mutex<ProxyStatistics> = Mutex(ProxyStatistics(now: .now))
   private static let serviceIndex: String = "proxied-service"
 
   /// - Parameters:
@@ -45,11 +47,20 @@ public final class ServiceProxy: Sendable {
     self.services = services
     self.slices = slices
     slices.addIndex(Self.serviceIndex) { [Self.service(of: $0).description] }
-    services.addHandler { [weak self] in self?.changed([$0.key]) }
+    services.addHandler { [weak self] delta in
+      guard let self else { return }
+      statistics.withLock { $0.serviceChanged(now: .now) }
+      changed([delta.key])
+    }
     slices.addHandler { [weak self] delta in
-      self?.changed([delta.old, delta.new].compactMap { $0.map(Self.service) })
+      guard let self else { return }
+      statistics.withLock { $0.sliceChanged(delta.key, old: delta.old, new: delta.new, now: .now) }
+      changed([delta.old, delta.new].compactMap { $0.map(Self.service) })
     }
   }
+
+  /// The `kubeproxy_*` metrics.
+  public var metrics: [MetricFamily] { statistics.withLock { $0 }.families }
 
   private static func service(of slice: JSONValue) -> ObjectKey {
     ObjectKey(
@@ -88,6 +99,13 @@ public final class ServiceProxy: Sendable {
       "long-lived service connections may break: cannot set \(missing.joined(separator: ", "))")
   }
 
+  private func recordSync(since start: Int64, isFull: Bool, succeeded: Bool) {
+    let nanoseconds = MonotonicClock.nowNanoseconds - start
+    statistics.withLock {
+      $0.syncEnded(isFull: isFull, succeeded: succeeded, nanoseconds: nanoseconds, now: .now)
+    }
+  }
+
   private func reconcile() async {
     // Rules made from half of what there is would cut services off.
     guard (try? await services.waitForSync()) != nil, (try? await slices.waitForSync()) != nil
@@ -100,6 +118,8 @@ public final class ServiceProxy: Sendable {
       // What changes together is written together.
       try? await Task.sleep(for: .milliseconds(20))
       changes.clear()
+      let start = MonotonicClock.nowNanoseconds
+      statistics.withLock { $0.syncStarted() }
       let keys = changedServices.withLock { exchange(&$0, with: []) }
       let zone = node().flatMap(Self.zone)
       for key in keys {
@@ -111,6 +131,7 @@ public final class ServiceProxy: Sendable {
       let (isReplacement, sharedChains) = (rules.needsReplacement, rules.sharesChains)
       do {
         try await rules.write()
+        recordSync(since: start, isFull: isReplacement, succeeded: true)
         flushes.expectRules(true)
         if isReplacement { followConnections() }
         if sharedChains, !rules.sharesChains {
@@ -124,6 +145,7 @@ public final class ServiceProxy: Sendable {
         if let checks = rules.takeHealthChecks() { await health.serve(checks) }
         logger.debug("updated \(keys.count) services")
       } catch {
+        recordSync(since: start, isFull: isReplacement, succeeded: false)
         logger.error("cannot apply service rules: \(error)")
         health.changed()
         changes.mark()
@@ -144,9 +166,10 @@ extension ServiceProxy {
   /// Other protocols begin each connection anew, and so with the new rules.
   private func removeFlows(_ select: @escaping @Sendable ([UDPFlow]) -> [UDPFlow]) async {
     await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
-      OwnThread.run { [logger] in
+      OwnThread.run { [self] in
         do {
           let count = try ConnectionTable.removeFlows(select)
+          statistics.withLock { $0.deletedConntrackEntries += count }
           if count > 0 { logger.debug("cleared \(count) stale UDP conntrack entries") }
         } catch {
           logger.warning("cannot clear stale UDP conntrack entries; clients may reach removed endpoints: \(error)")

@@ -25,6 +25,7 @@ final class CertificateRenewer: Sendable {
 
   private let expiries: Reloading<[CertificateSet.Expiry]>
   private let failures: Mutex<Failures> = Mutex(Failures())
+  private let lifetimeSeconds: Int
   private let logger: Logger
 
   /// - Parameter certificates: The certificates whose expiry is reported.
@@ -32,6 +33,7 @@ final class CertificateRenewer: Sendable {
     expiries = Reloading(initial: [], paths: certificates.certificatePaths) { _ in
       certificates.expiries()
     }
+    lifetimeSeconds = certificates.lifetimeSeconds
     self.logger = logger
   }
 
@@ -80,6 +82,9 @@ final class CertificateRenewer: Sendable {
     }
     return [
       expiry,
+      MetricFamily(
+        "taffrail_certificate_lifetime_seconds", .gauge,
+        "Configured lifetime of leaf certificates.", value: lifetimeSeconds),
       MetricFamily(
         "taffrail_certificate_renewal_failures_total", .counter,
         "Certificate renewal passes that failed.", value: failures.withLock { $0.count }),

@@ -5,6 +5,7 @@ import KubernetesClient
 import KubernetesCore
 import KubernetesRules
 import Logging
+import MetricFamilies
 import Scheduler
 
 /// The controllers and the scheduler of one server. Each of the two works on one server at a
@@ -55,10 +56,17 @@ public struct Reconcilers: Sendable {
     let cache = InformerCache()
     var components: [(elector: LeaderElector, run: Component)] = []
     if !controllers.isEmpty {
-      components.append((elector(Self.controllerManager), { try await runControllers($0, cache) }))
+      let run = measured(Self.controllerManager, queueNames: ControllerManager.queueNames) {
+        try await runControllers($0, cache)
+      }
+      components.append((elector(Self.controllerManager), run))
     }
     if runsScheduler {
-      components.append((elector(Self.scheduler), { try await runScheduler($0, cache) }))
+      let metrics = SchedulerMetrics()
+      let run = measured(Self.scheduler, adding: { metrics.families }) {
+        try await runScheduler($0, cache, metrics)
+      }
+      components.append((elector(Self.scheduler), run))
     }
     guard !components.isEmpty else { return }
     let electors = components.map(\.elector)
@@ -70,6 +78,19 @@ public struct Reconcilers: Sendable {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await cache.run() }
       for component in components { group.addTask { await component.elector.run(component.run) } }
+    }
+  }
+
+  /// Serves the metrics of a component's leadership and work queues under the name of its Lease.
+  private func measured(
+    _ lease: String, queueNames: [String: String] = [:],
+    adding own: @escaping @Sendable () -> [MetricFamily] = { [] }, run: @escaping Component
+  ) -> Component {
+    let (leader, queues) = (LeaderMetrics(lease: lease), WorkQueueMetrics(names: queueNames))
+    api.serveMetrics(of: lease) { [leader.family] + queues.families + own() }
+    return { term in
+      leader.follow(term)
+      try await queues.collecting { try await run(term) }
     }
   }
 
@@ -86,10 +107,13 @@ public struct Reconcilers: Sendable {
     ).run(informers: SharedInformers(client: client(of: lease), cache: cache, term: term))
   }
 
-  private func runScheduler(_ term: LeaderTerm, _ cache: InformerCache) async throws {
+  private func runScheduler(
+    _ term: LeaderTerm, _ cache: InformerCache, _ metrics: SchedulerMetrics
+  ) async throws {
     let client = client(of: Self.scheduler)
     try await Scheduler(
-      client: client.fenced(by: term, of: Self.scheduler), options: .init(identity: identity)
+      client: client.fenced(by: term, of: Self.scheduler), options: .init(identity: identity),
+      metrics: metrics
     ).run(informers: SharedInformers(client: client, cache: cache, term: term))
   }
 

@@ -25,9 +25,14 @@ public struct Scheduler: Sendable {
   let client: any KubernetesClient
   let recorder: EventRecorder
   private let options: Options
+  private let metrics: SchedulerMetrics
   let logger = Logger(label: "taffrail.scheduler")
 
-  public init(client: any KubernetesClient, options: Options = Options()) {
+  public init(
+    client: any KubernetesClient, options: Options = Options(),
+    metrics: SchedulerMetrics = SchedulerMetrics()
+  ) {
+    self.metrics = metrics
     self.client = client
     self.options = options
     recorder = EventRecorder(
@@ -46,10 +51,14 @@ public struct Scheduler: Sendable {
     let wake = WorkQueue<Bool>()
     let informers = shared ?? SharedInformers(client: client)
     follow(informers, state, wake)
+    // After the state's handler, so that no decision on a pod is recorded after its deletion.
+    informers.informer(.pods).addHandler { [metrics] in metrics.podChanged($0.old, $0.new) }
+    defer { metrics.endTerm() }
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { await informers.run() }
       group.addTask { await recorder.run() }
       try await informers.waitForLeadership()
+      metrics.beginTerm { state.withLockedValue { $0.queue.counts } }
       group.addTask { await decide(state, wake) }
       try await group.waitForAll()
     }
@@ -63,11 +72,12 @@ public struct Scheduler: Sendable {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await reportGroups(changedGroups, state) }
       var inFlight = 0
+      var cycleStart: Int64 = 0
       while let item = await wake.next() {
         wake.done(item.key)
         var sliceEnd = MonotonicClock.nowNanoseconds + Self.sliceNanoseconds
-        while !Task.isCancelled, let step = nextStep(state, changedGroups) {
-          for (cause, write) in writes(of: step, state) {
+        while !Task.isCancelled, let step = nextStep(state, changedGroups, &cycleStart) {
+          for (cause, write) in writes(of: step, since: cycleStart, state) {
             if inFlight >= options.maximumBindings {
               await group.next()
               inFlight -= 1
@@ -94,25 +104,45 @@ public struct Scheduler: Sendable {
     }
   }
 
+  /// - Parameter cycleStart: Set to the start of the step, or of the gang trial that it continues.
   private func nextStep(
-    _ state: NIOLockedValueBox<SchedulerState>, _ changedGroups: WorkQueue<ObjectKey>
+    _ state: NIOLockedValueBox<SchedulerState>, _ changedGroups: WorkQueue<ObjectKey>,
+    _ cycleStart: inout Int64
   ) -> SchedulerState.Step? {
     let (step, changed) = state.withLockedValue { state in
       defer { state.changedGroups = [:] }
-      return (state.step(now: Self.now), state.changedGroups)
+      if state.trial == nil { cycleStart = MonotonicClock.nowNanoseconds }
+      let step = state.step(now: Self.now)
+      if let attempts = step?.attempts {
+        metrics.record { $0.decided(attempts, start: cycleStart, now: MonotonicClock.nowNanoseconds) }
+      }
+      return (step, state.changedGroups)
     }
     for (key, cause) in changed { changedGroups.add(key, cause: cause) }
     return step
   }
 
-  private func writes(of step: SchedulerState.Step, _ state: NIOLockedValueBox<SchedulerState>)
-    -> [(cause: UInt64, write: @Sendable () async -> Void)]
-  {
-    switch step {
+  private func writes(
+    of step: SchedulerState.Step, since start: Int64, _ state: NIOLockedValueBox<SchedulerState>
+  ) -> [(cause: UInt64, write: @Sendable () async -> Void)] {
+    func measured(
+      _ attempts: [SchedulerState.Attempt], _ write: @escaping @Sendable () async -> Void
+    ) -> @Sendable () async -> Void {
+      return {
+        await write()
+        let now = MonotonicClock.nowNanoseconds
+        metrics.record { statistics in
+          for attempt in attempts { statistics.writesEnded(attempt.pod.uid, start: start, now: now) }
+        }
+      }
+    }
+    return switch step {
     case .busy: []
-    case .gang(let gang): [(gang.cause, { @Sendable in await carryOut(gang, state) })]
+    case .gang(let gang): [(gang.cause, measured(gang.attempts) { await carryOut(gang, state) })]
     case .pods(let attempts):
-      attempts.map { attempt in (attempt.cause, { @Sendable in await carryOut(attempt, state) }) }
+      attempts.map { attempt in
+        (attempt.cause, measured([attempt]) { await carryOut(attempt, state) })
+      }
     }
   }
 
@@ -131,6 +161,7 @@ public struct Scheduler: Sendable {
   }
 
   func recordScheduled(_ attempt: SchedulerState.Attempt) {
+    metrics.record { $0.bound(attempt.pod.uid, now: MonotonicClock.nowNanoseconds) }
     recorder.record(
       about: ObjectReference(apiVersion: "v1", kind: "Pod", object: attempt.pod.object),
       reason: "Scheduled",
@@ -199,6 +230,16 @@ public struct Scheduler: Sendable {
       }
     } catch {
       logger.debug("\(key): \(error)")
+    }
+  }
+}
+
+extension SchedulerState.Step {
+  fileprivate var attempts: [SchedulerState.Attempt] {
+    switch self {
+    case .busy: []
+    case .gang(let gang): gang.attempts
+    case .pods(let attempts): attempts
     }
   }
 }

@@ -29,7 +29,7 @@ extension Replica {
 
   /// What `/metrics` shows of this replica; only what other threads know once it has stopped.
   public func metrics() async -> [MetricFamily] {
-    var families = logMetrics() + snapshotMetrics() + watchMetrics()
+    var families = logMetrics() + snapshotMetrics() + watchMetrics() + diskMetrics()
     let answer: (ReplicaStatus, ReplicaFigures)? = await withUnsafeContinuation { continuation in
       if !mailbox.post(.figures(continuation)) { continuation.resume(returning: nil) }
     }
@@ -142,6 +142,27 @@ extension Replica {
         "taffrail_store_disk_full", .gauge, "1 while writes are rejected for lack of disk space.",
         value: status.diskIsFull ? 1 : 0),
       MetricFamily("taffrail_store_leases", .gauge, "Number of active key leases.", value: figures.leases),
+    ]
+  }
+
+  /// Empty if the file system does not report its size.
+  private func diskMetrics() -> [MetricFamily] {
+    guard let space = directory.space() else { return [] }
+    var limits = configuration
+    limits.share(diskOf: space.total)
+    return [
+      MetricFamily(
+        "taffrail_store_disk_available_bytes", .gauge,
+        "Free space on the file system of the data directory.", value: space.free),
+      MetricFamily(
+        "taffrail_store_disk_size_bytes", .gauge, "Size of the file system of the data directory.",
+        value: space.total),
+      MetricFamily(
+        "taffrail_store_database_bytes", .gauge, "Bytes that the projection uses.",
+        value: statistics.databaseBytes),
+      MetricFamily(
+        "taffrail_store_database_limit_bytes", .gauge,
+        "Size of the projection above which the disk counts as full.", value: limits.stateBytes),
     ]
   }
 

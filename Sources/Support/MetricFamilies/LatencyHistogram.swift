@@ -20,16 +20,30 @@ public struct LatencyHistogram: Sendable {
     counts = Array(repeating: 0, count: bounds.count + 1)
   }
 
+  /// Returns the bounds of Prometheus' `ExponentialBuckets`, with the same rounding.
+  public static func exponentialBounds(from start: Double, factor: Double, count: Int) -> [Double] {
+    Array(sequence(first: start) { $0 * factor }.prefix(count))
+  }
+
   public var count: Int { counts.reduce(0, +) }
 
-  public mutating func record(nanoseconds: UInt64) {
-    let seconds = Double(nanoseconds) / 1e9
-    sumSeconds += seconds
+  /// Adds the observations of a histogram with the same bounds.
+  public mutating func merge(_ other: LatencyHistogram) {
+    precondition(bounds == other.bounds)
+    sumSeconds += other.sumSeconds
+    for (index, count) in other.counts.enumerated() { counts[index] += count }
+  }
+
+  public mutating func record(nanoseconds: UInt64) { record(Double(nanoseconds) / 1e9) }
+
+  /// Records a value in the unit of the bounds, which need not be seconds.
+  public mutating func record(_ value: Double) {
+    sumSeconds += value
     var low = 0
     var high = bounds.count
     while low < high {
       let middle = (low + high) / 2
-      if bounds[middle] < seconds { low = middle + 1 } else { high = middle }
+      if bounds[middle] < value { low = middle + 1 } else { high = middle }
     }
     counts[low] += 1
   }

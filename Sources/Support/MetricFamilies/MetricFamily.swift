@@ -39,6 +39,12 @@ public struct MetricFamily: Sendable {
     add(Double(value))
   }
 
+  /// Creates a family of one histogram without labels.
+  public init(_ name: String, _ help: String, histogram: LatencyHistogram) {
+    self.init(name, .histogram, help)
+    add(histogram)
+  }
+
   public mutating func add(_ value: Double, _ labels: KeyValuePairs<String, String> = [:]) {
     samples.append(Sample(labels: labels.map { ($0.key, $0.value) }, value: value))
   }

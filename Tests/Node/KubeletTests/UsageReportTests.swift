@@ -171,9 +171,9 @@ import Testing
       MeasuredVolume(name: "v", plugin: "p", path: "", claim: nil, accounting: .none, isMounted: $0)
     }
     // Two pods share the claim.
-    let text = AgentMetrics(
-      nodeName: "w", pods: now.pods + now.pods, volumes: volumes, process: [], desiredPods: 1
-    ).text
+    let metrics = AgentMetrics(
+      nodeName: "w", pods: now.pods + now.pods, volumes: volumes, process: [], desiredPods: 1)
+    let text = MetricFamily.text(metrics.families)
     #expect(
       text.split(separator: "\n").filter { $0.hasPrefix("kubelet_volume_stats_used_bytes") }
         == [#"kubelet_volume_stats_used_bytes{namespace="n",persistentvolumeclaim="c"} 4"#])

@@ -33,6 +33,9 @@ public struct Controller<Key: Hashable & Sendable>: Sendable {
 
   /// Works until the task is cancelled or the queue is shut down.
   public func run() async {
+    let metrics = WorkQueueMetrics.current
+    metrics?.add(queue, controller: name)
+    defer { metrics?.remove(queue) }
     await withTaskGroup(of: Void.self) { group in
       for _ in 0..<workers { group.addTask { await work() } }
     }

@@ -63,6 +63,15 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   /// Nothing is queued, delayed or worked on.
   public var isIdle: Bool { state.withLockedValue { $0.core.isIdle && $0.backlog?.count ?? 0 == 0 } }
 
+  /// The depth includes the backlog.
+  var statistics: WorkQueueStatistics {
+    state.withLockedValue { state in
+      var statistics = state.core.statistics
+      statistics.depth += state.backlog?.count ?? 0
+      return statistics
+    }
+  }
+
   /// The next key, as soon as there is one; nil once the queue is shut down or the task is
   /// cancelled. The caller must call `done`.
   public func next() async -> Item? {
@@ -71,6 +80,7 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
       beginsBacklog = !state.hasWorkers && state.backlog != nil
       state.hasWorkers = true
       state.nextWaiter += 1
+      state.core.time = MonotonicClock.nowNanoseconds
       return (state.core.take(), state.isShutDown, state.nextWaiter)
     }
     if beginsBacklog { releaseBacklog(round: 0) }
@@ -81,6 +91,7 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
       await withCheckedContinuation { continuation in
         let outcome: Item?? = state.withLockedValue { state in
           if state.isShutDown || Task.isCancelled { return .some(nil) }
+          state.core.time = MonotonicClock.nowNanoseconds
           if let item = state.core.take() { return .some(item) }
           state.waiters.append((id, continuation))
           return nil
@@ -131,6 +142,7 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   private func changeState(_ body: (inout State) -> Void) {
     var woken: [(CheckedContinuation<Item?, Never>, Item)] = []
     let timer: Int64? = state.withLockedValue { state in
+      state.core.time = MonotonicClock.nowNanoseconds
       body(&state)
       while !state.waiters.isEmpty, let item = state.core.take() {
         woken.append((state.waiters.removeFirst().continuation, item))

@@ -17,6 +17,8 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
     var fallback: UInt64
     var isQueued: Bool
     var isProcessing: Bool
+    var queuedAt: Int64
+    var startedAt: Int64 = 0
   }
 
   private struct Delayed {
@@ -44,6 +46,9 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   private var delayed: [Key: Delayed] = [:]
   private var deadlines = Heap<Deadline>()
   private var failures: [Key: Int] = [:]
+  private(set) var statistics: WorkQueueStatistics = WorkQueueStatistics()
+  /// The time at which `statistics` records the next operations.
+  var time: Int64 = 0
 
   public init() {}
 
@@ -55,7 +60,9 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   public mutating func add(_ key: Key, cause: UInt64, fallback: UInt64 = 0) {
     guard var entry = entries[key] else {
-      entries[key] = Entry(cause: cause, fallback: fallback, isQueued: true, isProcessing: false)
+      entries[key] = Entry(
+        cause: cause, fallback: fallback, isQueued: true, isProcessing: false, queuedAt: time)
+      statistics.added()
       ready.append(key)
       return
     }
@@ -63,6 +70,8 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
     entry.fallback = max(entry.fallback, fallback)
     if !entry.isQueued {
       entry.isQueued = true
+      entry.queuedAt = time
+      statistics.added()
       if !entry.isProcessing { ready.append(key) }
     }
     entries[key] = entry
@@ -75,6 +84,7 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   /// Adds the key at `deadline`, or earlier if an earlier deadline was set before.
   public mutating func add(_ key: Key, cause: UInt64, at deadline: Int64) {
+    statistics.retries += 1
     if var known = delayed[key] {
       known.cause = max(known.cause, cause)
       let isEarlier = deadline < known.deadline
@@ -113,6 +123,8 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
     let item = Item(key: key, cause: cause != 0 ? cause : entry.fallback)
     entry.isQueued = false
     entry.isProcessing = true
+    entry.startedAt = time
+    statistics.started(queuedAt: entry.queuedAt, now: time)
     (entry.cause, entry.fallback) = (0, 0)
     entries[key] = entry
     return item
@@ -120,6 +132,7 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   public mutating func done(_ key: Key) {
     guard var entry = entries[key], entry.isProcessing else { return }
+    statistics.finished(startedAt: entry.startedAt, now: time)
     guard entry.isQueued else {
       entries[key] = nil
       return

@@ -12,7 +12,7 @@ struct AgentMetrics {
   /// Bound to the node.
   var desiredPods: Int
 
-  var text: String {
+  var families: [MetricFamily] {
     var families: [MetricFamily] = []
     families.add(
       "kubelet_node_name", .gauge, "Node name; the value is always 1.",
@@ -30,7 +30,7 @@ struct AgentMetrics {
           [("container_state", "running")], Double(pods.reduce(0) { $0 + $1.containers.count }))
       ])
     addVolumes(to: &families)
-    return MetricFamily.text(families + [volumeCounts] + process)
+    return families + [volumeCounts] + process
   }
 
   private var volumeCounts: MetricFamily {

@@ -1,6 +1,7 @@
 import Foundation
 import HTTPRelay
 import KubernetesCore
+import MetricFamilies
 import NIOHTTP1
 
 /// Which path is answered how.
@@ -43,6 +44,8 @@ struct KubeletRoutes: Sendable {
   private func answer(_ page: NodePage) async {
     do {
       await responder.answer(.ok, try await sources.page(page), contentType: page.contentType)
+    } catch let error as MetricSources.UnknownComponent {
+      await responder.answer(.notFound, "\(error)\n")
     } catch {
       await responder.answer(
         .internalServerError, "cannot list pods from the container runtime: \(error)\n")

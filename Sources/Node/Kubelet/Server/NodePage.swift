@@ -1,3 +1,5 @@
+import MetricFamilies
+
 /// What the agent tells of its node, besides what containers put out.
 enum NodePage: Sendable, Hashable {
   /// `/stats/summary`; short: processor time and memory alone.
@@ -8,8 +10,8 @@ enum NodePage: Sendable, Hashable {
   case containerMetrics
   /// `/metrics/probes`
   case probeMetrics
-  /// `/metrics`
-  case agentMetrics
+  /// `/metrics`, of one component or of all
+  case agentMetrics(component: String?)
   /// `/configz`
   case configuration
   /// `/pods`
@@ -26,7 +28,7 @@ enum NodePage: Sendable, Hashable {
     case ["metrics", "resource"]: self = .resourceMetrics
     case ["metrics", "cadvisor"]: self = .containerMetrics
     case ["metrics", "probes"]: self = .probeMetrics
-    case ["metrics"]: self = .agentMetrics
+    case ["metrics"]: self = .agentMetrics(component: request.parameters[MetricSources.parameter])
     case ["configz"]: self = .configuration
     case ["pods"]: self = .pods
     case ["runningpods"]: self = .runningPods

@@ -10,6 +10,7 @@ struct NodePages: Sendable {
   var cgroups: NodeCgroups
   var sampler: UsageSampler
   var metrics: KubeletMetrics
+  var serviceMetrics: MetricSources
   /// Those that are bound to the node.
   var pods: @Sendable () -> [JSONValue]
   var probes: @Sendable () async -> [ProbeCount]
@@ -26,12 +27,10 @@ struct NodePages: Sendable {
       let report = try await sampler.report(withRates: false)
       return await OwnThread.value { report.containerMetrics(facts) }
     case .probeMetrics: return ProbeCount.metrics(await probes())
-    case .agentMetrics:
-      let inventory = await sampler.inventory()
-      return AgentMetrics(
-        nodeName: configuration.nodeName, pods: inventory.pods, volumes: inventory.volumes,
-        process: metrics.families + ProcessUsage.read().families, desiredPods: pods().count
-      ).text
+    case .agentMetrics(let component):
+      var sources = serviceMetrics
+      sources["kubelet"] = { await ownMetrics() }
+      return MetricFamily.text(try await sources.families(of: component))
     case .configuration:
       var settings = configuration.upstream
       settings["cgroupDriver"] = .string(cgroups.driver.rawValue)
@@ -39,6 +38,14 @@ struct NodePages: Sendable {
     case .pods: return Self.list(pods()).text
     case .runningPods: return Self.list(await running()).text
     }
+  }
+
+  private func ownMetrics() async -> [MetricFamily] {
+    let inventory = await sampler.inventory()
+    return AgentMetrics(
+      nodeName: configuration.nodeName, pods: inventory.pods, volumes: inventory.volumes,
+      process: metrics.families + ProcessUsage.read().families, desiredPods: pods().count
+    ).families
   }
 
   private static func list(_ pods: [JSONValue]) -> JSONValue {

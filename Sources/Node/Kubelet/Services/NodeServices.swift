@@ -3,6 +3,7 @@ import ContainerRuntime
 import KubernetesClient
 import KubernetesCore
 import Logging
+import MetricFamilies
 import PodNetwork
 import ServiceProxy
 
@@ -11,6 +12,8 @@ struct NodeServices: Sendable {
   private(set) var enabled: [any NodeService] = []
   /// The configuration with `servesDNS` set only if the DNS server is listening.
   private(set) var configuration: KubeletConfiguration
+  /// The metrics of the services that run, under the names of upstream's components.
+  private(set) var metrics: MetricSources = MetricSources()
 
   /// - Parameter informers: The caller runs them afterwards.
   init(
@@ -22,7 +25,10 @@ struct NodeServices: Sendable {
       !configuration.disabledServices.contains(name)
     }
     let proxy = isEnabled(.serviceProxy) ? Self.proxy(configuration, informers) : nil
-    if let proxy { enabled.append(proxy) }
+    if let proxy {
+      enabled.append(proxy)
+      metrics["kube-proxy"] = { proxy.metrics }
+    }
     if isEnabled(.networkPolicy) {
       let policies = NetworkPolicies(client: client, nodeName: configuration.nodeName)
       enabled.append(NetworkPolicyService(policies: policies))
@@ -31,7 +37,10 @@ struct NodeServices: Sendable {
       isEnabled(.dns) && configuration.servesDNS
       ? await Self.startDNS(configuration, informers, logger) : nil
     self.configuration.servesDNS = server != nil
-    if let server { enabled.append(DNSService(server: server, proxy: proxy)) }
+    if let server {
+      enabled.append(DNSService(server: server, proxy: proxy))
+      metrics["coredns"] = { server.metrics }
+    }
     guard isEnabled(.network) else { return }
     enabled.append(HostPortService(logger: logger))
     if let settings = configuration.network,

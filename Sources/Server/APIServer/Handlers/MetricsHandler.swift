@@ -1,9 +1,22 @@
 import HTTPServing
 import JSONDocument
+import KubernetesCore
 import MetricFamilies
+import Synchronization
+
+extension APIServer {
+  /// Adds the metrics of a component that runs in this process to `/metrics`.
+  public func serveMetrics(of component: String, from source: @escaping MetricSources.Source) {
+    dispatcher.handlers.metrics.components.sources.withLock { $0[component] = source }
+  }
+}
 
 /// Serves Prometheus metrics.
 struct MetricsHandler: Sendable {
+  final class Components: Sendable {
+    let sources: Mutex<MetricSources> = Mutex(MetricSources())
+  }
+
   let registry: Registry
   let requests: Metrics
   let health: HealthFigures
@@ -11,11 +24,24 @@ struct MetricsHandler: Sendable {
   let flowControl: FlowControl
   /// The metrics of the embedding process.
   let serverMetrics: @Sendable () async -> [MetricFamily]
+  /// The other components of the process, which start after the API server.
+  let components: Components = Components()
 
-  func all(_ request: PathRequest) async -> HTTPResponse {
-    Self.response(
-      [Self.build] + storedObjects + requests.families(limiter: limiter) + flowControl.families
-        + (await serverMetrics()))
+  /// - Throws: 404 if the `component` parameter names no component of this process.
+  func all(_ request: PathRequest) async throws(APIStatus) -> HTTPResponse {
+    var sources = components.sources.withLock { $0 }
+    sources["apiserver"] = { await own() }
+    do {
+      return Self.response(
+        try await sources.families(of: request.http.query[MetricSources.parameter]))
+    } catch {
+      throw APIStatus(code: 404, reason: "NotFound", message: error.description)
+    }
+  }
+
+  private func own() async -> [MetricFamily] {
+    [Self.build] + storedObjects + requests.families(limiter: limiter) + flowControl.families
+      + (await serverMetrics())
   }
 
   func serviceLevelIndicators(_ request: PathRequest) -> HTTPResponse {

@@ -113,6 +113,9 @@ final class ScheduledBackups: Sendable {
         "Time of the newest scheduled backup, in seconds since 1970; 0 if there is none.",
         value: state.backups.last?.time ?? 0),
       MetricFamily(
+        "taffrail_backup_interval_seconds", .gauge, "Configured time between scheduled backups.",
+        value: schedule.intervalSeconds),
+      MetricFamily(
         "taffrail_backup_files", .gauge, "Scheduled backups that this server retains.",
         value: state.backups.count),
       MetricFamily(

@@ -99,6 +99,17 @@ public struct SchedulingQueue: Sendable {
 
   public var isEmpty: Bool { entries.isEmpty }
 
+  /// The number of pods in each of upstream's queues. Takes linear time.
+  var counts: (active: Int, backoff: Int, unschedulable: Int) {
+    let backoff = entries.values.count { entry in
+      switch entry.place {
+      case .backingOff, .sittingOut: true
+      case .active, .waiting, .parked: false
+      }
+    }
+    return (activeCount, backoff, entries.count - activeCount - backoff)
+  }
+
   subscript(uid: String) -> SchedulingPod? { entries[uid]?.pod }
 
   /// Adds a pod, or takes note of its change, which may let it fit.
