@@ -195,7 +195,8 @@ let modules: [Target] = [
   module(
     "Server/APIServer",
     [
-      "APIRegistry", "Admission", "CZlib", "ClusterConfiguration", "ConnectionSupport", "HTTPRelay", "HTTPServing",
+      "APIRegistry", "Admission", "CEL", "CZlib", "ClusterConfiguration", "ConnectionSupport",
+      "HTTPRelay", "HTTPServing",
       "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
       "LogHistory", "MetricFamilies", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio,
       nioHTTP1, nioPosix, nioSSL, nioWebSocket, x509, yams,

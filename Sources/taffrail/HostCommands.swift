@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import ClusterTools
+import ControlPlane
 import Foundation
 import HostAgent
 import HostEnrollment
@@ -104,6 +105,8 @@ struct JoinCommand: AsyncParsableCommand {
     try await HostJoin(
       home: .host(), options: host.options, server: address, token: token, isServer: server
     ).run()
+    guard server, let joined = try? ClusterConfiguration.load(hostHome: .host()) else { return }
+    for error in joined.settings.accessFileErrors(in: .host()) { print("warning: \(error)") }
   }
 }
 

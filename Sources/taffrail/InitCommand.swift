@@ -62,6 +62,11 @@ struct InitCommand: AsyncParsableCommand {
     requested.settings = try overrides.applied(to: requested.settings)
     if let error = requested.settings.controllerError { throw ValidationError(error) }
     if let error = requested.settings.backups.s3Error { throw ValidationError(error) }
+    for error in requested.settings.accessFileErrors(in: .host()) {
+      // A restore must not fail for want of these files.
+      guard restore != nil else { throw ValidationError(error) }
+      print("warning: \(error)")
+    }
     for warning in requested.settings.warnings { print("warning: \(warning)") }
     let settings = try requested.settingsText(podRange: podRange, serviceRange: serviceRange)
     try backup?.checkRanges(of: try ClusterConfiguration.parse(settings: settings, path: ""))

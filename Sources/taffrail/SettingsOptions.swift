@@ -33,6 +33,7 @@ struct SettingsOptions: ParsableArguments {
       """, valueName: "KEY=VALUE"))
   var set: [String] = []
 
+  @OptionGroup var access: AccessOptions
   @OptionGroup var etcd: EtcdOptions
 
   func validate() throws {
@@ -56,7 +57,7 @@ struct SettingsOptions: ParsableArguments {
       overrides.append(
         (nil, String(assignment[..<equals]), String(assignment[equals...].dropFirst())))
     }
-    var settings = try etcd.applied(to: settings)
+    var settings = try etcd.applied(to: access.applied(to: settings))
     for case (let flag, let key, let text?) in overrides {
       do { try settings.set(key, to: text, flag: flag) } catch { throw ValidationError("\(error)") }
     }

@@ -32,6 +32,8 @@ public struct RequestContext: Sendable {
   public var patchProblems = TextProblems()
   /// Filled while the call runs; an HTTP answer carries them as Warning headers.
   public var warnings: WarningCollector
+  /// Nil unless the call has an audit event.
+  package var audit: AuditAnnotations?
 
   public init(
     user: UserInfo, impersonator: String = "", agent: String = "", cause: Revision = 0,

@@ -55,6 +55,7 @@ public final class APIServer: Sendable {
       issuer: configuration.serviceAccountIssuer)
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
     do {
+      let access = try AccessServices(configuration, group: group, logger: logger)
       let authorizer = Authorizer(store: store, logger: logger)
       let tunnels = try PodTunnels(configuration, store: store)
       let registry = Registry(
@@ -71,12 +72,14 @@ public final class APIServer: Sendable {
         waitMilliseconds: configuration.maximumQueueMilliseconds)
       let handlers = try Handlers(
         configuration: configuration, registry: registry, authorizer: authorizer, tokens: tokens,
-        servingTLS: tls, limiter: limiter, flowControl: flowControl, serverMetrics: serverMetrics,
-        history: history, tunnels: tunnels, logger: logger)
+        servingTLS: tls, limiter: limiter, flowControl: flowControl,
+        serverMetrics: { await serverMetrics() + access.metrics }, history: history,
+        tunnels: tunnels, jwt: access.jwt, logger: logger)
       let dispatcher = RequestDispatcher(
         filters: FilterChain(
           authenticator: Authenticator(
-            tokens: tokens, store: configuration.readOnly == nil ? store : FrozenStore.empty,
+            tokens: tokens, jwt: access.jwt,
+            store: configuration.readOnly == nil ? store : FrozenStore.empty,
             anonymousAuth: configuration.anonymousAuth),
           flowControl: flowControl, limiter: limiter, authorizer: authorizer,
           readOnly: configuration.readOnly),
@@ -84,9 +87,9 @@ public final class APIServer: Sendable {
           handlers,
           extensions: NonResourceRoute.cluster(status: clusterStatus, change: clusterChange)
             + routes, registry: registry),
-        handlers: handlers)
+        handlers: handlers, auditor: access.auditor)
       let listener = try await listen(configuration, tls, dispatcher, on: group, logger)
-      return APIServer(configuration, registry, dispatcher, listener, group, logger)
+      return APIServer(configuration, registry, dispatcher, access.jwt, listener, group, logger)
     } catch {
       try? await group.shutdownGracefully()
       throw error
@@ -120,7 +123,8 @@ public final class APIServer: Sendable {
   /// Begins what the server does by itself.
   private init(
     _ configuration: APIServerConfiguration, _ registry: Registry, _ dispatcher: RequestDispatcher,
-    _ listener: HTTPListener, _ group: MultiThreadedEventLoopGroup, _ logger: Logger
+    _ jwt: JWTAuthentication?, _ listener: HTTPListener, _ group: MultiThreadedEventLoopGroup,
+    _ logger: Logger
   ) {
     let bound = zip(configuration.addresses, listener.boundAddresses).map { asked, bound in
       APIServerConfiguration.Address(host: asked.host, port: bound.port ?? asked.port)
@@ -140,6 +144,7 @@ public final class APIServer: Sendable {
     background = Task {
       if isReadOnly { return }
       await withTaskGroup(of: Void.self) { group in
+        group.addTask { await jwt?.run() }
         group.addTask { await definitions.run() }
         group.addTask { await aggregations.run() }
         group.addTask {
@@ -211,6 +216,7 @@ public final class APIServer: Sendable {
     dispatcher.handlers.aggregation.apis.stop()
     await background.value
     await listener.stop()
+    await dispatcher.auditor?.stop()
     dispatcher.filters.stop()
     try? await group.shutdownGracefully()
   }

@@ -63,6 +63,7 @@ public struct APIServerConfiguration: Sendable {
   package var additionalAdmissionPlugins: [any AdmissionStage] = []
   public var allowPrivileged: Bool
   public var anonymousAuth: Bool
+  public var accessFiles: AccessFiles = AccessFiles()
   /// Reads and writes in flight; watches do not count.
   public var maximumRequestsInFlight: Int
   public var maximumMutatingInFlight: Int

@@ -190,6 +190,9 @@ public struct Server: Sendable {
     result.frontProxyKeyPath = keys.frontProxy.key
     result.frontProxyCAPath = keys.frontProxyAuthority
     result.apply(configuration.settings)
+    // A cluster-wide setting must not keep a host that lacks the file from starting.
+    result.accessFiles = AccessFiles(
+      configuration.settings, home: home, areRequired: configuration.host == nil)
     return result
   }
 }

@@ -163,6 +163,8 @@ public struct StandaloneServer: Sendable {
       kubeletClientKeyPath: keys.kubeletClient.key, kubeletCAPath: keys.authority,
       anonymousAuth: anonymousAuth)
     configuration.apply(settings)
+    configuration.accessFiles = AccessFiles(
+      settings, home: TaffrailHome(path: dataDirectory), areRequired: true)
     configuration.frontProxyCertificatePath = keys.frontProxy.certificate
     configuration.frontProxyKeyPath = keys.frontProxy.key
     configuration.frontProxyCAPath = keys.frontProxyAuthority

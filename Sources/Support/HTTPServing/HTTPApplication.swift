@@ -10,8 +10,17 @@ package protocol HTTPApplication: AnyObject, Sendable {
   /// Parses the head of a request whose body has not been read yet.
   func accept(_ head: HTTPRequestHead) -> any PendingRequest
 
+  /// As `accept(_:)`, which is the default, for an application that needs the client's IP address.
+  func accept(_ head: HTTPRequestHead, clientAddress: () -> String?) -> any PendingRequest
+
   /// Renders an error that the listener detects itself.
   func response(to rejection: HTTPRejection) -> HTTPResponse
+}
+
+extension HTTPApplication {
+  package func accept(_ head: HTTPRequestHead, clientAddress: () -> String?) -> any PendingRequest {
+    accept(head)
+  }
 }
 
 /// One request, from its head to its response. Only `respond` may suspend.
@@ -43,6 +52,8 @@ package struct RequestPolicy: Sendable {
   package var isShort: Bool
   /// Lowers `HTTPLimits.maximumBodyBytes` for this request.
   package var maximumBodyBytes: Int
+  /// The response's `Audit-Id`, if the application has chosen it.
+  package var auditID: String?
 
   package init(
     streamsBody: Bool = false, isLongRunning: Bool = false, isShort: Bool = false,

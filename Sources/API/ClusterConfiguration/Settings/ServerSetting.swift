@@ -66,6 +66,33 @@ struct ServerSetting: Sendable {
     flag(
       "drills", \.drills,
       "Let administrators kill or pause this server with `taffrail cluster kill-leader`."),
+    path(
+      "authenticationConfig", \.authenticationConfig, mayBeEmpty: true,
+      "AuthenticationConfiguration with the OIDC issuers to trust."),
+    path(
+      "audit.policyFile", \.audit.policyFile, mayBeEmpty: true,
+      "Audit policy that selects the requests to record."),
+    path(
+      "audit.logPath", \.audit.logPath, mayBeEmpty: true,
+      "File for audit events, or - for standard output."),
+    scalar(
+      "audit.maxSize", \.audit.maximumBytes, "Size at which the audit log is rotated.",
+      expected: "a size of at least 1MiB, such as 100MiB",
+      parse: { number(Quantity.bytes($0), in: (1 << 20)...Int.max) },
+      format: { Quantity.text(bytes: $0) }),
+    scalar(
+      "audit.maxBackups", \.audit.maximumBackups, "Number of rotated audit logs to retain.",
+      expected: "a number from 1 to 10000", parse: { number(Int($0), in: 1...10_000) },
+      format: { String($0) }),
+    scalar(
+      "audit.maxAge", \.audit.maximumAgeSeconds,
+      "Age at which rotated audit logs are deleted, or off.",
+      expected: "off or a duration from 1h to 3650d, such as 30d",
+      parse: { $0 == "off" ? 0 : number(Quantity.seconds($0), in: 3_600...3_650 * 86_400) },
+      format: { $0 == 0 ? "off" : Quantity.text(seconds: $0) }),
+    path(
+      "audit.webhookConfigFile", \.audit.webhookConfigFile, mayBeEmpty: true,
+      "Kubeconfig of a webhook that receives audit events."),
     scalar(
       "backups.interval", \.backups.intervalSeconds, "Time between scheduled backups, or off.",
       expected: "off or a duration from 1s to 365d, such as 12h",

@@ -22,6 +22,8 @@ extension ServerSettings {
       if setting.key == "clusterDomain", clusterDomain == ServerSettings().clusterDomain {
         continue
       }
+      if setting.key == "authenticationConfig", authenticationConfig.isEmpty { continue }
+      if setting.key.hasPrefix("audit."), audit == AuditSettings() { continue }
       let wanted = Array(setting.components.dropLast())
       if wanted.isEmpty || wanted.first != sections.first { lines.append("") }
       for depth in wanted.indices where !sections.starts(with: wanted[...depth]) {

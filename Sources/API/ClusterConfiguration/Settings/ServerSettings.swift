@@ -49,6 +49,9 @@ public struct ServerSettings: Sendable, Hashable {
   public var clusterDomain: String = "cluster.local"
   /// Whether an administrator may kill or pause the server through the API.
   public var drills: Bool = false
+  /// An AuthenticationConfiguration, relative to the data directory; empty for none.
+  public var authenticationConfig: String = ""
+  public var audit: AuditSettings = AuditSettings()
   public var backups: Backups = Backups()
   public var logRetention: ClusterConfiguration.LogRetention = .init(
     timeSeconds: 7 * 86_400, bytes: 4 << 30)

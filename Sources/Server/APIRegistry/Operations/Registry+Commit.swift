@@ -66,6 +66,7 @@ extension Registry {
         context: context, verb: attempt.verb, subresource: attempt.subresource)
       switch try await commit(transaction) {
       case .committed(let revision):
+        context.audit?.add(revision: revision)
         return StoredObject(
           key: plan.key, bytes: encoded.bytes(at: revision), revision: revision)
       case .conflict(let key, let actual):

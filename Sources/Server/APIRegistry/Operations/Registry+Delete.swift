@@ -152,6 +152,7 @@ extension Registry {
       context: context, verb: verb, subresource: subresource)
     switch try await commit(transaction) {
     case .committed(let revision):
+      context.audit?.add(revision: revision)
       // Who deletes an object learns when it went; who only takes its last finalizer away sees it as it was.
       return try await shown(last(at: verb == "delete" ? revision : entry.modRevision), info)
     case .conflict(_, let actual):

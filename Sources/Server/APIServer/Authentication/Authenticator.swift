@@ -3,10 +3,11 @@ import HTTPServing
 import Keyspace
 import KubernetesCore
 
-/// Finds out who makes a request: by client certificate, service account token or
+/// Finds out who makes a request: by client certificate, OIDC token, service account token or
 /// bootstrap token.
 struct Authenticator: Sendable {
   let tokens: ServiceAccountTokens?
+  let jwt: JWTAuthentication?
   let store: any EventStore
   let anonymousAuth: Bool
 
@@ -14,6 +15,7 @@ struct Authenticator: Sendable {
     code: 401, reason: "Unauthorized", message: "Unauthorized")
 
   private func user(ofToken token: String) -> UserInfo? {
+    if let result = jwt?.cachedResult(for: token) { return try? result.get() }
     if let found = tokens?.user(of: token, reader: store.current()) { return found.user }
     return BootstrapTokens.user(
       of: token, reader: store.current(), nowSeconds: WallClock.seconds())
@@ -47,9 +49,39 @@ struct Authenticator: Sendable {
       }
       isWrong = true
     }
-    guard !isWrong, anonymousAuth || request.info.acceptsAnonymous else {
+    guard !isWrong, request.info.access != .authorized || allowsAnonymous(request) else {
       throw Self.unauthorized
     }
     return .anonymous
+  }
+
+  private func allowsAnonymous(_ request: APIRequest) -> Bool {
+    jwt?.anonymous?.allows(path: request.info.path)
+      ?? (anonymousAuth || request.info.readsClusterInfo)
+  }
+
+  /// Whether a request has an OIDC token that no cached key verifies.
+  func needsKeys(for request: APIRequest) -> Bool {
+    guard let jwt else { return false }
+    return Self.tokens(in: request).contains {
+      if case .failure(let error) = jwt.cachedResult(for: $0) { error.needsKeys } else { false }
+    }
+  }
+
+  /// Fetches the keys that the OIDC tokens of a rejected request need.
+  ///
+  /// - Returns: Whether one of the tokens is valid now.
+  func fetchKeys(for request: APIRequest) async -> Bool {
+    guard let jwt else { return false }
+    for token in Self.tokens(in: request) {
+      if case .success = await jwt.result(for: token) { return true }
+    }
+    return false
+  }
+
+  private static func tokens(in request: APIRequest) -> [String] {
+    [BearerToken.inHeader(request.headers), BearerToken.inSubprotocols(request.headers)].compactMap {
+      if case .token(let token) = $0 { token } else { nil }
+    }
   }
 }

@@ -6,6 +6,8 @@ struct FilteredRequest: Sendable {
   let info: RequestInfo
   /// Nil for a request from this process.
   fileprivate(set) var http: APIRequest?
+  /// The audit record of `http`.
+  fileprivate var audit: RequestAudit?
   /// The user that the request runs as, after impersonation.
   fileprivate(set) var user: UserInfo
   /// The authenticated user that impersonates `user`; empty without impersonation.
@@ -19,6 +21,7 @@ struct FilteredRequest: Sendable {
   init(_ request: APIRequest) {
     info = request.info
     http = request
+    audit = request.audit
     user = .anonymous
   }
 
@@ -63,7 +66,13 @@ final class FilterChain: Sendable {
   ///
   /// - Throws: 401, 429, 403, or 400 for malformed impersonation headers.
   func run(_ request: inout FilteredRequest) async throws(APIStatus) {
-    try authenticate(&request)
+    do throws(APIStatus) {
+      try authenticate(&request)
+    } catch {
+      guard let http = request.http, await authenticator.fetchKeys(for: http) else { throw error }
+      try authenticate(&request)
+    }
+    request.audit?.begin()
     classify(&request)
     try await acquireSeats(&request)
     try impersonate(&request)
@@ -78,6 +87,9 @@ final class FilterChain: Sendable {
     try impersonate(&request)
     try authorize(request)
   }
+
+  /// Whether `run` might authenticate a request that `precheck` has not, by fetching signing keys.
+  func needsKeys(_ request: APIRequest) -> Bool { authenticator.needsKeys(for: request) }
 
   /// Adds the flow control headers and releases the seats. A stream keeps its seat until it ends.
   func finish(_ request: FilteredRequest, _ response: inout HTTPResponse) {
@@ -107,6 +119,7 @@ final class FilterChain: Sendable {
     request.user = try authenticator.authenticate(&http)
     // A node can name this server as its kubelet, and so have it receive its own proxied requests.
     if request.user.name == KubeletIdentity.client { throw Authenticator.unauthorized }
+    request.audit?.record(authenticated: request.user)
   }
 
   // MARK: Flow control
@@ -147,6 +160,7 @@ final class FilterChain: Sendable {
     let action = AccessAttributes(request.info, user: request.user, query: http.query)
     request.impersonator = request.user.name
     request.user = try impersonation.identity(requested, by: request.user, action: action)
+    request.audit?.record(impersonated: request.user)
   }
 
   // MARK: Authorization
@@ -154,12 +168,20 @@ final class FilterChain: Sendable {
   private func authorize(_ request: FilteredRequest) throws(APIStatus) {
     if let readOnly, let http = request.http { try readOnly.check(http) }
     switch request.info.access {
-    case .public: return
-    case .probe where request.info.verb == "get": return
+    case .public,
+      .probe where request.info.verb == "get":
+      request.audit?.record(.allowed)
+      return
     case .probe, .authorized: break
     }
     let access = AccessAttributes(request.info, user: request.user, query: request.http?.query)
-    if authorizer.allows(access) { return }
-    throw access.denial(authorizer.decide(access).reason)
+    if authorizer.allows(access) {
+      // The reason is looked up separately, and the roles may have changed in between.
+      request.audit?.record(.allowed(authorizer.decide(access).reason))
+      return
+    }
+    let reason = authorizer.decide(access).reason
+    request.audit?.record(.refused(reason))
+    throw access.denial(reason)
   }
 }

@@ -14,8 +14,9 @@ struct APIRequest: Sendable {
     let contentType: String
     let info: RequestInfo
     let pathRoute: PathRoute?
+    let audit: RequestAudit?
 
-    init(_ head: HTTPRequestHead, routes: RouteTable?) {
+    init(_ head: HTTPRequestHead, routes: RouteTable?, audit: (RequestInfo) -> RequestAudit?) {
       method = head.method
       let uri = head.uri
       let mark = uri.utf8.firstIndex(of: UInt8(ascii: "?")) ?? uri.endIndex
@@ -37,6 +38,7 @@ struct APIRequest: Sendable {
         if pathRoute.pattern == info.path { info.access = pathRoute.access }
       }
       self.info = info
+      self.audit = audit(info)
     }
 
     init(_ other: Head, headers: HTTPHeaders) {
@@ -47,6 +49,7 @@ struct APIRequest: Sendable {
       contentType = other.contentType
       info = other.info
       pathRoute = other.pathRoute
+      audit = other.audit
     }
   }
 
@@ -57,9 +60,14 @@ struct APIRequest: Sendable {
   /// Of a request that is passed on.
   var streamed: StreamedRequest?
 
-  /// - Parameter routes: Resolves `pathRoute`.
-  init(head: HTTPRequestHead, routes: RouteTable? = nil) {
-    self.head = Head(head, routes: routes)
+  /// - Parameters:
+  ///   - routes: Resolves `pathRoute`.
+  ///   - audit: Creates the request's audit record.
+  init(
+    head: HTTPRequestHead, routes: RouteTable? = nil,
+    audit: (RequestInfo) -> RequestAudit? = { _ in nil }
+  ) {
+    self.head = Head(head, routes: routes, audit: audit)
   }
 
   var method: HTTPMethod { head.method }
@@ -76,6 +84,8 @@ struct APIRequest: Sendable {
   var info: RequestInfo { head.info }
   /// The route of a non-resource path.
   var pathRoute: PathRoute? { head.pathRoute }
+  /// Nil if auditing is off, and for a request from this process.
+  var audit: RequestAudit? { head.audit }
   var userAgent: String { headers.first(name: "user-agent") ?? "" }
   /// The media type of the body as it is written: types of patches count as they stand.
   var writtenContentType: String {

@@ -172,15 +172,12 @@ struct RequestInfo: Sendable, Hashable {
   /// The name that a list or watch is restricted to: whoever may see that object may ask so.
   var listedName = ""
 
-  /// Whether a request without credentials passes authentication although anonymous requests are
-  /// disabled.
+  /// Whether this is the one resource request that needs no credentials by default.
   ///
   /// `kubeadm join` reads `cluster-info` before it trusts the server with its token. The read still
   /// needs authorization, which `kubeadm init phase bootstrap-token` grants.
-  var acceptsAnonymous: Bool {
-    access != .authorized
-      || isResource && verb == "get"
-        && path == "/api/v1/namespaces/kube-public/configmaps/cluster-info"
+  var readsClusterInfo: Bool {
+    isResource && verb == "get" && path == "/api/v1/namespaces/kube-public/configmaps/cluster-info"
   }
 
   var isMutating: Bool {

@@ -28,7 +28,7 @@ final class Handlers: Sendable {
     configuration: APIServerConfiguration, registry: Registry, authorizer: Authorizer,
     tokens: ServiceAccountTokens, servingTLS: Reloading<ServingTLS>, limiter: RequestLimiter,
     flowControl: FlowControl, serverMetrics: @escaping @Sendable () async -> [MetricFamily],
-    history: (any HistoryStore)?, tunnels: PodTunnels?, logger: Logger
+    history: (any HistoryStore)?, tunnels: PodTunnels?, jwt: JWTAuthentication?, logger: Logger
   ) throws {
     let tlsContexts = TLSContexts()
     let kubelets = try KubeletClient(configuration, contexts: tlsContexts)
@@ -38,7 +38,7 @@ final class Handlers: Sendable {
       servesResourceMetrics: configuration.servesResourceMetrics)
     resources = ResourceHandler(
       registry: registry,
-      reviews: ReviewHandler(registry: registry, authorizer: authorizer, tokens: tokens),
+      reviews: ReviewHandler(registry: registry, authorizer: authorizer, tokens: tokens, jwt: jwt),
       tokenRequests: TokenRequestHandler(registry: registry, tokens: tokens))
     rest = RESTHandler(
       registry: registry, resources: resources,

@@ -8,6 +8,7 @@ struct ReviewHandler: Sendable {
   let registry: Registry
   let authorizer: Authorizer
   let tokens: ServiceAccountTokens
+  let jwt: JWTAuthentication?
 
   /// Returns the review with its status.
   func create(_ review: JSONValue, _ kind: Kind, _ call: ResourceRequest) async throws(APIStatus)
@@ -34,7 +35,7 @@ struct ReviewHandler: Sendable {
       guard !(review.at("spec", "token")?.stringValue ?? "").isEmpty else {
         throw .badRequest("token is required for TokenReview in authentication")
       }
-      review["status"] = tokenStatus(review)
+      review["status"] = await tokenStatus(review)
     }
     return review
   }
@@ -97,9 +98,22 @@ struct ReviewHandler: Sendable {
     return status
   }
 
-  private func tokenStatus(_ review: JSONValue) -> JSONValue {
+  private func tokenStatus(_ review: JSONValue) async -> JSONValue {
     let token = review.at("spec", "token")?.stringValue ?? ""
     let audiences = review["spec"]?.strings("audiences") ?? []
+    // An OIDC token is valid only for this server, whichever audience its issuer has named.
+    if audiences.isEmpty || audiences.contains(tokens.defaultAudience) {
+      switch await jwt?.result(for: token) {
+      case .success(let user):
+        return [
+          "authenticated": true, "user": user.reviewObject,
+          "audiences": [.string(tokens.defaultAudience)],
+        ]
+      case .failure(let error):
+        return ["user": [:], "error": .string("[invalid bearer token, oidc: \(error)]")]
+      case nil: break
+      }
+    }
     let reader = registry.store.current()
     guard let found = tokens.user(of: token, audiences: audiences, reader: reader) else {
       let joining = BootstrapTokens.user(

@@ -18,6 +18,9 @@ final class TLSContexts: Sendable {
     /// PEM files of the certificate to show; empty: none is shown.
     var certificatePath = ""
     var keyPath = ""
+    /// The PEM certificate and key themselves, in place of the files.
+    var certificate: [UInt8] = []
+    var key: [UInt8] = []
   }
 
   private static let maximum = 256
@@ -55,6 +58,10 @@ final class TLSContexts: Sendable {
         .map { .certificate($0) }
       configuration.privateKey = .privateKey(
         try NIOSSLPrivateKey(file: peer.keyPath, format: .pem))
+    } else if !peer.certificate.isEmpty {
+      configuration.certificateChain = try NIOSSLCertificate.fromPEMBytes(peer.certificate)
+        .map { .certificate($0) }
+      configuration.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: peer.key, format: .pem))
     }
     try SystemTrust.check(configuration)
     return try NIOSSLContext(configuration: configuration)

@@ -30,9 +30,10 @@ final class RESTHandler: Sendable {
       return .pageNotFound
     }
     let endpoint = try ResourceURLRules.endpoint(request.method, info, resource)
-    let context = RequestContext(
+    var context = RequestContext(
       user: filtered.user, impersonator: filtered.impersonator,
       agent: String(request.userAgent.prefix(256)))
+    context.audit = request.audit?.annotations
     var response: HTTPResponse
     if endpoint == .connect {
       // The headers and the query are the backend's, so they are not decoded as options.
@@ -62,6 +63,7 @@ final class RESTHandler: Sendable {
     if endpoint == .log { return try await logs.respond(to: call) }
     if call.info.verb == "watch" { return try watches.respond(to: call) }
     let operation = try await decoder.operation(of: &call, endpoint)
+    call.request.audit?.record(operation, of: call)
     if case .list(let selection) = operation, endpoint == .object,
       let response = try await encoder.wholeList(call, selection)
     {

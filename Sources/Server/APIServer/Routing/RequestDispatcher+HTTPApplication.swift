@@ -10,6 +10,12 @@ extension RequestDispatcher: HTTPApplication {
     AcceptedRequest(APIRequest(head: head, routes: routes), self)
   }
 
+  func accept(_ head: HTTPRequestHead, clientAddress: () -> String?) -> any PendingRequest {
+    guard let auditor else { return accept(head) }
+    return AcceptedRequest(
+      auditor.request(head, routes: routes, clientAddress: clientAddress()), self)
+  }
+
   func response(to rejection: HTTPRejection) -> HTTPResponse { HTTPResponse(APIStatus(rejection)) }
 }
 
@@ -22,10 +28,12 @@ private final class AcceptedRequest: PendingRequest {
   init(_ head: APIRequest, _ dispatcher: RequestDispatcher) {
     let info = head.info
     let isLongRunning = info.isLongRunning
-    policy = RequestPolicy(
+    var policy = RequestPolicy(
       streamsBody: dispatcher.routes.streamsBody(info), isLongRunning: isLongRunning,
       isShort: !isLongRunning && Self.isForOneObject(info),
       maximumBodyBytes: info.access == .public ? NonResourceRoute.maximumPublicBodyBytes : .max)
+    policy.auditID = head.audit?.id
+    self.policy = policy
     self.head = head
     self.dispatcher = dispatcher
   }

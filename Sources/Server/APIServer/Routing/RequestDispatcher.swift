@@ -7,12 +7,15 @@ final class RequestDispatcher: Sendable {
   let filters: FilterChain
   let routes: RouteTable
   let handlers: Handlers
+  /// Nil if auditing is off.
+  let auditor: Auditor?
   private let compressions: Compressions = Compressions()
 
-  init(filters: FilterChain, routes: RouteTable, handlers: Handlers) {
+  init(filters: FilterChain, routes: RouteTable, handlers: Handlers, auditor: Auditor?) {
     self.filters = filters
     self.routes = routes
     self.handlers = handlers
+    self.auditor = auditor
   }
 
   func respond(to request: APIRequest) async -> HTTPResponse {
@@ -44,6 +47,8 @@ final class RequestDispatcher: Sendable {
       return .takeBody(
         of: filtered.impersonator.isEmpty ? filtered.user.name : filtered.impersonator)
     } catch {
+      // Only `respond` can wait for an issuer's keys.
+      if error.code == 401, filters.needsKeys(request) { return .takeBody(of: "") }
       var response = ResponseEncoder.denial(error, request)
       filters.finish(filtered, &response)
       return .answer(finished(response, to: request, since: start))
@@ -74,12 +79,13 @@ final class RequestDispatcher: Sendable {
     }
   }
 
-  /// Counts a response and applies caching, pretty printing and compression.
+  /// Counts and audits a response, and applies caching, pretty printing and compression.
   private func finished(
     _ response: HTTPResponse, to request: APIRequest, since start: ContinuousClock.Instant
   ) -> HTTPResponse {
     var response = response
     count(response, to: request, since: start)
+    request.audit?.finish(&response)
     if !response.headers.contains(name: "Cache-Control") {
       response.headers.add(name: "Cache-Control", value: "no-cache, private")
     }

@@ -46,6 +46,7 @@ final class ValidatingAdmissionPolicyPlugin: ValidatingAdmission {
           findings += policy.evaluate(attributes, parameters: parameter)
         }
       }
+      if let finding = findings.first { request.audit(finding, of: binding, stored: entry.value) }
       if binding.warns {
         for finding in findings {
           request.warn("Validation failed for \(source): \(finding.message)")

@@ -96,8 +96,9 @@ final class HTTPRequestHandler {
       } catch {
         return refuse(application.response(to: error), of: head, transport, isBroken: true)
       }
-      let request = application.accept(head)
+      let request = application.accept(head) { transport.clientAddress }
       policy = request.policy
+      if let id = policy.auditID { auditID = id }
       if policy.streamsBody { return passOn(request, head, transport) }
       self.request = request
       declaredBytes = head.headers.first(name: "content-length").flatMap(Int.init)

@@ -1,0 +1,65 @@
+import HTTPRelay
+import KubernetesCore
+import NIOCore
+import NIOHTTP1
+
+/// Sends requests to URLs that an administrator has configured, on one connection each.
+struct URLClient: Sendable {
+  struct Failure: Error, CustomStringConvertible {
+    var description: String
+  }
+
+  struct Response: Sendable {
+    var head: HTTPResponseHead
+    var body: [UInt8]
+  }
+
+  private static let maximumResponseBytes: Int = 1 << 20
+
+  let group: any EventLoopGroup
+  let contexts: TLSContexts = TLSContexts()
+
+  /// - Parameter serverName: The name to verify the certificate against, if it is not the URL's.
+  func send(
+    _ method: HTTPMethod, _ url: String, headers: HTTPHeaders = [:], body: [UInt8]? = nil,
+    peer: TLSContexts.Peer, serverName: String? = nil, timeout: TimeAmount
+  ) async throws(Failure) -> Response {
+    guard let address = WebAddress(parsing: url), ["https", "http"].contains(address.scheme),
+      !address.hostname.isEmpty,
+      let port = UInt16(
+        address.port.isEmpty ? (address.scheme == "https" ? "443" : "80") : address.port)
+    else { throw Failure(description: "\(GoFormat.quoted(url)) is not an HTTP URL") }
+    var headers = headers
+    headers.add(contentsOf: [
+      ("Host", address.host), ("User-Agent", "taffrail"), ("Accept", "application/json, */*"),
+      ("Connection", "close"),
+    ])
+    if let body { headers.add(name: "Content-Length", value: String(body.count)) }
+    let path = address.path.isEmpty ? "/" : address.path
+    let head = HTTPRequestHead(
+      version: .http1_1, method: method,
+      uri: address.query.isEmpty ? path : "\(path)?\(address.query)", headers: headers)
+    var backend = Backend(host: address.hostname, port: Int(port))
+    do {
+      if address.scheme == "https" {
+        let name = serverName ?? address.hostname
+        backend.tls = Backend.TLS(
+          context: try contexts.context(for: peer), serverName: IPAddress(name) == nil ? name : nil)
+      }
+      let exchange = try await BackendExchange.begin(
+        head, body: body.map { .bytes(ByteBuffer(bytes: $0)) } ?? .none, to: backend,
+        on: group.next(), timeout: timeout)
+      let bytes = try await withTaskCancellationHandler {
+        try await exchange.collect(limit: Self.maximumResponseBytes)
+      } onCancel: {
+        exchange.cancel()
+      }
+      return Response(head: exchange.head, body: Array(bytes.readableBytesView))
+    } catch {
+      // The query and the user information may hold credentials.
+      throw Failure(
+        description: "\(method.rawValue) \(address.scheme)://\(address.host)\(path): "
+          + NetworkErrorText.describe(error, dialing: backend))
+    }
+  }
+}

@@ -1,0 +1,49 @@
+import APIServer
+import ClusterConfiguration
+import KubernetesClient
+
+extension AccessFiles {
+  /// Resolves the paths in the settings against the data directory.
+  init(_ settings: ServerSettings, home: TaffrailHome, areRequired: Bool) {
+    func resolve(_ path: String) -> String { path.isEmpty ? "" : home.resolve(path) }
+    self.init()
+    self.areRequired = areRequired
+    authenticationConfigPath = resolve(settings.authenticationConfig)
+    let section = settings.audit
+    guard section.isEnabled else { return }
+    var configuration = AuditConfiguration(policyPath: resolve(section.policyFile))
+    if !section.logPath.isEmpty || section.webhookConfigFile.isEmpty {
+      let path = section.logPath.isEmpty ? AuditSettings.defaultLogPath : section.logPath
+      configuration.log = AuditConfiguration.Log(
+        path: path == "-" ? path : resolve(path), maximumBytes: section.maximumBytes,
+        maximumBackups: section.maximumBackups, maximumAgeSeconds: section.maximumAgeSeconds)
+    }
+    if !section.webhookConfigFile.isEmpty {
+      let path = resolve(section.webhookConfigFile)
+      configuration.webhook = AuditConfiguration.Webhook(path: path) {
+        try Self.endpoint(kubeconfig: path)
+      }
+    }
+    audit = configuration
+  }
+
+  private static func endpoint(kubeconfig path: String) throws -> AuditConfiguration.Endpoint {
+    let kubeconfig = try KubeConfiguration.parse(ConfigurationText.read(path), path: path)
+    var endpoint = AuditConfiguration.Endpoint(url: kubeconfig.server)
+    endpoint.serverName = kubeconfig.tlsServerName
+    endpoint.certificateAuthority = kubeconfig.certificateAuthority ?? []
+    endpoint.skipsVerification = kubeconfig.skipsVerification
+    endpoint.clientCertificate = kubeconfig.clientCertificate ?? []
+    endpoint.clientKey = kubeconfig.clientKey ?? []
+    // As in client-go, a token is never sent in the clear.
+    if kubeconfig.usesTLS, kubeconfig.token?.isEmpty == false { endpoint.token = kubeconfig.token }
+    return endpoint
+  }
+}
+
+extension ServerSettings {
+  /// Returns one message for each authentication or audit file that this machine cannot use.
+  public func accessFileErrors(in home: TaffrailHome) -> [String] {
+    AccessFiles(self, home: home, areRequired: true).errors()
+  }
+}
