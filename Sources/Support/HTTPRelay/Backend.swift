@@ -11,10 +11,23 @@ public struct Backend: Sendable {
     /// Checks the backend's certificate, in DER, after the handshake. If it throws, no request is
     /// sent.
     public var checkCertificate: (@Sendable ([UInt8]) throws -> Void)?
+    /// Replaces the context's verification of the chain, but not that of the server name.
+    public var verifyChain: (@Sendable ([NIOSSLCertificate]) async -> Bool)?
 
     public init(context: NIOSSLContext, serverName: String? = nil) {
       self.context = context
       self.serverName = serverName
+    }
+
+    func makeHandler() throws -> NIOSSLClientHandler {
+      guard let verifyChain else {
+        return try NIOSSLClientHandler(context: context, serverHostname: serverName)
+      }
+      return try NIOSSLClientHandler(
+        context: context, serverHostname: serverName,
+        customVerificationCallback: { chain, promise in
+          promise.completeWithTask { await verifyChain(chain) ? .certificateVerified : .failed }
+        })
     }
   }
 

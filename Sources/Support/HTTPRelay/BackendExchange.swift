@@ -59,8 +59,7 @@ public final class BackendExchange: Sendable {
           channel.eventLoop.makeCompletedFuture {
             let pipeline = channel.pipeline.syncOperations
             if let tls = backend.tls {
-              try pipeline.addHandler(
-                NIOSSLClientHandler(context: tls.context, serverHostname: tls.serverName))
+              try pipeline.addHandler(tls.makeHandler())
               try pipeline.addHandler(HandshakeDeadline(connectTimeout))
               if let check = tls.checkCertificate {
                 try pipeline.addHandler(PeerCertificateGate(check))

@@ -48,7 +48,7 @@ struct AggregationClient: Sendable {
       keyPath: keyPath)
     var backend = Backend(
       host: endpoint.address, port: endpoint.port,
-      tls: Backend.TLS(context: try contexts.context(for: peer), serverName: api.serverName))
+      tls: try contexts.tls(for: peer, serverName: api.serverName))
     backend.tunnel = try tunnels?.tunnel(to: endpoint.address)
     return backend
   }

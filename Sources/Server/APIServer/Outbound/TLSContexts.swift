@@ -1,4 +1,5 @@
 import ConnectionSupport
+import HTTPRelay
 import NIOSSL
 import Synchronization
 
@@ -24,18 +25,31 @@ final class TLSContexts: Sendable {
   }
 
   private static let maximum = 256
-  private let contexts = Mutex<[Peer: Reloading<NIOSSLContext>]>([:])
+  private typealias Entry = (context: Reloading<NIOSSLContext>, anchors: TrustAnchors?)
+  private let contexts = Mutex<[Peer: Entry]>([:])
 
   /// - Throws: where certificates can't be read.
-  func context(for peer: Peer) throws -> NIOSSLContext {
-    if let known = contexts.withLock({ $0[peer] }) { return known.current }
+  func context(for peer: Peer) throws -> NIOSSLContext { try entry(for: peer).context.current }
+
+  /// Returns the TLS settings for a server that a user's CA bundle identifies.
+  func tls(for peer: Peer, serverName: String?) throws -> Backend.TLS {
+    let entry = try entry(for: peer)
+    var tls = Backend.TLS(context: entry.context.current, serverName: serverName)
+    if let anchors = entry.anchors { tls.verifyChain = { await anchors.trusts($0) } }
+    return tls
+  }
+
+  private func entry(for peer: Peer) throws -> Entry {
+    if let known = contexts.withLock({ $0[peer] }) { return known }
     let paths = [peer.authoritiesPath, peer.certificatePath, peer.keyPath].filter { !$0.isEmpty }
     let context = try Reloading(paths: paths) { try Self.makeContext(for: peer) }
+    let usesBundle = peer.isVerified && peer.authoritiesPath.isEmpty && !peer.authorities.isEmpty
+    let entry = (context, usesBundle ? TrustAnchors(pem: peer.authorities) : nil)
     contexts.withLock { contexts in
       if contexts.count >= Self.maximum { contexts.removeAll() }
-      contexts[peer] = context
+      contexts[peer] = entry
     }
-    return context.current
+    return entry
   }
 
   private static func makeContext(for peer: Peer) throws -> NIOSSLContext {

@@ -43,8 +43,7 @@ struct URLClient: Sendable {
     do {
       if address.scheme == "https" {
         let name = serverName ?? address.hostname
-        backend.tls = Backend.TLS(
-          context: try contexts.context(for: peer), serverName: IPAddress(name) == nil ? name : nil)
+        backend.tls = try contexts.tls(for: peer, serverName: IPAddress(name) == nil ? name : nil)
       }
       let exchange = try await BackendExchange.begin(
         head, body: body.map { .bytes(ByteBuffer(bytes: $0)) } ?? .none, to: backend,

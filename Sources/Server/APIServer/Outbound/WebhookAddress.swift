@@ -32,8 +32,7 @@ struct WebhookAddress: Sendable, Hashable {
     case .service(let namespace, let name, let path, let port):
       serverName = "\(name).\(namespace).svc"
       authority = "\(serverName):\(port)"
-      let path = path.hasPrefix("/") ? path : "/" + path
-      target = "\(path)?\(query)"
+      target = "\(Self.cleaned(path))?\(query)"
       url = "https://\(authority)\(target)"
       self.port = port
       guard let found = service(namespace, name) else {
@@ -48,9 +47,18 @@ struct WebhookAddress: Sendable, Hashable {
       port = Int(parsed.port) ?? 443
       serverName = parsed.hostname
       authority = parsed.host
-      target = "\(parsed.path.isEmpty ? "/" : parsed.path)?\(query)"
+      target = "\(Self.cleaned(parsed.path))?\(query)"
       url = "https://\(authority)\(target)"
     }
+  }
+
+  /// Normalizes a path as client-go does. envtest registers URLs such as `https://HOST//validate`.
+  private static func cleaned(_ path: String) -> String {
+    var segments: [Substring] = []
+    for segment in path.split(separator: "/") where segment != "." {
+      if segment == ".." { _ = segments.popLast() } else { segments.append(segment) }
+    }
+    return "/" + segments.joined(separator: "/")
   }
 
   /// What stands for a Service: its address, or the name that it is another one for.

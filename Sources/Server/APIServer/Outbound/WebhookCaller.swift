@@ -51,8 +51,8 @@ struct WebhookCaller: Sendable {
     }
     do {
       let isAddress = IPAddress(address.serverName) != nil
-      backend.tls = Backend.TLS(
-        context: try contexts.context(for: TLSContexts.Peer(authorities: authorities)),
+      backend.tls = try contexts.tls(
+        for: TLSContexts.Peer(authorities: authorities),
         serverName: isAddress ? nil : address.serverName)
     } catch {
       throw Failure(message: "unable to load root certificates: \(error)")
