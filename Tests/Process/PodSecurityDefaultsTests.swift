@@ -7,11 +7,14 @@ import Testing
     let directory = try TemporaryDirectory()
     let settings = [
       "enforce=baseline:v1.30", "warn=restricted", "exemptNamespaces=kube-system,infra",
-      "exemptUsers=operator", "exemptRuntimeClasses=kata",
+      "audit=restricted:v1.35", "exemptUsers=operator", "exemptRuntimeClasses=kata",
     ]
     let server = try await Standalone.start(
       directory.path + "/data",
-      options: ["--controllers", "none", "--disable-admission-plugins", "ServiceAccount,RuntimeClass"]
+      options: [
+        "--controllers", "none", "--disable-admission-plugins", "ServiceAccount,RuntimeClass",
+      ]
+        + ["--audit-log-path", directory.path + "/audit.log"]
         + settings.flatMap { ["--set", "podSecurity.\($0)"] })
     func namespace(_ name: String, enforce: String) async throws -> Answer {
       let labels = #"{"pod-security.kubernetes.io/enforce":"\#(enforce)"}"#
@@ -37,10 +40,20 @@ import Testing
     let exempt = try await namespace("infra", enforce: "restricted")
     #expect(exempt.headers.contains("(enforce=restricted:v1.30) will be ignored"), "\(exempt)")
     #expect(try await pod(in: "infra").status == 201)
-    #expect(try await pod(in: "default", #""hostPID":true,"runtimeClassName":"kata""#).status == 201)
+    #expect(
+      try await pod(in: "default", #""hostPID":true,"runtimeClassName":"kata""#).status == 201)
     let asOperator = ["Impersonate-User: operator", "Impersonate-Group: system:masters"]
     #expect(try await pod(in: "default", headers: asOperator).status == 201)
     _ = try await server.process.stop()
+
+    let audit = try String(contentsOfFile: directory.path + "/audit.log", encoding: .utf8)
+    for annotation in [
+      #"exempt":"namespace""#, #"exempt":"user""#, #"exempt":"runtimeClass""#,
+      #"enforce-policy":"baseline:v1.30""#,
+      #"audit-violations":"would violate PodSecurity \"restricted:v1.35\": host namespaces"#,
+    ] {
+      #expect(audit.contains("pod-security.kubernetes.io/" + annotation), "\(annotation)")
+    }
   }
 
   @Test(arguments: ["strict", "restricted:1.30", "baseline:", ""])

@@ -20,6 +20,12 @@ struct ServerSettingsTests {
     let values = [
       "controllers": "*,-job", "disableAdmissionPlugins": "Priority,it's: #odd",
       "allowPrivileged": "false", "nodeGracePeriod": "90s", "defaultToleration": "0s",
+      "podSecurity.enforce": "baseline:v1.30", "podSecurity.audit": "restricted",
+      "podSecurity.warn": "restricted:latest", "podSecurity.exemptNamespaces": "a,b",
+      "podSecurity.exemptUsers": "oidc:a@example.com", "podSecurity.exemptRuntimeClasses": "kata",
+      "authenticationConfig": "/a b.yaml", "audit.policyFile": "p", "audit.logPath": "-",
+      "audit.maxSize": "2MiB", "audit.maxBackups": "3", "audit.maxAge": "30d",
+      "audit.webhookConfigFile": "w",
       "loadBalancer": "false", "clusterDomain": "corp.example",
       "drills": "true", "backups.interval": "36h", "backups.keep": "2",
       "backups.directory": "null", "backups.passphraseFile": "/a b/'\"#: c",
@@ -39,7 +45,9 @@ struct ServerSettingsTests {
       #expect(try Self.parse(expected.yaml) == expected)
     }
     #expect(!ServerSettings.hostDefaults.yaml.contains("s3"))
-    #expect(!ServerSettings.hostDefaults.yaml.contains("clusterDomain"))
+    for key in ["clusterDomain", "podSecurity", "authenticationConfig", "audit"] {
+      #expect(!ServerSettings.hostDefaults.yaml.contains(key))
+    }
     #expect(settings.backups.s3.endpoint.map { "\($0.host) \($0.port)" } == "::1 9000")
   }
 

@@ -12,18 +12,25 @@ extension ServerSettings {
   /// The top-level keys that hold settings.
   static let keys: [String] = names(of: ServerSetting.all, depth: 0)
 
+  /// Prefixes of the keys that are written only if they are set. Earlier builds reject them, and may
+  /// share the settings during an upgrade.
+  private static let laterKeys: [String] = [
+    "backups.s3.", "clusterDomain", "authenticationConfig", "audit.", "podSecurity.",
+  ]
+
+  private func hasDefaults(under prefix: String) -> Bool {
+    let defaults = ServerSettings()
+    return ServerSetting.all.allSatisfy {
+      !$0.key.hasPrefix(prefix) || $0.text(self) == $0.text(defaults)
+    }
+  }
+
   /// The settings as YAML, with a comment for each key.
   public var yaml: String {
     var lines: [String] = []
     var sections: [String] = []
-    // Earlier builds reject these keys, and may share the settings during an upgrade.
-    let omitsS3 = backups.s3 == S3Settings()
-    for setting in ServerSetting.all where !(omitsS3 && setting.key.hasPrefix("backups.s3.")) {
-      if setting.key == "clusterDomain", clusterDomain == ServerSettings().clusterDomain {
-        continue
-      }
-      if setting.key == "authenticationConfig", authenticationConfig.isEmpty { continue }
-      if setting.key.hasPrefix("audit."), audit == AuditSettings() { continue }
+    let omitted = Self.laterKeys.filter(hasDefaults(under:))
+    for setting in ServerSetting.all where !omitted.contains(where: setting.key.hasPrefix) {
       let wanted = Array(setting.components.dropLast())
       if wanted.isEmpty || wanted.first != sections.first { lines.append("") }
       for depth in wanted.indices where !sections.starts(with: wanted[...depth]) {

@@ -37,19 +37,47 @@ final class PodSecurityPlugin: ValidatingAdmission {
     if info.groupResource == "namespaces" {
       return try checkNamespaceLevels(object, old: request.oldObject, request)
     }
-    guard !settings.exemptNamespaces.contains(request.namespace),
-      !settings.exemptUsers.contains(request.user.name)
-    else { return }
+    if settings.exemptNamespaces.contains(request.namespace) {
+      return annotate(request, "exempt", "namespace")
+    }
+    if settings.exemptUsers.contains(request.user.name) {
+      return annotate(request, "exempt", "user")
+    }
     let policy = securityLabels(request).map(policy(of:)) ?? defaults
-    guard !policy.isFullyPrivileged else { return }
     if info.groupResource == "pods" {
+      guard !policy.isFullyPrivileged else {
+        return annotate(request, "enforce-policy", "privileged:latest")
+      }
       if let old = request.oldObject, !PodSecurity.isSignificant(new: object, old: old) { return }
-      if !isExempt(object) { try checkPod(object, policy, request) }
-    } else if let path = PodSecurity.templatePath(group: info.group, resource: info.resource),
-      let template = object.at(path: path), !isExempt(template)
+      guard !isExempt(object) else { return annotate(request, "exempt", "runtimeClass") }
+      annotate(request, "enforce-policy", "\(policy.enforced)")
+      audit(object, level: policy.audited, request)
+      try checkPod(object, policy, request)
+    } else if policy.audited.level != .privileged || policy.warned.level != .privileged,
+      let path = PodSecurity.templatePath(group: info.group, resource: info.resource),
+      let template = object.at(path: path)
     {
+      guard !isExempt(template) else { return annotate(request, "exempt", "runtimeClass") }
+      audit(template, level: policy.audited, request)
       warn(about: template, level: policy.warned, request)
     }
+  }
+
+  private func annotate(
+    _ request: AdmissionRequest, _ name: String, _ value: @autoclosure () -> String
+  ) {
+    if request.isAudited { request.annotate(SecurityLevel.prefix + name, value()) }
+  }
+
+  private func audit(_ pod: JSONValue, level: SecurityLevel, _ request: AdmissionRequest) {
+    guard request.isAudited, let text = violation(of: level, by: pod) else { return }
+    annotate(request, "audit-violations", text)
+  }
+
+  private func violation(of level: SecurityLevel, by pod: JSONValue) -> String? {
+    let violations = PodSecurity.violations(
+      metadata: pod["metadata"], spec: pod["spec"], level: level)
+    return PodSecurity.text(violations, level: level).map { "would violate \($0)" }
   }
 
   private func policy(of labels: [String: String]) -> SecurityPolicy {
@@ -74,11 +102,7 @@ final class PodSecurityPlugin: ValidatingAdmission {
   }
 
   private func warn(about pod: JSONValue, level: SecurityLevel, _ request: AdmissionRequest) {
-    let violations = PodSecurity.violations(
-      metadata: pod["metadata"], spec: pod["spec"], level: level)
-    if let text = PodSecurity.text(violations, level: level) {
-      request.warn("would violate \(text)")
-    }
+    if let text = violation(of: level, by: pod) { request.warn(text) }
   }
 
   /// Returns the namespace's labels if one of them configures Pod Security. Other namespaces are not
