@@ -23,7 +23,6 @@ struct Taffrail: AsyncParsableCommand {
       SecretsCommand.self, ServerCommand.self, KubeletCommand.self, EndpointCommand.self,
       SuperviseCommand.self,
       ConfigCommand.self, ImagesCommand.self, KubeconfigCommand.self, TestAssetsCommand.self,
-      RunTestAssetCommand.self,
     ],
     groupedSubcommands: [
       CommandGroup(
@@ -37,6 +36,10 @@ struct Taffrail: AsyncParsableCommand {
   static func main() async {
     MemoryAllocator.tune(CommandLine.arguments)
     OpenFileLimit.raise()
+    // Building the parser for all subcommands would take a tenth of envtest's start time.
+    if CommandLine.arguments.dropFirst().first == RunTestAssetCommand.name {
+      return await RunTestAssetCommand.main(Array(CommandLine.arguments.dropFirst(2)))
+    }
     await main(nil)
   }
 }

@@ -28,9 +28,9 @@ struct TestAssetsCommand: ParsableCommand {
 
 /// The entry point of the scripts that `test-assets` writes.
 struct RunTestAssetCommand: AsyncParsableCommand {
+  static let name: String = "test-assets-run"
   static let configuration: CommandConfiguration = CommandConfiguration(
-    commandName: "test-assets-run", abstract: "Run one program of the test assets.",
-    shouldDisplay: false)
+    commandName: name, abstract: "Run one program of the test assets.")
 
   enum Program: String, ExpressibleByArgument {
     case etcd
@@ -43,9 +43,6 @@ struct RunTestAssetCommand: AsyncParsableCommand {
   var flags: [String] = []
 
   func run() async throws {
-    if flags.contains("--help") || flags.contains("-h") {
-      return print(program == .etcd ? EtcdAsset.help : APIServerAsset.help)
-    }
     switch program {
     case .etcd:
       let etcd = try await EtcdAsset(arguments: flags)

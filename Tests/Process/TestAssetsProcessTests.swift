@@ -23,7 +23,7 @@ import Testing
     let etcd = try ServerProcess(command: [
       assets + "/etcd", "--data-dir=\(directory.path)/etcd", "--listen-client-urls=\(url)",
     ])
-    try await eventually { (try? await RawConnection(port: ports[0], .plain)) != nil }
+    try await eventually { (try? await RawConnection(port: ports[0], .none)) != nil }
     let command = [
       assets + "/kube-apiserver", "--etcd-servers=\(url)", "--secure-port=\(ports[1])",
       "--tls-cert-file=\(keys.api.certificate)", "--tls-private-key-file=\(keys.api.key)",
@@ -39,6 +39,7 @@ import Testing
     #expect(try await admin.post(accounts, #"{"metadata":{"name":"kept"}}"#).status == 201)
     #expect(try await APIClient(port: ports[1]).get("/healthz").status == 200)
     #expect(try await APIClient(port: ports[1]).get(accounts).status == 403)
+    #expect(try await admin.get("/api/v1/namespaces/kube-system/services/kube-dns").status == 404)
     let leases = try await admin.get("/apis/coordination.k8s.io/v1/leases").body
     #expect(!leases.contains("kube-controller-manager"))
     _ = try await api.stop()

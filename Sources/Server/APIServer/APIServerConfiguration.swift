@@ -52,6 +52,8 @@ public struct APIServerConfiguration: Sendable {
   public var frontProxyCAPath = ""
   /// Whether the server serves `metrics.k8s.io` itself while no APIService registers that group.
   public var servesResourceMetrics: Bool = false
+  /// Whether the server creates the Service `kube-dns`, which kube-apiserver does not.
+  public var createsDNSService: Bool = true
   public var disabledAdmissionPlugins: Set<String>
   /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for a node that is not ready.
   public var defaultNotReadyTolerationSeconds: Int64 = 300

@@ -1,10 +1,11 @@
+import APIServer
 import ControlPlane
 import KubernetesClient
 import Logging
 
 /// The `kube-apiserver` of the test assets: a standalone server configured by upstream's flags.
 public enum APIServerAsset {
-  public static let help: String = ProgramFlags.help(
+  static let help: String = ProgramFlags.help(
     "Taffrail in place of kube-apiserver, for envtest. \(APIServerFlags.controllersVariable) "
       + "selects controllers to run.", supported: APIServerFlags.supported)
 
@@ -12,6 +13,7 @@ public enum APIServerAsset {
   public static func server(arguments: [String], environment: [String: String]) async throws
     -> StandaloneServer
   {
+    APIServer.preloadSchemas()
     let flags = try APIServerFlags(arguments, environment: environment)
     var logger = Logger(label: "taffrail.test-assets")
     logger.logLevel = flags.logLevel

@@ -11,7 +11,8 @@ struct APIServerFlags: Sendable {
   static let controllersVariable: String = "TAFFRAIL_TEST_CONTROLLERS"
 
   static let supported: [String] = [
-    "advertise-address", "allow-privileged", "anonymous-auth", "authorization-mode",
+    "advertise-address", "allow-privileged", "anonymous-auth", "audit-log-path",
+    "audit-policy-file", "audit-webhook-config-file", "authentication-config", "authorization-mode",
     "bind-address", "cert-dir", "client-ca-file", "disable-admission-plugins",
     "enable-admission-plugins", "etcd-servers", "event-ttl", "max-mutating-requests-inflight",
     "max-requests-inflight", "secure-port", "service-account-issuer", "service-account-key-file",
@@ -45,7 +46,8 @@ struct APIServerFlags: Sendable {
     anonymousAuth = try flags.bool("anonymous-auth") ?? true
     let verbosity = try flags.value("v", expected: "a number") { Int($0) } ?? 0
     logLevel = verbosity >= 4 ? .debug : verbosity >= 2 ? .info : .notice
-    nodePorts = try flags.value("service-node-port-range", expected: "a range such as 30000-32767") {
+    nodePorts = try flags.value("service-node-port-range", expected: "a range such as 30000-32767")
+    {
       let ends = $0.components(separatedBy: "-").map(Self.port)
       guard ends.count == 2, let low = ends[0], let high = ends[1], low <= high else { return nil }
       return low...high
@@ -60,6 +62,13 @@ struct APIServerFlags: Sendable {
     try Self.checkModes(flags)
     settings.allowPrivileged = try flags.bool("allow-privileged") ?? false
     settings.disabledAdmissionPlugins = flags.list("disable-admission-plugins")
+    func path(_ flag: String) -> String {
+      flags[flag].map { $0.isEmpty || $0 == "-" ? $0 : URL(fileURLWithPath: $0).path } ?? ""
+    }
+    settings.authenticationConfig = path("authentication-config")
+    settings.audit.policyFile = path("audit-policy-file")
+    settings.audit.logPath = path("audit-log-path")
+    settings.audit.webhookConfigFile = path("audit-webhook-config-file")
     let controllers = environment[Self.controllersVariable] ?? ""
     do {
       try settings.set(
@@ -76,6 +85,7 @@ struct APIServerFlags: Sendable {
     (configuration.certificatePath, configuration.keyPath) = certificate
     configuration.clientCAPath = flags["client-ca-file"] ?? ""
     configuration.anonymousAuth = anonymousAuth
+    configuration.createsDNSService = false
     if let path = flags["service-account-signing-key-file"] {
       configuration.serviceAccountKeyPath = path
     }

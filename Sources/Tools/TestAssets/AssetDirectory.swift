@@ -9,8 +9,14 @@ public enum AssetDirectory {
   ///
   /// - Parameter executable: The absolute path of `taffrail`.
   public static func write(to directory: String, executable: String) throws {
-    var scripts = ["etcd", "kube-apiserver"].map { name in
-      (name: name, command: "exec \(quoted(executable)) test-assets-run \(name) -- \"$@\"")
+    var scripts = [("etcd", EtcdAsset.help), ("kube-apiserver", APIServerAsset.help)].map {
+      name, help in
+      // envtest asks both programs for their help before each start, which a shell answers faster.
+      let command = """
+        case "$1" in -h | --help) printf '%s\\n' \(quoted(help)); exit ;; esac
+        exec \(quoted(executable)) test-assets-run \(name) -- "$@"
+        """
+      return (name: name, command: command)
     }
     for (name, _) in scripts where access("\(directory)/\(name)", F_OK) == 0 {
       let start = try? FileHandle(forReadingAtPath: "\(directory)/\(name)")?

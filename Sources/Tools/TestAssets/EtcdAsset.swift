@@ -15,14 +15,17 @@ public final class EtcdAsset: Sendable {
     "advertise-client-urls", "data-dir", "listen-client-urls", "listen-peer-urls",
   ]
   private static let directoryPath: String = "/taffrail/data-dir"
-  public static let help: String = ProgramFlags.help(
+  static let help: String = ProgramFlags.help(
     "Taffrail in place of etcd, for envtest. It does not serve etcd's API.", supported: supported)
 
   private let listener: HTTPListener
 
   public init(arguments: [String]) async throws {
-    let flags = try ProgramFlags(arguments, program: "etcd", supported: Self.supported, booleans: [])
-    let url = try flags.value("listen-client-urls", expected: "one URL such as http://127.0.0.1:2379") {
+    let flags = try ProgramFlags(
+      arguments, program: "etcd", supported: Self.supported, booleans: [])
+    let url = try flags.value(
+      "listen-client-urls", expected: "one URL such as http://127.0.0.1:2379"
+    ) {
       (try? KubeConfiguration(server: $0)).flatMap { $0.usesTLS ? nil : $0 }
     }
     guard let url, let directory = flags["data-dir"] else {
@@ -59,7 +62,9 @@ public final class EtcdAsset: Sendable {
     private let pages: [String: JSONValue]
 
     init(directory: String) {
-      pages = ["/health": ["health": "true"], EtcdAsset.directoryPath: ["path": .string(directory)]]
+      pages = [
+        "/health": ["health": "true"], EtcdAsset.directoryPath: ["path": .string(directory)],
+      ]
     }
 
     func accept(_ head: HTTPRequestHead) -> any PendingRequest { Request(page: pages[head.uri]) }

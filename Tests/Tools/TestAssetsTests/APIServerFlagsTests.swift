@@ -16,15 +16,19 @@ import Testing
   @Test func envtestDefaultsAndAdditionsReachTheServer() throws {
     let added = [
       "--disable-admission-plugins", "Priority,PodSecurity", "--anonymous-auth=False", "",
-      "--service-node-port-range=100-200", "--event-ttl=2m", "-v=2",
+      "--service-node-port-range=100-200", "--event-ttl=2m", "-v=2", "--audit-log-path=-",
+      "--authentication-config=/c/oidc.yaml",
     ]
     let flags = try APIServerFlags(Self.defaults + added, environment: [:])
     var api = APIServerConfiguration(
       addresses: [], certificatePath: "", keyPath: "", clientCAPath: "", serviceAccountKeyPath: "",
       anonymousAuth: true)
     flags.apply(to: &api)
-    #expect(flags.settings.disabledAdmissionPlugins == ["ServiceAccount", "Priority", "PodSecurity"])
+    #expect(
+      flags.settings.disabledAdmissionPlugins == ["ServiceAccount", "Priority", "PodSecurity"])
     #expect(flags.settings.controllers == ["none"])
+    #expect(flags.settings.audit.logPath == "-")
+    #expect(flags.settings.authenticationConfig == "/c/oidc.yaml")
     #expect(flags.settings.allowPrivileged && flags.port == 2)
     #expect(
       [api.certificatePath, api.keyPath, api.clientCAPath, api.serviceAccountKeyPath]

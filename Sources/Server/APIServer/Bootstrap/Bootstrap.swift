@@ -96,7 +96,7 @@ struct Bootstrap: Sendable {
         ])
     }
     try await makeOwnService()
-    try await makeDNSService()
+    if configuration.createsDNSService { try await makeDNSService() }
     try await keepAuthenticationConfiguration()
     try await makeTokenTracking()
   }

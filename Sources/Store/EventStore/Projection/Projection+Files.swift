@@ -125,9 +125,11 @@ extension Projection {
       try connection.execute(
         """
         PRAGMA page_size = \(pageBytes);
+        BEGIN;
         \(ProjectionSchema.create)
         INSERT INTO meta VALUES(1, \(Int64(bitPattern: clusterID)),
           \(Int64(bitPattern: replicaID)), 0, 0, 0, \(hash), 0);
+        COMMIT;
         """)
     }
     guard rename(making, path) == 0 else {
