@@ -390,7 +390,9 @@ let testTargets: [Target] = [
   tests(
     "Server/ClusterBackupsTests",
     ["ClusterBackups", "EventStore", "Keyspace", "S3Client", "TestSupport"]),
-  tests("Server/ControlPlaneTests", ["ControlPlane", "JSONDocument", "KubernetesClient", "KubernetesCore", "TestSupport", logging]),
+  tests(
+    "Server/ControlPlaneTests",
+    ["ControlPlane", "JSONDocument", "KubernetesClient", "KubernetesCore", "TestSupport", logging]),
   tests(
     "Server/ControllerManagerTests",
     [

@@ -50,7 +50,9 @@ struct KubeconfigCommand: AsyncParsableCommand {
           "access of the group system:masters could never be withdrawn; choose another group and "
             + "bind it to the ClusterRole cluster-admin")
       }
-      if let server, !Self.isPrintable(server) || (try? KubeConfiguration(server: server))?.usesTLS != true {
+      if let server,
+        !Self.isPrintable(server) || (try? KubeConfiguration(server: server))?.usesTLS != true
+      {
         throw ValidationError("--server must be a URL such as https://k8s.example.com:6443")
       }
       if let output, FileManager.default.fileExists(atPath: output) {
@@ -61,7 +63,8 @@ struct KubeconfigCommand: AsyncParsableCommand {
     func run() async throws {
       let (admin, name, address) = try cluster()
       guard let authority = admin.certificateAuthority else {
-        throw ClusterAccessError("the kubeconfig has no certificate authority to pass on; use one that does")
+        throw ClusterAccessError(
+          "the kubeconfig has no certificate authority to pass on; use one that does")
       }
       let client = try HTTPSClient(
         configuration: admin, options: .init(userAgent: "taffrail-kubeconfig"))

@@ -19,7 +19,8 @@ import Testing
       "a,b", "--ttl", "8h", "-o", path,
     ]
     try create(arguments).expect("valid until", status: 0)
-    #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
+    #expect(
+      try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
     try create(arguments).expect("exists; remove it", status: 64)
 
     let client = try HTTPSClient(

@@ -252,7 +252,7 @@ def main(taffrail):
     assert {(ada, "list", 200), (ada, "list", 403), (None, "get", 401)} <= codes, codes
     [write] = [event for event in events if event.get("objectRef", {}).get("name") == "by-ada"]
     revision = write["annotations"]["taffrail.dev/revision"]
-    shown = run([taffrail, "log", "show", revision, "--data", "data"])
+    shown = run([taffrail, "log", "show", revision, "--data", "data/store"])
     expect(shown, "by-ada")
     expect(shown, ada)
     print("All checks passed.")

@@ -273,12 +273,13 @@ private func document(_ entry: String, more: String = "") -> String {
       adjust: {
         $0.accessFiles.authenticationConfigPath = path
         $0.accessFiles.areRequired = false
-      }
-    ) { server in
-      try await TestBackend.run(keys: (server.keys.api.certificate, server.keys.api.key), answer) {
-        try await body(Fixture(server: server, backend: $0, keys: published, path: path))
-      }
-    }
+      },
+      body: { server in
+        try await TestBackend.run(keys: (server.keys.api.certificate, server.keys.api.key), answer)
+        {
+          try await body(Fixture(server: server, backend: $0, keys: published, path: path))
+        }
+      })
   }
 
   @Test func theFileIsReloadedAndAnInvalidOneIsIgnored() async throws {
@@ -350,9 +351,8 @@ private func document(_ entry: String, more: String = "") -> String {
 
   @Test func aRequiredFileThatIsMissingStopsTheServer() async {
     let error = await #expect(throws: APIServerError.self) {
-      try await TestServer.run(adjust: { $0.accessFiles.authenticationConfigPath = "/missing" }) {
-        _ in
-      }
+      try await TestServer.run(
+        adjust: { $0.accessFiles.authenticationConfigPath = "/missing" }, body: { _ in })
     }
     #expect(error?.description.contains("authenticationConfig /missing: No such file") == true)
   }

@@ -18,9 +18,13 @@ import Testing
   }
 
   @Test func streamsListsAndSavedFormsAreParsed() throws {
-    let list = #"{"apiVersion":"v1","kind":"List","items":[{"apiVersion":"v1","kind":"Pod","metadata":{"name":"c","uid":"u"}}]}"#
-    let text = "# comment\n---\n\(Self.configMap("a"))---\n---\n\(Self.configMap("b"))---\n\(list)\n"
-    let utf16 = [0xFF, 0xFE] + text.replacing("\n", with: "\r\n").utf8.flatMap { [$0, 0] }
+    let list =
+      #"{"apiVersion":"v1","kind":"List","items":[{"apiVersion":"v1","kind":"Pod","metadata":{"name":"c","uid":"u"}}]}"#
+    let text =
+      "# comment\n---\n\(Self.configMap("a"))---\n---\n\(Self.configMap("b"))---\n\(list)\n"
+    let utf16: [UInt8] =
+      [0xFF, 0xFE]
+      + text.replacing("\n", with: "\r\n").utf8.flatMap { byte -> [UInt8] in [byte, 0] }
     for bytes in [Array(text.utf8), [0xEF, 0xBB, 0xBF] + Array(text.utf8), utf16] {
       let manifests = try Manifest.parse(bytes)
       #expect(manifests.map(\.object.meta.name) == ["a", "b", "c"])

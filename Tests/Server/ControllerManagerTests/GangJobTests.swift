@@ -144,8 +144,8 @@ extension GangSchedulingTests {
     #expect(gang.canComplete(.init(gang.podGroup(of: .init(gang.workload)))) == joins)
   }
 
-  /// Twelve pods of 2.8 MB exceed the 32 MiB of a transaction, and two do not.
-  @Test(arguments: [12, 2]) func onlyAGangWithinTheTransactionLimitPreempts(size: Int) async throws
+  /// 25 pods of 1.4 MB exceed the 32 MiB of a transaction, and two do not.
+  @Test(arguments: [25, 2]) func onlyAGangWithinTheTransactionLimitPreempts(size: Int) async throws
   {
     try await Self.withServer(reconcilers: ["scheduler"]) { _, admin in
       try await WholeClusterTests.register("node-a", admin)
@@ -168,7 +168,7 @@ extension GangSchedulingTests {
       try await createPod("low", cpu: "8", ["nodeName": "node-a"])
       for index in 0..<size {
         try await createPod(
-          "g\(index)", cpu: "100m", argument: String(repeating: "x", count: 2_800_000),
+          "g\(index)", cpu: "100m", argument: String(repeating: "x", count: 1_400_000),
           [
             "priorityClassName": "system-cluster-critical",
             "schedulingGroup": ["podGroupName": "g"],

@@ -11,7 +11,9 @@ import Testing
     let taint: JSONValue = [
       "key": "k", "effect": "NoExecute", "timeAdded": .string(added.rfc3339()),
     ]
-    let pod: JSONValue = ["spec": ["tolerations": [["operator": "Exists", "tolerationSeconds": 5]]]]
+    let pod: JSONValue = [
+      "spec": ["tolerations": [["operator": "Exists", "tolerationSeconds": 5]]]
+    ]
     let now = Timestamp(microseconds: added.adding(seconds: 5).microseconds - before)
     let eviction = NodeLifecyclePlanner.eviction(of: pod, taints: [taint], now: now)
     #expect(eviction == remaining.map { .later(milliseconds: $0) } ?? .now)

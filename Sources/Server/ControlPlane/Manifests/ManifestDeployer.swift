@@ -145,7 +145,10 @@ struct ManifestDeployer {
   /// A first failure is not reported: the file may be half written, or precede its namespace or CRD.
   private func reportErrors(_ errors: [String], of entry: inout Entry) {
     entry.failures = errors.isEmpty ? 0 : entry.failures + 1
-    guard entry.failures > 1, let first = errors.first else { return entry.reportedError = nil }
+    guard entry.failures > 1, let first = errors.first else {
+      entry.reportedError = nil
+      return
+    }
     let message =
       "Cannot apply \(GoFormat.quoted(entry.file.name))"
       + (errors.count > 1 ? " (\(errors.count) errors)" : "") + ": \(first)"

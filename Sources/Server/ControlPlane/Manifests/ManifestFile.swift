@@ -14,7 +14,9 @@ struct ManifestFile: Sendable, Hashable {
   var identity: [UInt64]
 
   /// The value of the source annotation. Stamps sort by modification time, then by name.
-  var stamp: String { "\(Timestamp(milliseconds: 0).adding(seconds: modifiedSeconds).rfc3339()) \(name)" }
+  var stamp: String {
+    "\(Timestamp(milliseconds: 0).adding(seconds: modifiedSeconds).rfc3339()) \(name)"
+  }
 
   /// Lists the manifests below `directory` by name; none if it does not exist.
   ///
@@ -25,7 +27,8 @@ struct ManifestFile: Sendable, Hashable {
     var pending = [""]
     var count = 0
     while let prefix = pending.popLast() {
-      guard let entries = try? FileManager.default.contentsOfDirectory(atPath: "\(directory)/\(prefix)")
+      guard
+        let entries = try? FileManager.default.contentsOfDirectory(atPath: "\(directory)/\(prefix)")
       else { throw ManifestError("cannot list \(directory)/\(prefix); check its permissions") }
       count += entries.count
       guard count <= maximumEntries else {

@@ -31,7 +31,7 @@ extension GrowthScenario {
       "jobs", usualCount: 50, podsPerItem: 1,
       item: {
         let jobs = GrowthKind("batch/v1", "Job", "jobs")
-        return [jobs.create($0, jobSpec($0)), jobs.expect($0, status: "active", 1)]
+        return [jobs.create($0, jobSpec($0)), jobs.expect($0, status: "succeeded", 1)]
       }),
     GrowthScenario(
       "cronjobs", usualCount: 100,
