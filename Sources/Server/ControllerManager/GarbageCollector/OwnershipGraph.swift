@@ -77,7 +77,7 @@ struct OwnershipGraph: Sendable {
 
   /// Removes objects of a resource that is no longer served; returns the uids to look at.
   ///
-  /// An object that was observed through another version since then stays.
+  /// Keeps an object whose node now belongs to another version of the resource.
   mutating func remove(_ uids: [String], of resource: GroupVersionResource) -> [String] {
     uids.filter { nodes[$0]?.resource == resource }.flatMap { remove($0) }
   }
