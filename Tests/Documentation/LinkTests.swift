@@ -1,10 +1,10 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Checks the relative links in `README.md` and `Docs`.
 struct LinkTests {
-  private static let root: URL = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-    .deletingLastPathComponent().deletingLastPathComponent()
+  private static let root: URL = Repository.root
   private static let index: String = "Docs/README.md"
 
   @Test func relativeLinksResolve() throws {
