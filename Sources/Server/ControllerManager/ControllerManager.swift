@@ -27,6 +27,8 @@ public struct ControllerManager: Sendable {
     public var podRange: IPRange?
     /// Whether Services of type LoadBalancer get the addresses of nodes.
     public var servesLoadBalancers: Bool
+    /// Whether the cluster is a fork: it has one API server and no aggregated APIs.
+    public var isFork: Bool = false
 
     public init(
       rootCertificate: String = "", clientAuthority: CertificateAuthority? = nil,

@@ -46,9 +46,10 @@ public struct Scheduler: Sendable {
   ///
   /// - Parameter shared: Informers with a `LeaderTerm`. Until it leads, only their handlers run.
   public func run(informers shared: SharedInformers? = nil) async throws {
+    let startup = ReconcileScope.current?.beginWork()
     let state = NIOLockedValueBox(SchedulerState())
     // One key, so that waking twice before a look is one look.
-    let wake = WorkQueue<Bool>()
+    let wake = ReconcileScope.$current.withValue(nil) { WorkQueue<Bool>() }
     let informers = shared ?? SharedInformers(client: client)
     follow(informers, state, wake)
     // After the state's handler, so that no decision on a pod is recorded after its deletion.
@@ -59,6 +60,16 @@ public struct Scheduler: Sendable {
       group.addTask { await recorder.run() }
       try await informers.waitForLeadership()
       metrics.beginTerm { state.withLockedValue { $0.queue.counts } }
+      if let scope = ReconcileScope.current {
+        scope.add(
+          ReconcileScope.Member {
+            let isBusy = state.withLockedValue { $0.hasWork(now: Self.now) }
+            return scope.hasSeenWrite && isBusy ? nil : 0
+          })
+      }
+      startup?.end()
+      // Pods that were pending before the scope began are not its work until something changes.
+      await ReconcileScope.current?.waitForWrite()
       group.addTask { await decide(state, wake) }
       try await group.waitForAll()
     }
@@ -75,6 +86,8 @@ public struct Scheduler: Sendable {
       var cycleStart: Int64 = 0
       while let item = await wake.next() {
         wake.done(item.key)
+        let pass = ReconcileScope.current?.beginWork()
+        defer { pass?.end() }
         var sliceEnd = MonotonicClock.nowNanoseconds + Self.sliceNanoseconds
         while !Task.isCancelled, let step = nextStep(state, changedGroups, &cycleStart) {
           for (cause, write) in writes(of: step, since: cycleStart, state) {
@@ -83,7 +96,9 @@ public struct Scheduler: Sendable {
               inFlight -= 1
             }
             inFlight += 1
+            let work = ReconcileScope.current?.beginWork()
             group.addTask {
+              defer { work?.end() }
               await WriteContext.$cause.withValue(cause) { await write() }
               // A failed write has queued its pods again.
               if state.withLockedValue({ !$0.queue.isEmpty }) {

@@ -67,6 +67,11 @@ struct SchedulerState: Sendable {
   /// While there is a trial, no other pod is scheduled.
   var trial: GangTrial?
 
+  /// Whether a decision or a report is due without a further change of the cluster.
+  func hasWork(now: Int64) -> Bool {
+    trial != nil || !changedGroups.isEmpty || queue.hasWork(now: now)
+  }
+
   /// Decides on one pod, and counts it as placed where it fits. Returns nil if no pod is active.
   mutating func step(now: Int64) -> Step? {
     guard trial == nil else { return advanceTrial(now: now) }

@@ -10,6 +10,8 @@ public final class EventRecorder: Sendable {
     var event: RecordedEvent
     var time: WallClock
     var cause: WriteCause
+    /// Keeps the scope busy until the event is written or dropped.
+    var work: ReconcileScope.Work?
   }
 
   private struct State {
@@ -35,6 +37,7 @@ public final class EventRecorder: Sendable {
   private let host: String
   private let style: Style
   private let logger: Logger
+  private let scope: ReconcileScope? = ReconcileScope.current
   private let state = NIOLockedValueBox(State())
 
   /// `component`: the source of the events, e.g. `deployment-controller`; `host`: its node.
@@ -53,9 +56,11 @@ public final class EventRecorder: Sendable {
     about: ObjectReference, _ kind: RecordedEvent.Kind = .normal, reason: String, message: String,
     action: String = "", related: ObjectReference? = nil
   ) {
+    if let scope, WriteContext.cause <= scope.baseRevision { return }
     var event = RecordedEvent(about: about, kind: kind, reason: reason, message: message)
     (event.action, event.related) = (action, related)
-    let pending = Pending(event: event, time: .now, cause: WriteContext.current)
+    let pending = Pending(
+      event: event, time: .now, cause: WriteContext.current, work: scope?.beginWork())
     let waiter: CheckedContinuation<Void, Never>? = state.withLockedValue { state in
       guard state.pending.count < Self.maximumPending else {
         state.dropped += 1
@@ -94,6 +99,7 @@ public final class EventRecorder: Sendable {
       }
       for pending in batch where !Task.isCancelled {
         await WriteContext.with(pending.cause) { await write(pending) }
+        pending.work?.end()
       }
     }
   }

@@ -62,6 +62,7 @@ public final class Informer: Sendable {
     self.transform = transform
     logger = Logger(label: "taffrail.informer")
     source = nil
+    ReconcileScope.current?.add(self)
   }
 
   /// Creates a mirror: it has its own handlers and indexes, and shares the objects of `source`.
@@ -73,6 +74,7 @@ public final class Informer: Sendable {
     transform = source.transform
     logger = source.logger
     self.source = source
+    ReconcileScope.current?.add(self)
   }
 
   public static let withoutManagedFields: @Sendable (JSONValue) -> JSONValue = { object in
@@ -166,6 +168,7 @@ public final class Informer: Sendable {
       precondition(!state.hasStarted, "an informer runs once")
       state.hasStarted = true
     }
+    defer { ReconcileScope.current?.remove(self) }
     if let source { return await mirror(source) }
     // The first tries come fast: after a server's death the next one answers within moments.
     var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 5_000)

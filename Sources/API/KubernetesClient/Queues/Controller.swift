@@ -36,6 +36,7 @@ public struct Controller<Key: Hashable & Sendable>: Sendable {
     let metrics = WorkQueueMetrics.current
     metrics?.add(queue, controller: name)
     defer { metrics?.remove(queue) }
+    ReconcileScope.current?.name(queue, controller: name)
     await withTaskGroup(of: Void.self) { group in
       for _ in 0..<workers { group.addTask { await work() } }
     }
@@ -55,7 +56,8 @@ public struct Controller<Key: Hashable & Sendable>: Sendable {
         case .backingOff: queue.addAfterFailure(item.key, cause: item.cause)
         }
       } catch {
-        if !Task.isCancelled { report(error, item.key) }
+        // The owner of a scope reports rejected writes itself.
+        if !Task.isCancelled, ReconcileScope.current == nil { report(error, item.key) }
         queue.addAfterFailure(item.key, cause: item.cause)
       }
       queue.done(item.key)

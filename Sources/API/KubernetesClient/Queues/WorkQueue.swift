@@ -18,8 +18,18 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
 
   private let state = NIOLockedValueBox(State())
 
+  /// Events before this revision are ignored; see `ReconcileScope`.
+  private let firstRevision: UInt64 = ReconcileScope.current.map { $0.baseRevision + 1 } ?? 0
+
   public init() {
     if StandbyQueues.isEnabled { state.withLockedValue { $0.backlog = Backlog() } }
+    ReconcileScope.current?.add(
+      ReconcileScope.Member(
+        idleMark: { [self] in
+          state.withLockedValue {
+            $0.core.hasWork || $0.backlog?.count ?? 0 > 0 ? nil : $0.core.statistics.adds
+          }
+        }, expireTimers: { [self] in change { $0.advance(to: .max) } }))
   }
 
   /// `cause`: the revision of the event that asks for the key.
@@ -30,6 +40,7 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   public func wake(_ key: Key, by revision: UInt64) { add(key, cause: 0, fallback: revision) }
 
   private func add(_ key: Key, cause: UInt64, fallback: UInt64) {
+    guard max(cause, fallback) >= firstRevision else { return }
     changeState { state in
       guard state.hasWorkers || state.backlog == nil else {
         state.backlog?.add(key, cause: cause)

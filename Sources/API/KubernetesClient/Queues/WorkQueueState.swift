@@ -57,6 +57,8 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   /// The next time at which `advance` makes a key ready.
   public var nextDeadline: Int64? { deadlines.min?.deadline }
   public var isIdle: Bool { entries.isEmpty && delayed.isEmpty }
+  /// Whether a key is queued or being processed. Delayed keys do not count.
+  var hasWork: Bool { !entries.isEmpty }
 
   public mutating func add(_ key: Key, cause: UInt64, fallback: UInt64 = 0) {
     guard var entry = entries[key] else {

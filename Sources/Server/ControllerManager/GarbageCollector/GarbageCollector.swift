@@ -19,6 +19,8 @@ struct GarbageCollector: Sendable {
   private let servedChanges: AsyncStream<Void>
   private let servedChanged: AsyncStream<Void>.Continuation
   private let pending = NIOLockedValueBox(PendingChanges())
+  /// Ends once the existing custom resources have informers.
+  private let startup: ReconcileScope.Work? = ReconcileScope.current?.beginWork()
 
   /// The changes that `followServed` has not handled yet.
   private struct PendingChanges {
@@ -137,6 +139,7 @@ struct GarbageCollector: Sendable {
           for uid in affected { queue.add(uid, cause: 0) }
         }
       }
+      startup?.end()
       if Task.isCancelled { break }
     }
     for (_, task) in followed.values { task.cancel() }

@@ -81,7 +81,7 @@ struct NamespaceController: Sendable {
     let finalizers = namespace.at("spec", "finalizers")?.arrayValue ?? []
     guard finalizers.contains("kubernetes") else { return nil }
     let waiting = NamespacePlanner.milliseconds(toLeave: namespace, now: .now)
-    guard waiting == 0 else { return .after(milliseconds: waiting) }
+    guard waiting == 0 || context.options.isFork else { return .after(milliseconds: waiting) }
     let remaining = await empty(name, asOf: UInt64(namespace.meta.resourceVersion) ?? .max)
     let conditions = NamespacePlanner.conditions(
       of: namespace, remaining: remaining, now: Timestamp.now.rfc3339())

@@ -32,7 +32,9 @@ struct ServedResources: Sendable {
     definitions.addIndex(Self.kindIndex) { crd in
       ServedDefinition(crd).map { ["\($0.resource.group)/\($0.served.kind)"] } ?? []
     }
-    services.addIndex(Self.aggregatedIndex) { AggregatedAPI.all([$0]).isEmpty ? [] : [""] }
+    services.addIndex(Self.aggregatedIndex) { [isFork = context.options.isFork] in
+      isFork || AggregatedAPI.all([$0]).isEmpty ? [] : [""]
+    }
   }
 
   /// Returns the resource of the CRD with the same plural and group, in the version to follow.

@@ -110,6 +110,18 @@ public struct SchedulingQueue: Sendable {
     return (activeCount, backoff, entries.count - activeCount - backoff)
   }
 
+  /// Whether a pod will be tried within the longest backoff. Takes linear time if none will.
+  func hasWork(now: Int64) -> Bool {
+    activeCount > 0 || changes.contains { waiting[$0]?.isEmpty == false }
+      || entries.values.contains { entry in
+        switch entry.place {
+        case .active, .backingOff: true
+        case .sittingOut(let until): until &- now <= Self.maximumBackoffMilliseconds
+        case .waiting, .parked: false
+        }
+      }
+  }
+
   subscript(uid: String) -> SchedulingPod? { entries[uid]?.pod }
 
   /// Adds a pod, or takes note of its change, which may let it fit.
