@@ -19,6 +19,7 @@ struct Taffrail: AsyncParsableCommand {
     subcommands: [
       InitCommand.self, TokenCommand.self, JoinCommand.self, RunCommand.self, ResetCommand.self,
       UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, UICommand.self,
+      ForkCommand.self,
       BackupCommand.self,
       SecretsCommand.self, ServerCommand.self, KubeletCommand.self, EndpointCommand.self,
       SuperviseCommand.self,

@@ -60,7 +60,7 @@ public final class APIServer: Sendable {
       let tunnels = try PodTunnels(configuration, store: store)
       let registry = Registry(
         store: store, configuration: settings, loops: group, access: authorizer,
-        webhooks: configuration.readOnly ?? WebhookCaller(group: group, tunnels: tunnels),
+        webhooks: configuration.offline ?? WebhookCaller(group: group, tunnels: tunnels),
         logger: logger)
       let limiter = RequestLimiter(
         reading: .init(places: max(1, configuration.maximumRequestsInFlight)),
@@ -79,10 +79,10 @@ public final class APIServer: Sendable {
         filters: FilterChain(
           authenticator: Authenticator(
             tokens: tokens, jwt: access.jwt,
-            store: configuration.readOnly == nil ? store : FrozenStore.empty,
+            store: configuration.offline == nil ? store : FrozenStore.empty,
             anonymousAuth: configuration.anonymousAuth),
           flowControl: flowControl, limiter: limiter, authorizer: authorizer,
-          readOnly: configuration.readOnly),
+          offline: configuration.offline),
         routes: try RouteTable(
           handlers,
           extensions: NonResourceRoute.cluster(status: clusterStatus, change: clusterChange)
@@ -132,9 +132,9 @@ public final class APIServer: Sendable {
     var advertised = configuration
     if advertised.advertisePort == 0 { advertised.advertisePort = bound.first?.port ?? 0 }
     let bootstrap = Bootstrap(registry: registry, configuration: advertised, logger: logger)
-    let isReadOnly = configuration.readOnly != nil
+    let isOffline = configuration.offline != nil
     let bootstrapping = Task {
-      if isReadOnly { return dispatcher.handlers.health.markBootstrapped() }
+      if isOffline { return dispatcher.handlers.health.markBootstrapped() }
       if await bootstrap.makeObjects() { dispatcher.handlers.health.markBootstrapped() }
     }
     let definitions = DefinitionController(registry: registry, logger: logger)
@@ -142,7 +142,7 @@ public final class APIServer: Sendable {
       apis: dispatcher.handlers.aggregation.apis, client: dispatcher.handlers.aggregation.client,
       logger: logger)
     background = Task {
-      if isReadOnly { return }
+      if isOffline { return }
       await withTaskGroup(of: Void.self) { group in
         group.addTask { await jwt?.run() }
         group.addTask { await definitions.run() }

@@ -74,8 +74,8 @@ public struct APIServerConfiguration: Sendable {
   /// How long a request waits for its turn before it is answered with 429.
   public var maximumQueueMilliseconds: UInt64 = 10_000
   public var limits = HTTPLimits()
-  /// Set to serve a stored state without acting on it.
-  public var readOnly: ReadOnlyMode?
+  /// Set to serve a copy of a stored state, cut off from the cluster.
+  public var offline: OfflineMode?
 
   public init(
     addresses: [Address], certificatePath: String, keyPath: String, clientCAPath: String,

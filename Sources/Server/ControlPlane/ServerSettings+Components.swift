@@ -11,7 +11,7 @@ extension ServerSettings {
   /// The names that `controllers` accepts.
   public static var reconcilerNames: [String] { ControllerManager.names + [scheduler] }
 
-  var enabledReconcilers: Set<String> { enabledControllers(among: Self.reconcilerNames) }
+  package var enabledReconcilers: Set<String> { enabledControllers(among: Self.reconcilerNames) }
 
   /// Describes the first unknown name in `controllers`, if there is one.
   public var controllerError: String? {
@@ -51,7 +51,7 @@ extension ClusterConfiguration {
 }
 
 extension APIServerConfiguration {
-  mutating func apply(_ settings: ServerSettings) {
+  package mutating func apply(_ settings: ServerSettings) {
     disabledAdmissionPlugins = Set(settings.disabledAdmissionPlugins)
     allowPrivileged = settings.allowPrivileged
     podSecurity = settings.podSecurity

@@ -1,7 +1,6 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
-import Synchronization
 
 /// Nodes that report Ready and play pods through their phases without running them: for tests
 /// of scale, and where there is no container runtime.
@@ -26,22 +25,8 @@ public final class HollowNodes: Sendable {
   private let queue = WorkQueue<ObjectKey>()
   private let nodes: Set<String>
   /// How many addresses each node has given out.
-  private let addresses = Addresses()
+  private let addresses = HollowAddresses()
   private let heartbeats: HollowHeartbeats
-
-  private final class Addresses: Sendable {
-    private let next = Mutex(0)
-
-    /// From the range for carriers' own use (RFC 6598), which no pod or service range overlaps
-    /// by accident: four million, then over again.
-    func take() -> String {
-      let number = next.withLock { number in
-        number = (number + 1) % (1 << 22)
-        return number
-      }
-      return "100.\(64 + number >> 16).\(number >> 8 & 255).\(number & 255)"
-    }
-  }
 
   /// The number of pods whose status is reported concurrently.
   private static let podWorkers: Int = 64

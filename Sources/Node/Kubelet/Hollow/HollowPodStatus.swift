@@ -61,6 +61,20 @@ struct HollowPodStatus {
     ])
   }
 
+  /// Leaves the pod pending, with every container in the waiting state `state`.
+  mutating func wait(in state: JSONValue) {
+    json["containerStatuses"] = .array(
+      pod.spec.containers.map { container in
+        [
+          "name": .string(container.name), "image": .string(container.image), "imageID": "",
+          "ready": false, "started": false, "restartCount": 0, "state": ["waiting": state],
+          "lastState": [:],
+        ]
+      })
+    setConditions(
+      ["Ready", "ContainersReady"].map { Self.condition($0, falseBecause: "ContainersNotReady") })
+  }
+
   /// Stops every running container. The pod succeeds if `exitCode` is 0 and fails otherwise.
   mutating func terminate(exitCode: Int64) {
     json["phase"] = exitCode == 0 ? "Succeeded" : "Failed"

@@ -64,10 +64,14 @@ struct VolumeContents: Sendable {
       let object = try await objects.object(.init(resource: resource, key: key), for: pod.metadata.uid)
     else {
       if isOptional { return [] }
-      let kind = resource == .secrets ? "secret" : "configmap"
-      throw PodError("FailedMount", "\(kind) \"\(name)\" not found")
+      throw Self.missing(resource, name: name)
     }
     return try Self.files(of: object, source, isSecret: resource == .secrets)
+  }
+
+  static func missing(_ resource: GroupVersionResource, name: String) -> PodError {
+    let kind = resource == .secrets ? "secret" : "configmap"
+    return PodError("FailedMount", "\(kind) \"\(name)\" not found")
   }
 
   /// The files of a ConfigMap or Secret. Pure.

@@ -117,7 +117,7 @@ final class DefinitionController: Sendable {
   }
 
   /// - Returns: false if the CRD must be reconciled again.
-  private func reconcile(definition name: String) async throws(APIStatus) -> Bool {
+  func reconcile(definition name: String) async throws(APIStatus) -> Bool {
     guard let (object, revision, step) = plan(name) else { return true }
     guard let entry = registry.store.current().get(CustomResources.key(ofDefinition: name)),
       entry.modRevision == revision

@@ -39,13 +39,13 @@ final class FilterChain: Sendable {
   private let limiter: RequestLimiter
   private let impersonation: ImpersonationGate
   private let authorizer: Authorizer
-  private let readOnly: ReadOnlyMode?
+  private let offline: OfflineMode?
 
   init(
     authenticator: Authenticator, flowControl: FlowControl, limiter: RequestLimiter,
-    authorizer: Authorizer, readOnly: ReadOnlyMode? = nil
+    authorizer: Authorizer, offline: OfflineMode? = nil
   ) {
-    self.readOnly = readOnly
+    self.offline = offline
     self.authenticator = authenticator
     self.flowControl = flowControl
     self.limiter = limiter
@@ -166,7 +166,7 @@ final class FilterChain: Sendable {
   // MARK: Authorization
 
   private func authorize(_ request: FilteredRequest) throws(APIStatus) {
-    if let readOnly, let http = request.http { try readOnly.check(http) }
+    try offline?.check(request)
     switch request.info.access {
     case .public,
       .probe where request.info.verb == "get":

@@ -34,12 +34,13 @@ final class Handlers: Sendable {
     let kubelets = try KubeletClient(configuration, contexts: tlsContexts)
     let requests = Metrics()
     let aggregatedAPIs = AggregatedAPIs(
-      store: configuration.readOnly == nil ? registry.store : FrozenStore.empty,
+      store: configuration.offline == nil ? registry.store : FrozenStore.empty,
       servesResourceMetrics: configuration.servesResourceMetrics)
     resources = ResourceHandler(
       registry: registry,
       reviews: ReviewHandler(registry: registry, authorizer: authorizer, tokens: tokens, jwt: jwt),
-      tokenRequests: TokenRequestHandler(registry: registry, tokens: tokens))
+      tokenRequests: TokenRequestHandler(registry: registry, tokens: tokens),
+      fork: configuration.offline?.fork)
     rest = RESTHandler(
       registry: registry, resources: resources,
       watches: WatchHandler(registry: registry, metrics: requests),

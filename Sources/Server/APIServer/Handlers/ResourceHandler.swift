@@ -10,14 +10,30 @@ final class ResourceHandler: Sendable {
   private let registry: Registry
   private let reviews: ReviewHandler
   private let tokenRequests: TokenRequestHandler
+  private let fork: (any ForkDelegate)?
 
-  init(registry: Registry, reviews: ReviewHandler, tokenRequests: TokenRequestHandler) {
+  init(
+    registry: Registry, reviews: ReviewHandler, tokenRequests: TokenRequestHandler,
+    fork: (any ForkDelegate)? = nil
+  ) {
+    self.fork = fork
     self.registry = registry
     self.reviews = reviews
     self.tokenRequests = tokenRequests
   }
 
   func perform(
+    _ operation: ResourceOperation, _ endpoint: ResourceEndpoint, _ request: ResourceRequest
+  ) async throws(APIStatus) -> ResourceResult {
+    do throws(APIStatus) {
+      return try await dispatch(operation, endpoint, request)
+    } catch {
+      if let fork, let write = RejectedWrite(operation, request, error) { fork.record(write) }
+      throw error
+    }
+  }
+
+  private func dispatch(
     _ operation: ResourceOperation, _ endpoint: ResourceEndpoint, _ request: ResourceRequest
   ) async throws(APIStatus) -> ResourceResult {
     if case .object = endpoint { return try await object(operation, request) }

@@ -1,10 +1,11 @@
 import APIServer
 import ClusterConfiguration
 import Foundation
+import Keyspace
 import LogHistory
 import Logging
 
-/// The real API server on loopback, read-only, over a past state.
+/// The real API server on loopback over a past state; read-only unless it serves a fork.
 ///
 /// Each run has its own CA and client certificate in a private temporary directory, so the
 /// credential opens nothing else and no other credential opens this server.
@@ -13,7 +14,7 @@ public struct PastServer: Sendable {
   public let kubeconfig: String
   public let url: String
 
-  private let api: APIServer
+  package let api: APIServer
   private let directory: String
 
   /// - Parameters:
@@ -22,20 +23,32 @@ public struct PastServer: Sendable {
   public static func start(
     _ state: PastState, namespace: String, redactionAdvice: String, logger: Logger
   ) async throws -> PastServer {
-    let directory = try makePrivateDirectory()
+    try await start(
+      state, store: FrozenStore(entries: state.entries, revision: state.revision),
+      name: "taffrail-past", namespace: namespace, redactionAdvice: redactionAdvice, logger: logger
+    ) { _ in }
+  }
+
+  /// - Parameters:
+  ///   - name: The prefix of the directory and of the kubeconfig's context.
+  ///   - configure: Changes the API server's configuration last.
+  package static func start(
+    _ state: PastState, store: any EventStore, name: String, namespace: String,
+    redactionAdvice: String, logger: Logger, configure: (inout APIServerConfiguration) -> Void
+  ) async throws -> PastServer {
+    let directory = try makePrivateDirectory(name)
     var started: APIServer?
     do {
       let pki = try StandalonePKI.ensure(directory: "\(directory)/pki", hosts: [])
       var configuration = APIServerConfiguration(
         addresses: [.init(host: "127.0.0.1", port: 0)], certificatePath: pki.api.certificate,
         keyPath: pki.api.key, clientCAPath: pki.authority, serviceAccountKeyPath: "")
-      configuration.readOnly = ReadOnlyMode(
+      configuration.offline = OfflineMode(
         label: "revision \(state.revision)", redactedNamespaces: state.redactedNamespaces,
         redactionAdvice: redactionAdvice)
+      configure(&configuration)
       let api = try await APIServer.start(
-        configuration: configuration,
-        store: FrozenStore(entries: state.entries, revision: state.revision),
-        clusterStatus: { [:] }, logger: logger)
+        configuration: configuration, store: store, clusterStatus: { [:] }, logger: logger)
       started = api
       await api.waitUntilReady()
       let server = PastServer(
@@ -43,7 +56,7 @@ public struct PastServer: Sendable {
         directory: directory)
       var kubeconfig = try pki.kubeconfig(server: server.url)
       // The name tells a shell prompt apart from the live cluster's.
-      kubeconfig.cluster = "taffrail-past-\(state.revision)"
+      kubeconfig.cluster = "\(name)-\(state.revision)"
       kubeconfig.user = kubeconfig.cluster
       kubeconfig.namespace = namespace
       try kubeconfig.write(to: server.kubeconfig)
@@ -61,9 +74,9 @@ public struct PastServer: Sendable {
     await api.shutdown()
   }
 
-  private static func makePrivateDirectory() throws -> String {
+  private static func makePrivateDirectory(_ name: String) throws -> String {
     let parent = FileManager.default.temporaryDirectory.path
-    var template = Array("\(parent)/taffrail-past-XXXXXX".utf8CString)
+    var template = Array("\(parent)/\(name)-XXXXXX".utf8CString)
     guard mkdtemp(&template) != nil else {
       throw LogToolError(
         "cannot create a directory in \(parent): \(String(cString: strerror(errno))); set TMPDIR")

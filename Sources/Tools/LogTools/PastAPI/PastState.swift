@@ -8,23 +8,36 @@ public struct PastState: Sendable {
   public let revision: Revision
   /// Warnings about omitted objects, for the user. May contain text from objects.
   public internal(set) var notes: [String] = []
-  private(set) var entries: [Entry] = []
+  package private(set) var entries: [Entry] = []
+  /// The storage names of the resources that the caller may not list everywhere in the state.
+  package private(set) var withheldResources: [String] = []
+  /// The only namespace that the state holds; nil if it covers the cluster.
+  package private(set) var namespace: String?
   /// The namespaces with Secrets whose values were removed.
-  private(set) var redactedNamespaces: Set<String> = []
-  private var unreadableSecrets: Int = 0
+  package private(set) var redactedNamespaces: Set<String> = []
+  package private(set) var unreadableSecrets: Int = 0
   private var firstUnreadable: String?
 
   public var objectCount: Int { entries.count }
 
-  init(revision: Revision) { self.revision = revision }
+  package init(
+    revision: Revision, entries: [Entry] = [], withheldResources: [String] = [],
+    namespace: String? = nil
+  ) {
+    self.revision = revision
+    self.entries = entries
+    self.withheldResources = withheldResources
+    self.namespace = namespace
+  }
 
   /// Reads the objects that `source` shows its caller.
   ///
   /// - Parameter namespace: Limits the state to one namespace.
   public init(reading source: any LogSource, at revision: Revision, namespace: String?) async throws
   {
-    self.init(revision: revision)
+    let namespace = namespace ?? (source as? RemoteLogSource)?.restrictedNamespace
     let page = try await source.allObjects(ObjectQuery(revision: revision, namespace: namespace))
+    self.init(revision: revision, withheldResources: page.withheldResources, namespace: namespace)
     for event in page.objects {
       if let reason = event.unreadableReason {
         omit(event.key, reason: reason)

@@ -27,6 +27,11 @@ package enum Allocations {
     return address
   }
 
+  /// The value of each of a Service's keys.
+  package static func owner(_ service: JSONValue) -> [UInt8] {
+    Array("\(service.meta.namespace)/\(service.meta.name)".utf8)
+  }
+
   /// What a Service holds.
   package static func keys(of service: JSONValue) -> [Key] {
     var keys = clusterAddress(of: service).map { [address($0)] } ?? []
@@ -85,8 +90,8 @@ extension Registry {
     let after = Allocations.keys(of: plan.object)
     for key in after where !before.contains(key) {
       plan.compares.append(Compare(key: key, revision: 0))
-      let owner = "\(plan.object.meta.namespace)/\(plan.object.meta.name)"
-      plan.mutations.append(.put(key: key, value: Array(owner.utf8), revisionOffset: nil))
+      plan.mutations.append(
+        .put(key: key, value: Allocations.owner(plan.object), revisionOffset: nil))
       if let address = Allocations.address(in: key) { try addAddressObject(address, to: &plan) }
     }
     for key in before where !after.contains(key) && reader.get(key) != nil {

@@ -1,0 +1,108 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+
+/// The objects of a fork at one revision. Objects are parsed on each access.
+public struct ForkSnapshot: Sendable {
+  let keyspace: KeyspaceSnapshot
+
+  init(_ keyspace: KeyspaceSnapshot) { self.keyspace = keyspace }
+
+  public init(entries: [Entry], revision: Revision) {
+    keyspace = KeyspaceState(restoring: entries, revision: revision, requests: []).snapshot
+  }
+
+  public var revision: Revision { keyspace.revision }
+
+  public func object(_ key: Key) -> JSONValue? {
+    keyspace.get(key).flatMap { try? JSONValue(parsing: $0.value) }
+  }
+
+  public func object(_ resource: GroupVersionResource, namespace: String = "", name: String)
+    -> JSONValue?
+  {
+    object(
+      Key(resource: resource.resource, group: resource.group, namespace: namespace, name: name))
+  }
+
+  /// - Parameter namespace: Nil for all namespaces and for a cluster-scoped resource.
+  public func objects(_ resource: GroupVersionResource, namespace: String?) -> [JSONValue] {
+    keyspace.entries(prefix: resource.prefix(namespace: namespace)).compactMap {
+      try? JSONValue(parsing: $0.value)
+    }
+  }
+
+  /// Whether there is an object of the resource with this storage name.
+  func contains(resource: String) -> Bool {
+    !keyspace.entries(prefix: Key(resource + "/"), limit: 1).isEmpty
+  }
+}
+
+/// The rejections of one kind of write to one object.
+public struct ForkDenial: Sendable, Hashable {
+  public var user: String
+  public var verb: String
+  /// The storage name, such as `deployments.apps`.
+  public var resource: String
+  public var subresource: String
+  public var namespace: String
+  /// The object's name, or its `generateName`.
+  public var name: String
+  public var code: Int
+  /// The message of the latest rejection, followed by its causes.
+  public var message: String
+  public var count: Int
+  /// Whether the write came from a client of the fork and not from one of its controllers.
+  public var isFromClient: Bool
+
+  public init(
+    user: String, verb: String, resource: String, subresource: String = "", namespace: String,
+    name: String, code: Int, message: String, count: Int = 1, isFromClient: Bool
+  ) {
+    self.user = user
+    self.verb = verb
+    self.resource = resource
+    self.subresource = subresource
+    self.namespace = namespace
+    self.name = name
+    self.code = code
+    self.message = message
+    self.count = count
+    self.isFromClient = isFromClient
+  }
+}
+
+/// Everything that has happened in a fork.
+public struct ForkOutcome: Sendable {
+  public var before: ForkSnapshot
+  public var after: ForkSnapshot
+  /// In order, including Events and the servers' internal keys.
+  public var writes: [Event]
+  /// In the order of their first occurrence. A later attempt may have succeeded.
+  public var denials: [ForkDenial]
+  /// The parts of the cluster that the fork did not run, as phrases.
+  public var notSimulated: [String]
+  /// The storage names of the resources that the caller may not list everywhere.
+  public var unreadable: [String]
+
+  public init(
+    before: ForkSnapshot, after: ForkSnapshot, writes: [Event], denials: [ForkDenial] = [],
+    notSimulated: [String] = [], unreadable: [String] = []
+  ) {
+    self.before = before
+    self.after = after
+    self.writes = writes
+    self.denials = denials
+    self.notSimulated = notSimulated
+    self.unreadable = unreadable
+  }
+}
+
+extension GroupVersionResource {
+  /// The first part of the resource's keys, such as `deployments.apps`.
+  var storageName: String { group.isEmpty ? resource : "\(resource).\(group)" }
+
+  func prefix(namespace: String? = nil) -> Key {
+    Key("\(storageName)/" + (namespace.map { "\($0)/" } ?? ""))
+  }
+}

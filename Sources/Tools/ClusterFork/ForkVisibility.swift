@@ -1,0 +1,62 @@
+import KubernetesCore
+import KubernetesSchema
+
+/// Decides which components can run on a copy that lacks resources. Pure.
+///
+/// A component that took an unreadable object for an absent one would act on it: the ReplicaSet
+/// controller would replace every pod.
+struct ForkVisibility: Sendable {
+  static let scheduler: String = "scheduler"
+
+  /// The resources whose absence each controller acts on.
+  private static let controllerInputs: [String: [String]] = [
+    "deployment": ["replicasets.apps", "pods"], "replicaset": ["pods"],
+    "replicationcontroller": ["pods"], "daemonset": ["pods", "nodes"],
+    "statefulset": ["pods", "persistentvolumeclaims"], "job": ["pods"], "cronjob": ["jobs.batch"],
+    "disruption": ["pods"], "endpoints": ["pods", "services", "endpoints"],
+    "endpointslice": ["pods", "services", "endpointslices.discovery.k8s.io"],
+    "endpointslicemirroring": ["services", "endpoints", "endpointslices.discovery.k8s.io"],
+    "clusterdns": ["nodes", "services", "endpointslices.discovery.k8s.io"],
+    "loadbalancer": ["nodes"], "resourcequota": ["pods"], "storageprotection": ["pods"],
+    "persistentvolume-binder": ["persistentvolumes", "persistentvolumeclaims"],
+    "local-path": ["persistentvolumes", "persistentvolumeclaims", "nodes"],
+    "ephemeral-volume": ["persistentvolumeclaims"], "serviceaccount": ["serviceaccounts"],
+    "serviceaccount-token": ["serviceaccounts", "secrets"], "rootca": ["configmaps"],
+    scheduler: ["pods", "nodes"],
+  ]
+  /// The admission plugins that reject a request if an object of the resource is absent.
+  private static let pluginInputs: [String: String] = [
+    "ServiceAccount": "serviceaccounts", "Priority": "priorityclasses.scheduling.k8s.io",
+    "RuntimeClass": "runtimeclasses.node.k8s.io",
+  ]
+
+  /// The resources that the caller may not list everywhere, sorted.
+  let unreadable: [String]
+  /// The unreadable resources of which the copy has no object at all.
+  let absent: Set<String>
+  private let hasClaims: Bool
+
+  /// - Parameter isNamespaced: Whether the copy holds only one namespace.
+  init(withheld: [String], isNamespaced: Bool, base: ForkSnapshot) {
+    var unreadable = Set(withheld)
+    if isNamespaced {
+      let clusterScoped = BuiltInResources.all.filter {
+        !$0.namespaced && $0.verbs.contains("watch")
+      }
+      unreadable.formUnion(clusterScoped.map(\.storageGVR.storageName))
+    }
+    self.unreadable = unreadable.sorted()
+    absent = unreadable.filter { !base.contains(resource: $0) }
+    hasClaims = base.contains(resource: "persistentvolumeclaims")
+  }
+
+  var disabledControllers: Set<String> {
+    var inputs = Self.controllerInputs
+    if hasClaims { inputs[Self.scheduler]?.append("persistentvolumes") }
+    return Set(inputs.filter { !absent.isDisjoint(with: $0.value) }.keys)
+  }
+
+  var disabledAdmissionPlugins: Set<String> {
+    Set(Self.pluginInputs.filter { absent.contains($0.value) }.keys)
+  }
+}

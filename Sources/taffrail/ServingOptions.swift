@@ -1,0 +1,32 @@
+import ArgumentParser
+import Foundation
+
+/// The flag and terminal handling that `log serve` and `fork` share.
+struct ServingOptions: ParsableArguments {
+  @Flag(help: "Serve Secret values. helm needs them, because it stores releases in Secrets.")
+  var showSecrets: Bool = false
+
+  /// The next step for a client that asks for redacted Secret values.
+  func redactionAdvice(command: String) -> String {
+    showSecrets
+      ? "reading them needs the ClusterRole taffrail:history-secret-reader and permission to "
+        + "get and list those Secrets"
+      : "restart `taffrail \(command)` with --show-secrets"
+  }
+
+  /// Returns a task that ends on a stop signal, or when the terminal closes unless nohup is used.
+  /// Call it before creating credentials, so that an early signal also removes them.
+  static func stopSignal() -> Task<Void, Never> {
+    let stop = Task { await Signals.waitForStop() }
+    if let ignored = signal(SIGHUP, { _ in kill(getpid(), SIGTERM) }) { signal(SIGHUP, ignored) }
+    return stop
+  }
+
+  /// Prints a shell command that selects the kubeconfig.
+  static func printExport(of kubeconfig: String) {
+    let isPlain = kubeconfig.allSatisfy { $0.isLetter || $0.isNumber || "/-_.".contains($0) }
+    let quoted = "'\(kubeconfig.replacing("'", with: "'\\''"))'"
+    print("export KUBECONFIG=\(isPlain ? kubeconfig : quoted)")
+    fflush(nil)
+  }
+}

@@ -1,0 +1,62 @@
+import ArgumentParser
+import Foundation
+import LogTools
+
+/// The flags that select the state that `log serve`, `fork` and `plan` load.
+struct StateOptions: ParsableArguments {
+  @OptionGroup var log: LogOptions
+  @Option(help: "The revision or time of the state (default: the newest).")
+  var at: String?
+  @Option(help: ArgumentHelp("Read this backup instead of a cluster.", valueName: "file"))
+  var backup: String?
+  @OptionGroup var passphrase: PassphraseOptions
+
+  func validate() throws {
+    if let at { try Position.validate(at) }
+    if backup == nil, passphrase.passphraseFile != nil {
+      throw ValidationError("--passphrase-file needs --backup")
+    }
+    if backup != nil,
+      log.data != nil || log.cluster.namesKubeconfig || log.cluster.options.config != nil
+    {
+      throw ValidationError(
+        "--backup cannot be combined with --data, --config, --kubeconfig or --context")
+    }
+  }
+
+  /// - Parameters:
+  ///   - namespace: Limits the state to one namespace.
+  ///   - scope: The namespace to load if the caller may not read the whole cluster; by default
+  ///     the context's.
+  func load(namespace: String?, showsSecrets: Bool, scope: String? = nil) async throws
+    -> (state: PastState, contextNamespace: String)
+  {
+    if let backup {
+      var isDirectory: ObjCBool = false
+      if FileManager.default.fileExists(atPath: backup, isDirectory: &isDirectory),
+        isDirectory.boolValue
+      {
+        throw ValidationError("\(backup) is a directory; name a backup file, or use --data")
+      }
+      let position = try at.map(Position.parse) ?? .latest
+      let state = try PastState(
+        backup: backup, at: position, namespace: namespace, passphrase: try passphrase.read(),
+        showsSecrets: showsSecrets)
+      if case .time(let time) = position {
+        LogOutput.note("At \(TimeExpression.text(time)) the revision was \(state.revision).")
+      }
+      return (state, "default")
+    }
+    let opened = try await log.open(showsSecrets: showsSecrets, namespace: namespace ?? scope)
+    let moment =
+      if let at {
+        try await Position.resolve(at, in: opened.source)
+      } else {
+        try await opened.source.moment(.latest)
+      }
+    let state = try await PastState(
+      reading: opened.source, at: moment.revision,
+      namespace: namespace)
+    return (state, opened.contextNamespace)
+  }
+}
