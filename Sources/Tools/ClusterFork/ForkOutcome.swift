@@ -46,7 +46,7 @@ public struct ForkDenial: Sendable, Hashable {
   public var resource: String
   public var subresource: String
   public var namespace: String
-  /// The object's name, or its `generateName`.
+  /// The object's `generateName` if it has one, otherwise its name.
   public var name: String
   public var code: Int
   /// The message of the latest rejection, followed by its causes.

@@ -11,8 +11,9 @@ struct ForkVisibility: Sendable {
   /// The resources whose absence each controller acts on.
   private static let controllerInputs: [String: [String]] = [
     "deployment": ["replicasets.apps", "pods"], "replicaset": ["pods"],
-    "replicationcontroller": ["pods"], "daemonset": ["pods", "nodes"],
-    "statefulset": ["pods", "persistentvolumeclaims"], "job": ["pods"], "cronjob": ["jobs.batch"],
+    "replicationcontroller": ["pods"], "daemonset": ["pods", "nodes", "controllerrevisions.apps"],
+    "statefulset": ["pods", "persistentvolumeclaims", "controllerrevisions.apps"], "job": ["pods"],
+    "cronjob": ["jobs.batch"],
     "disruption": ["pods"], "endpoints": ["pods", "services", "endpoints"],
     "endpointslice": ["pods", "services", "endpointslices.discovery.k8s.io"],
     "endpointslicemirroring": ["services", "endpoints", "endpointslices.discovery.k8s.io"],

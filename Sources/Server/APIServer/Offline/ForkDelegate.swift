@@ -19,7 +19,7 @@ package struct RejectedWrite: Sendable {
   package var resource: GroupVersionResource
   package var subresource: String
   package var namespace: String
-  /// The object's name, or its `generateName`.
+  /// The object's `generateName` if it has one, otherwise its name.
   package var name: String
   package var status: APIStatus
 
@@ -31,7 +31,9 @@ package struct RejectedWrite: Sendable {
     case .create(let object):
       verb = "create"
       let metadata = object.meta
-      if name.isEmpty { name = metadata.name.isEmpty ? metadata.generateName : metadata.name }
+      if name.isEmpty {
+        name = metadata.generateName.isEmpty ? metadata.name : metadata.generateName
+      }
     case .update: verb = "update"
     case .patch: verb = "patch"
     case .delete: verb = "delete"
