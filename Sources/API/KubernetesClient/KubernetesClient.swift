@@ -155,5 +155,8 @@ public struct DeleteOptions: Sendable, Hashable {
 public enum WriteContext {
   /// The revision that the running reconciler reacts to; 0 outside of one. Clients send it along
   /// (over HTTPS as the header `Taffrail-Cause`), and the log keeps it.
-  @TaskLocal public static var cause: UInt64 = 0
+  ///
+  /// It omits an event that the reconcile has read while its handler is still running;
+  /// `resolve()` includes it.
+  public static var cause: UInt64 { explicitCause ?? Reconciliation.current?.cause.revision ?? 0 }
 }

@@ -39,7 +39,17 @@ public struct InProcessClient: ReplicaClient {
   public func get(_ resource: GroupVersionResource, namespace: String?, name: String)
     async throws -> JSONValue
   {
-    try await api.get(Target(resource, namespace: namespace, name: name))
+    do throws(APIStatus) {
+      let object = try await api.get(Target(resource, namespace: namespace, name: name))
+      Reconciliation.current?.didRead(resource, resourceVersion: object.meta.resourceVersion)
+      return object
+    } catch {
+      if error.code == 404 {
+        let key = ObjectKey(namespace: namespace ?? "", name: name)
+        await Reconciliation.current?.didNotFind(key, of: resource)
+      }
+      throw error
+    }
   }
 
   public func read(path: String) async throws -> JSONValue { try await api.read(path: path) }
@@ -57,6 +67,7 @@ public struct InProcessClient: ReplicaClient {
     let list = try await api.list(
       Target(resource, namespace: namespace), labelSelector: options.labelSelector,
       fieldSelector: options.fieldSelector, transform: transform)
+    Reconciliation.current?.didRead(resource, resourceVersion: list.resourceVersion)
     return ObjectList(items: list.items, resourceVersion: list.resourceVersion)
   }
 
@@ -92,7 +103,8 @@ public struct InProcessClient: ReplicaClient {
     _ resource: GroupVersionResource, namespace: String?, object: JSONValue,
     subresource: (name: String, subresource: String)?
   ) async throws -> JSONValue {
-    try await api.create(
+    await WriteContext.resolve()
+    return try await api.create(
       object,
       in: Target(
         resource, namespace: namespace, name: subresource?.name ?? "",
@@ -103,7 +115,8 @@ public struct InProcessClient: ReplicaClient {
     _ resource: GroupVersionResource, namespace: String?, name: String, object: JSONValue,
     subresource: String?
   ) async throws -> JSONValue {
-    try await api.update(
+    await WriteContext.resolve()
+    return try await api.update(
       Target(resource, namespace: namespace, name: name, subresource: subresource ?? ""),
       to: object)
   }
@@ -118,6 +131,7 @@ public struct InProcessClient: ReplicaClient {
       case .merge: .merge(patch)
       case .strategicMerge: .strategicMerge(patch)
       }
+    await WriteContext.resolve()
     return try await api.patch(
       Target(resource, namespace: namespace, name: name, subresource: subresource ?? ""),
       with: change)
@@ -127,7 +141,8 @@ public struct InProcessClient: ReplicaClient {
     _ resource: GroupVersionResource, namespace: String?, name: String, configuration: JSONValue,
     manager: String
   ) async throws -> JSONValue {
-    try await api.patch(
+    await WriteContext.resolve()
+    return try await api.patch(
       Target(resource, namespace: namespace, name: name), with: .apply(configuration, force: true),
       fieldManager: manager)
   }
@@ -135,6 +150,7 @@ public struct InProcessClient: ReplicaClient {
   public func delete(
     _ resource: GroupVersionResource, namespace: String?, name: String, options: DeleteOptions
   ) async throws {
+    await WriteContext.resolve()
     try await api.delete(
       Target(resource, namespace: namespace, name: name),
       options: DeletionOptions(

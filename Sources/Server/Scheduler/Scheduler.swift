@@ -99,7 +99,7 @@ public struct Scheduler: Sendable {
             let work = ReconcileScope.current?.beginWork()
             group.addTask {
               defer { work?.end() }
-              await WriteContext.$cause.withValue(cause) { await write() }
+              await WriteContext.with(WriteCause(revision: cause)) { await write() }
               // A failed write has queued its pods again.
               if state.withLockedValue({ !$0.queue.isEmpty }) {
                 wake.add(true, cause: 0, afterMilliseconds: 50)
@@ -124,17 +124,17 @@ public struct Scheduler: Sendable {
     _ state: NIOLockedValueBox<SchedulerState>, _ changedGroups: WorkQueue<ObjectKey>,
     _ cycleStart: inout Int64
   ) -> SchedulerState.Step? {
-    let (step, changed) = state.withLockedValue { state in
+    state.withLockedValue { state in
       defer { state.changedGroups = [:] }
       if state.trial == nil { cycleStart = MonotonicClock.nowNanoseconds }
       let step = state.step(now: Self.now)
       if let attempts = step?.attempts {
         metrics.record { $0.decided(attempts, start: cycleStart, now: MonotonicClock.nowNanoseconds) }
       }
-      return (step, state.changedGroups)
+      // Under the lock, so that `reportGroups` never reads a decision before its cause is queued.
+      for (key, cause) in state.changedGroups { changedGroups.add(key, cause: cause) }
+      return step
     }
-    for (key, cause) in changed { changedGroups.add(key, cause: cause) }
-    return step
   }
 
   private func writes(

@@ -25,8 +25,8 @@ import Testing
 
   @Test func aBacklogHoldsEachKeyOnce() {
     var backlog = Backlog<Int>()
-    for step in 0..<1_000 { backlog.add(step % 3, cause: UInt64(step)) }
-    #expect((0..<4).map { _ in backlog.popNewest()?.cause } == [999, 998, 997, nil])
+    for step in 0..<1_000 { backlog.add(step % 3, cause: QueuedCause(UInt64(step))) }
+    #expect((0..<4).map { _ in backlog.popNewest()?.cause.revision } == [999, 998, 997, nil])
   }
 
   @Test func writesNeedACurrentTerm() async throws {

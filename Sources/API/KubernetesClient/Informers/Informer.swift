@@ -23,6 +23,13 @@ public final class Informer: Sendable {
     var deferred: [ObjectKey: InformerDelta]?
     /// The number of batches of changes in the store.
     var storedBatches: UInt64 = 0
+    /// The newest revision of a change in those batches.
+    var storedRevision: UInt64 = 0
+
+    mutating func didStore(_ deltas: [InformerDelta]) {
+      storedBatches += 1
+      for delta in deltas { storedRevision = max(storedRevision, delta.revision) }
+    }
   }
 
   private struct Progress: Sendable {
@@ -37,6 +44,9 @@ public final class Informer: Sendable {
 
   /// How many objects of a list are handled before other tasks get the thread.
   private static let chunkSize: Int = 256
+
+  /// The resource of the informer whose handlers are running on this task or thread.
+  @TaskLocal static var handledResource: GroupVersionResource?
 
   public let resource: GroupVersionResource
   private let client: any KubernetesClient
@@ -96,8 +106,17 @@ public final class Informer: Sendable {
     state.withLockedValue { $0.store.addIndex(name, values) }
   }
 
+  /// Reads the store, and reports the read to the running reconcile.
+  private func read<Result>(_ body: (ObjectStore) -> Result) -> Result {
+    let (result, revision, batches) = state.withLockedValue {
+      (body($0.store), $0.storedRevision, $0.storedBatches)
+    }
+    Reconciliation.current?.didRead(self, revision: revision, batches: batches)
+    return result
+  }
+
   public subscript(key: ObjectKey) -> JSONValue? {
-    state.withLockedValue { $0.store.objects[key] }
+    read { $0.objects[key] }
   }
 
   public func get(namespace: String = "", name: String) -> JSONValue? {
@@ -105,28 +124,26 @@ public final class Informer: Sendable {
   }
 
   /// All objects, in no order.
-  public func list() -> [JSONValue] { state.withLockedValue { Array($0.store.objects.values) } }
+  public func list() -> [JSONValue] { read { Array($0.objects.values) } }
 
   /// The objects that `index` (added before) files under `value`, in no order.
   public func list(index: String, value: String) -> [JSONValue] {
-    state.withLockedValue { $0.store.find(index: index, value: value) }
+    read { $0.find(index: index, value: value) }
   }
 
   /// The same for several entries, at one moment: what moves from one to another is in one.
   public func lists(_ entries: (index: String, value: String)...) -> [[JSONValue]] {
-    state.withLockedValue { state in
-      entries.map { state.store.find(index: $0.index, value: $0.value) }
-    }
+    read { store in entries.map { store.find(index: $0.index, value: $0.value) } }
   }
 
   /// The number of objects that `list(index:value:)` returns, in constant time.
   public func count(index: String, value: String) -> Int {
-    state.withLockedValue { $0.store.entries(of: index)[value]?.count ?? 0 }
+    read { $0.entries(of: index)[value]?.count ?? 0 }
   }
 
   /// The values of `index` that at least one object has, in no order.
   public func values(index: String) -> [String] {
-    state.withLockedValue { Array($0.store.entries(of: index).keys) }
+    read { Array($0.entries(of: index).keys) }
   }
 
   public var isSynced: Bool { progress.value.isSynced }
@@ -155,9 +172,24 @@ public final class Informer: Sendable {
   /// Returns once the handlers have run for every change that the store held at the call, or the
   /// task is cancelled. State that handlers keep is then as new as objects read before the call.
   public func waitForHandlers() async {
-    let stored = state.withLockedValue { $0.storedBatches }
-    await progress.wait { $0.handledBatches >= stored }
+    await waitForHandlers(batches: state.withLockedValue { $0.storedBatches })
   }
+
+  func waitForHandlers(batches: UInt64) async {
+    await progress.wait { $0.handledBatches >= batches }
+  }
+
+  /// Returns once the store no longer holds the object with this UID, or the task is cancelled.
+  func waitForDeletion(of key: ObjectKey, uid: String) async {
+    while !Task.isCancelled {
+      let batches = state.withLockedValue { $0.storedBatches }
+      guard self[key]?.meta.uid == uid else { return }
+      await waitForHandlers(batches: batches + 1)
+    }
+  }
+
+  /// Whether every write to the store advances `observedRevision`.
+  var followsReplica: Bool { client is any ReplicaClient }
 
   /// Makes later calls of `waitForSync` also wait for `revision`.
   func require(revision: UInt64) { progress.update { $0.required = revision } }
@@ -219,14 +251,14 @@ public final class Informer: Sendable {
     let (deltas, handlers, mirrors) = state.withLockedValue { state in
       let deltas = state.store.replace(with: list.items, listRevision: revision)
       state.version = list.resourceVersion
-      state.storedBatches += 1
+      state.didStore(deltas)
       return (deltas, state.handlers, state.mirrors)
     }
     // Mirrors take the difference as a whole, so that they never hold a mix of two lists.
     for mirror in mirrors { mirror.receive(deltas) }
-    for (position, delta) in deltas.enumerated() {
-      for handler in handlers { handler(delta) }
-      if (position + 1).isMultiple(of: Self.chunkSize) { await Task.yield() }
+    for start in stride(from: 0, to: deltas.count, by: Self.chunkSize) {
+      if start > 0 { await Task.yield() }
+      call(handlers, with: deltas[start...].prefix(Self.chunkSize))
     }
     progress.update { progress in
       progress.isSynced = true
@@ -248,14 +280,21 @@ public final class Informer: Sendable {
           state.version = version
         }
       }
-      state.storedBatches += 1
+      state.didStore(deltas)
       return (deltas, state.handlers, state.mirrors)
     }
-    for delta in deltas {
-      for handler in handlers { handler(delta) }
-    }
+    call(handlers, with: deltas[...])
     progress.update { $0.handledBatches += 1 }
     for mirror in mirrors { mirror.receive(deltas) }
+  }
+
+  private func call(_ handlers: [Handler], with deltas: ArraySlice<InformerDelta>) {
+    guard !handlers.isEmpty else { return }
+    Self.$handledResource.withValue(resource) {
+      for delta in deltas {
+        for handler in handlers { handler(delta) }
+      }
+    }
   }
 
   // MARK: Mirrors
@@ -298,9 +337,7 @@ public final class Informer: Sendable {
         let chunk = changes[start...].prefix(Self.chunkSize)
         return (chunk.flatMap { state.store.skip(to: $0) }, state.handlers)
       }
-      for delta in deltas {
-        for handler in handlers { handler(delta) }
-      }
+      call(handlers, with: deltas[...])
       await Task.yield()
     }
   }
@@ -309,7 +346,7 @@ public final class Informer: Sendable {
   private func receive(_ deltas: [InformerDelta]) {
     defer { progress.update { $0.handledBatches += 1 } }
     let handlers: [Handler] = state.withLockedValue { state in
-      state.storedBatches += 1
+      state.didStore(state.deferred == nil ? deltas : [])
       guard state.deferred == nil else {
         for delta in deltas { state.deferred?[delta.key] = delta }
         return []
@@ -317,8 +354,6 @@ public final class Informer: Sendable {
       for delta in deltas { state.store.set(delta.key, delta.new) }
       return state.handlers
     }
-    for delta in deltas {
-      for handler in handlers { handler(delta) }
-    }
+    call(handlers, with: deltas[...])
   }
 }

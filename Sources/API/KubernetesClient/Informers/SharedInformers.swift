@@ -43,6 +43,13 @@ public final class SharedInformers: Sendable {
     state.withLockedValue { $0.shared[resource] }
   }
 
+  /// Returns the synced informers of a resource that can wait for a revision of the store.
+  func replicaInformers(of resource: GroupVersionResource) -> [Informer] {
+    state.withLockedValue { state in
+      state.included.filter { $0.resource == resource } + [state.shared[resource]].compactMap { $0 }
+    }.filter { $0.followsReplica && $0.isSynced }
+  }
+
   /// Has `run` also run a reconciler's private informer, so that it is warm on standby.
   ///
   /// Only that reconciler waits for it, with `Informer.waitForSync()`.

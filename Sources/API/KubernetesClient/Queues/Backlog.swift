@@ -4,7 +4,7 @@
 /// the size of the cluster. Operations take amortized constant time.
 struct Backlog<Key: Hashable & Sendable>: Sendable {
   private struct Entry {
-    var cause: UInt64
+    var cause: QueuedCause
     /// The key's current index in `order`.
     var position: Int
   }
@@ -15,17 +15,17 @@ struct Backlog<Key: Hashable & Sendable>: Sendable {
 
   var count: Int { entries.count }
 
-  mutating func add(_ key: Key, cause: UInt64) {
-    let known = entries[key]?.cause ?? 0
+  mutating func add(_ key: Key, cause: QueuedCause) {
+    let known = entries[key]?.cause ?? .unknown
     entries[key] = Entry(cause: max(known, cause), position: order.count)
     order.append(key)
     if order.count > 2 * entries.count + 64 { compact() }
   }
 
   /// Removes a key and returns its cause, or nil if it was absent.
-  mutating func remove(_ key: Key) -> UInt64? { entries.removeValue(forKey: key)?.cause }
+  mutating func remove(_ key: Key) -> QueuedCause? { entries.removeValue(forKey: key)?.cause }
 
-  mutating func popNewest() -> (key: Key, cause: UInt64)? {
+  mutating func popNewest() -> (key: Key, cause: QueuedCause)? {
     while let key = order.popLast() {
       if let cause = remove(key) { return (key, cause) }
     }

@@ -10,23 +10,27 @@ public enum Requeue: Sendable, Hashable {
 
 /// Workers that reconcile the keys of a queue.
 ///
-/// One key is never reconciled twice at once. Each call runs with `WriteContext.cause` set to
-/// the cause of its key in the queue. A call that throws is repeated, ever later.
+/// One key is never reconciled twice at once. Each call is a `Reconciliation`, whose writes name
+/// the newest event of the key that it has read. A call that throws is repeated, ever later.
 public struct Controller<Key: Hashable & Sendable>: Sendable {
   public let name: String
   public let queue: WorkQueue<Key>
   private let workers: Int
+  private let informers: SharedInformers?
   private let logger: Logger
   private let reconcile: @Sendable (Key) async throws -> Requeue?
 
+  /// - Parameter informers: The informers that fill the queue. With them, a change that
+  ///   `reconcile` reads from the API server is a cause even if their watches lag.
   public init(
-    name: String, queue: WorkQueue<Key>, workers: Int = 4,
+    name: String, queue: WorkQueue<Key>, workers: Int = 4, informers: SharedInformers? = nil,
     reconcile: @escaping @Sendable (Key) async throws -> Requeue?
   ) {
     precondition(workers > 0)
     self.name = name
     self.queue = queue
     self.workers = workers
+    self.informers = informers
     self.reconcile = reconcile
     logger = Logger(label: "taffrail.controller.\(name)")
   }
@@ -44,21 +48,22 @@ public struct Controller<Key: Hashable & Sendable>: Sendable {
 
   private func work() async {
     while let item = await queue.next() {
+      let reconciliation = queue.beginReconciliation(of: item, informers: informers)
       do {
-        let requeue = try await WriteContext.$cause.withValue(item.cause) {
+        let requeue = try await Reconciliation.$current.withValue(reconciliation) {
           try await reconcile(item.key)
         }
         switch requeue {
         case nil: queue.forgetFailures(item.key)
         case .after(let milliseconds):
           queue.forgetFailures(item.key)
-          queue.add(item.key, cause: item.cause, afterMilliseconds: milliseconds)
-        case .backingOff: queue.addAfterFailure(item.key, cause: item.cause)
+          queue.add(item.key, cause: reconciliation.cause, afterMilliseconds: milliseconds)
+        case .backingOff: queue.addAfterFailure(item.key, cause: reconciliation.cause)
         }
       } catch {
         // The owner of a scope reports rejected writes itself.
         if !Task.isCancelled, ReconcileScope.current == nil { report(error, item.key) }
-        queue.addAfterFailure(item.key, cause: item.cause)
+        queue.addAfterFailure(item.key, cause: reconciliation.cause)
       }
       queue.done(item.key)
     }

@@ -8,6 +8,8 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
     var core = WorkQueueState<Key>()
     var waiters: [(id: UInt64, continuation: CheckedContinuation<Item?, Never>)] = []
     var nextWaiter: UInt64 = 0
+    /// The running reconciles; at most one per worker.
+    var reconciliations: [Key: Reconciliation] = [:]
     /// When the timer that is set goes off.
     var timerDeadline: Int64?
     var isShutDown = false
@@ -41,17 +43,23 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
 
   private func add(_ key: Key, cause: UInt64, fallback: UInt64) {
     guard max(cause, fallback) >= firstRevision else { return }
+    let cause = QueuedCause(cause, fallback: fallback)
     changeState { state in
       guard state.hasWorkers || state.backlog == nil else {
         state.backlog?.add(key, cause: cause)
         return
       }
-      state.core.add(key, cause: max(cause, state.backlog?.remove(key) ?? 0), fallback: fallback)
+      state.core.add(key, cause: max(cause, state.backlog?.remove(key) ?? .unknown))
+      state.reconciliations[key]?.queued(cause, by: Informer.handledResource)
     }
   }
 
   /// The key comes after a day at the latest: whoever waits for longer looks at the clock again.
   public func add(_ key: Key, cause: UInt64, afterMilliseconds: Int64) {
+    add(key, cause: QueuedCause(cause), afterMilliseconds: afterMilliseconds)
+  }
+
+  func add(_ key: Key, cause: QueuedCause, afterMilliseconds: Int64) {
     let now = MonotonicClock.nowNanoseconds
     change {
       $0.add(
@@ -61,6 +69,10 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   }
 
   public func addAfterFailure(_ key: Key, cause: UInt64) {
+    addAfterFailure(key, cause: QueuedCause(cause))
+  }
+
+  func addAfterFailure(_ key: Key, cause: QueuedCause) {
     change { $0.addAfterFailure(key, cause: cause, now: MonotonicClock.nowNanoseconds) }
   }
 
@@ -68,7 +80,21 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
     state.withLockedValue { $0.core.forgetFailures(key) }
   }
 
-  public func done(_ key: Key) { change { $0.done(key) } }
+  /// Begins the reconcile of a taken key, which receives the key's events until `done`.
+  func beginReconciliation(of item: Item, informers: SharedInformers?) -> Reconciliation {
+    state.withLockedValue { state in
+      let reconciliation = Reconciliation(cause: state.core.cause(of: item), informers: informers)
+      state.reconciliations[item.key] = reconciliation
+      return reconciliation
+    }
+  }
+
+  public func done(_ key: Key) {
+    changeState { state in
+      state.reconciliations.removeValue(forKey: key)?.finish()
+      state.core.done(key)
+    }
+  }
 
   public var readyCount: Int { state.withLockedValue { $0.core.readyCount } }
   /// Nothing is queued, delayed or worked on.

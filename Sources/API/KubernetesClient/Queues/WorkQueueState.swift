@@ -4,17 +4,17 @@ import HeapModule
 ///
 /// Each key is worked on by one worker at a time, and queued at most once: what is added while
 /// it is worked on makes it go around once more. So the queue is bounded by the number of keys.
-/// With each key goes its cause: the newest revision that asked for it, else the cause of its
-/// pending retry or timer, else the newest fallback.
+/// With each key goes its cause: the greatest `QueuedCause` of its events and of its pending retry
+/// or timer.
 public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   public struct Item: Sendable, Hashable {
     public var key: Key
     public var cause: UInt64
+    var isFallback: Bool = false
   }
 
   private struct Entry {
-    var cause: UInt64
-    var fallback: UInt64
+    var cause: QueuedCause
     var isQueued: Bool
     var isProcessing: Bool
     var queuedAt: Int64
@@ -23,7 +23,7 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   private struct Delayed {
     var deadline: Int64
-    var cause: UInt64
+    var cause: QueuedCause
   }
 
   /// A heap entry, ordered by time alone.
@@ -61,15 +61,17 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
   var hasWork: Bool { !entries.isEmpty }
 
   public mutating func add(_ key: Key, cause: UInt64, fallback: UInt64 = 0) {
+    add(key, cause: QueuedCause(cause, fallback: fallback))
+  }
+
+  mutating func add(_ key: Key, cause: QueuedCause) {
     guard var entry = entries[key] else {
-      entries[key] = Entry(
-        cause: cause, fallback: fallback, isQueued: true, isProcessing: false, queuedAt: time)
+      entries[key] = Entry(cause: cause, isQueued: true, isProcessing: false, queuedAt: time)
       statistics.added()
       ready.append(key)
       return
     }
     entry.cause = max(entry.cause, cause)
-    entry.fallback = max(entry.fallback, fallback)
     if !entry.isQueued {
       entry.isQueued = true
       entry.queuedAt = time
@@ -86,6 +88,10 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   /// Adds the key at `deadline`, or earlier if an earlier deadline was set before.
   public mutating func add(_ key: Key, cause: UInt64, at deadline: Int64) {
+    add(key, cause: QueuedCause(cause), at: deadline)
+  }
+
+  mutating func add(_ key: Key, cause: QueuedCause, at deadline: Int64) {
     statistics.retries += 1
     if var known = delayed[key] {
       known.cause = max(known.cause, cause)
@@ -121,15 +127,23 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
     }
     guard var entry = entries[key] else { preconditionFailure("a queued key has no entry") }
     precondition(entry.isQueued && !entry.isProcessing)
-    let cause = entry.cause != 0 ? entry.cause : delayed[key]?.cause ?? 0
-    let item = Item(key: key, cause: cause != 0 ? cause : entry.fallback)
+    let cause = max(entry.cause, delayed[key]?.cause ?? .unknown)
+    // This pass does the work of the retry or timer, and passes the cause on if it requeues.
+    delayed[key]?.cause = .unknown
+    let item = Item(key: key, cause: cause.revision, isFallback: cause.isFallback)
     entry.isQueued = false
     entry.isProcessing = true
     entry.startedAt = time
     statistics.started(queuedAt: entry.queuedAt, now: time)
-    (entry.cause, entry.fallback) = (0, 0)
+    entry.cause = .unknown
     entries[key] = entry
     return item
+  }
+
+  /// Returns the cause of a taken key, including the events that have queued it again since.
+  func cause(of item: Item) -> QueuedCause {
+    let taken = QueuedCause(item.isFallback ? 0 : item.cause, fallback: item.cause)
+    return max(taken, entries[item.key]?.cause ?? .unknown)
   }
 
   public mutating func done(_ key: Key) {
@@ -146,6 +160,10 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   /// Adds the key after a pause that doubles with each failure in a row.
   public mutating func addAfterFailure(_ key: Key, cause: UInt64, now: Int64) {
+    addAfterFailure(key, cause: QueuedCause(cause), now: now)
+  }
+
+  mutating func addAfterFailure(_ key: Key, cause: QueuedCause, now: Int64) {
     let count = failures[key] ?? 0
     failures[key] = count + 1
     let pause = min(

@@ -27,8 +27,20 @@ extension WriteContext {
   /// The reason of the current task's writes; sent over HTTPS as the header `Taffrail-Reason`.
   @TaskLocal public static var reason: String = ""
 
+  /// The revision that `with` has set, which overrides that of the reconcile.
+  @TaskLocal static var explicitCause: UInt64?
+
   /// The cause of the current task's writes.
   public static var current: WriteCause { WriteCause(revision: cause, reason: reason) }
+
+  /// Returns `current` once it covers every event that the running reconcile has read.
+  ///
+  /// Clients call this before each write.
+  @discardableResult
+  public static func resolve() async -> WriteCause {
+    if explicitCause == nil { await Reconciliation.current?.waitForHandlers() }
+    return current
+  }
 
   /// Runs `body` with `cause` as the cause of its writes and events; nil keeps the current cause.
   public static func with<Result>(
@@ -36,7 +48,7 @@ extension WriteContext {
     _ body: () async throws -> Result
   ) async rethrows -> Result {
     guard let cause else { return try await body() }
-    return try await Self.$cause.withValue(cause.revision) {
+    return try await $explicitCause.withValue(cause.revision) {
       if cause.reason == reason { return try await body() }
       return try await $reason.withValue(cause.reason) { try await body() }
     }

@@ -51,9 +51,7 @@ struct CertificateController: Sendable {
     guard let object = objects.get(name: name), !object.meta.isBeingDeleted else { return nil }
     switch CertificatePlanner.state(of: object) {
     case .pending: try await approve(object)
-    case .approved:
-      // The cache may show the approval before its event reaches the queue.
-      try await WriteContext.with(WriteCause(versionOf: object)) { try await sign(object) }
+    case .approved: try await sign(object)
     case .finished: break
     }
     return nil

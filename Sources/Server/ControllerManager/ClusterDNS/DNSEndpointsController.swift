@@ -28,7 +28,9 @@ enum DNSEndpointsController {
         queue.wake(service, by: delta.revision)
       }
     }
-    let controller = Controller(name: context.name, queue: queue, workers: 1) { key in
+    let controller = Controller(
+      name: context.name, queue: queue, workers: 1, informers: context.informers
+    ) { key in
       let wanted = DNSEndpointsPlanner.slices(service: services[key], nodes: nodes.list())
       var left: [String: JSONValue] = [:]
       for slice in slices.list(index: managerIndex, value: DNSEndpointsPlanner.manager) {

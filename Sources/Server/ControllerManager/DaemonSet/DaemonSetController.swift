@@ -19,7 +19,7 @@ struct DaemonSetController: Sendable {
   private init(_ context: ControllerContext) {
     self.context = context
     nodes = context.informers.informer(.nodes)
-    members = OwnedPods(.daemonSet, context, others: [nodes])
+    members = OwnedPods(.daemonSet, context)
     revisions = Revisions(.daemonSet, context, queue: members.queue)
     let (queue, daemonSets, causes) = (members.queue, members.owners, members.causes)
     nodes.addHandler { [nodes] delta in

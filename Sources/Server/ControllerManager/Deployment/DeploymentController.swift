@@ -23,7 +23,7 @@ struct DeploymentController: Sendable {
     pods = context.informers.informer(.pods)
     pods.addIndex(SharedIndex.owner, StandardIndex.ownerUID)
     let selectors = SelectorIndex(deployments) { PodOwnerKind.deployment.selector(of: $0) }
-    causes = CauseTracker(owners: deployments, dependents: [replicaSets.informer])
+    causes = CauseTracker(owners: deployments)
     let (queue, deployments, replicaSets, causes) = (queue, deployments, replicaSets.informer, causes)
     deployments.addHandler { queue.add($0.key, for: $0) }
     replicaSets.addHandler { delta in

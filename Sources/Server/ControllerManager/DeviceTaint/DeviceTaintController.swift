@@ -77,7 +77,8 @@ struct DeviceTaintController: Sendable {
         about: ObjectReference(apiVersion: "v1", kind: "Pod", object: pod),
         reason: "DeviceTaintManagerEviction", message: "Marking for deletion")
       let reason = "a NoExecute taint on a device of claim \(key.name) is not tolerated any longer"
-      try await WriteContext.with(WriteCause(revision: WriteContext.cause, reason: reason)) {
+      let revision = await WriteContext.resolve().revision
+      try await WriteContext.with(WriteCause(revision: revision, reason: reason)) {
         try await context.remove(
           pod, reason: "DeletionByDeviceTaintManager",
           message: "Device Taint manager: deleting due to NoExecute taint", now: now)

@@ -17,7 +17,8 @@ enum EndpointsController {
     }
     let times = NIOLockedValueBox(TriggerTimes())
     let controller = Controller(
-      name: context.name, queue: services.queue, workers: context.options.workers
+      name: context.name, queue: services.queue, workers: context.options.workers,
+      informers: context.informers
     ) { key in
       let found = endpoints[key]
       guard let service = services.services[key] else {
@@ -108,7 +109,8 @@ enum EndpointSliceController {
     }
     let times = NIOLockedValueBox(TriggerTimes())
     let controller = Controller(
-      name: context.name, queue: services.queue, workers: context.options.workers
+      name: context.name, queue: services.queue, workers: context.options.workers,
+      informers: context.informers
     ) { key in
       let found = slices.list(index: serviceIndex, value: key.description)
       var plan = EndpointSlicePlanner.Plan(delete: found)

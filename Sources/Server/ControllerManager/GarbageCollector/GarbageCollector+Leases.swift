@@ -30,7 +30,8 @@ extension GarbageCollector {
     guard let meta = found?.meta, let owner = meta.ownerReferences.first, owner.kind == "Node",
       try await state(of: owner, namespace: meta.namespace) == .absent
     else { return nil }
-    let cause = WriteContext.cause == 0 ? WriteCause(reason: "node \(name) no longer exists") : nil
+    var cause = await WriteContext.resolve()
+    if cause.revision == 0 { cause.reason = "node \(name) no longer exists" }
     _ = try await ignoringNotFound {
       try await WriteContext.with(cause) {
         try await context.client.delete(

@@ -102,11 +102,21 @@ struct GarbageCollector: Sendable {
   ) {
     let resource = informer.resource
     informer.addHandler { delta in
-      let affected = graph.withLockedValue { graph in
-        guard let new = delta.new else { return graph.remove(delta.object.meta.uid) }
-        return graph.observe(new, of: resource, revision: delta.revision)
+      graph.withLockedValue { graph in
+        let affected =
+          delta.new.map { graph.observe($0, of: resource, revision: delta.revision) }
+          ?? graph.remove(delta.object.meta.uid)
+        // Under the lock, so that `readGraph` never shows a change before its event is queued.
+        for uid in affected { queue.add(uid, for: delta) }
       }
-      for uid in affected { queue.add(uid, for: delta) }
+    }
+  }
+
+  /// Reads the graph, and reports the read to the running reconcile.
+  private func readGraph<Result>(_ body: (OwnershipGraph) -> Result) -> Result {
+    graph.withLockedValue { graph in
+      Reconciliation.current?.didReadHandlerState()
+      return body(graph)
     }
   }
 
@@ -184,7 +194,7 @@ struct GarbageCollector: Sendable {
   }
 
   @Sendable private func reconcile(_ uid: String) async throws -> Requeue? {
-    let (found, dependents, foreign) = graph.withLockedValue { graph in
+    let (found, dependents, foreign) = readGraph { graph in
       let node = graph.nodes[uid]
       return (node, graph.dependents(of: uid), node.map(graph.foreignOwners) ?? [])
     }
@@ -229,7 +239,7 @@ struct GarbageCollector: Sendable {
   func state(of owner: OwnerReference, namespace: String) async throws
     -> GarbagePlanner.OwnerState
   {
-    let (known, isReleased) = graph.withLockedValue {
+    let (known, isReleased) = readGraph {
       ($0.nodes[owner.uid], $0.hasReleased(dependentsOf: owner.uid))
     }
     if isReleased { return .released }
@@ -257,7 +267,8 @@ struct GarbageCollector: Sendable {
   {
     switch action {
     case .visit(let uids):
-      for uid in uids { queue.add(uid, cause: WriteContext.cause) }
+      let cause = await WriteContext.resolve().revision
+      for uid in uids { queue.add(uid, cause: cause) }
     case .delete(let policy):
       _ = try await ignoringNotFound {
         try await context.client.delete(

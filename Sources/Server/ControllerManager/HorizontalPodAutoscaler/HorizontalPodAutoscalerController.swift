@@ -45,7 +45,8 @@ struct HorizontalPodAutoscalerController: Sendable {
     guard let autoscaler = autoscalers[key], !autoscaler.meta.isBeingDeleted else { return nil }
     // A requeue would keep the cause of this pass, and later ones are caused by the clock.
     queue.add(key, cause: 0, afterMilliseconds: Self.periodMilliseconds)
-    let cause = WriteContext.cause == 0 ? WriteCause(reason: "periodic autoscaler reading") : nil
+    var cause = await WriteContext.resolve()
+    if cause.revision == 0 { cause.reason = "periodic autoscaler reading" }
     try await WriteContext.with(cause) { try await scale(autoscaler, key) }
     return nil
   }

@@ -170,7 +170,8 @@ struct PersistentVolumeController: Sendable {
       switch step {
       case .setPhase(let phase): present = try await setPhase(phase, of: present)
       case .wakeClaim:
-        if let key = VolumeFacts(volume).claimKey { queue.wake(.claim(key), by: WriteContext.cause) }
+        guard let key = VolumeFacts(volume).claimKey else { continue }
+        queue.wake(.claim(key), by: await WriteContext.resolve().revision)
       case .unbind:
         present = try await update(.persistentVolumes, VolumeBinding.unbound(present))
         present = try await setPhase("Available", of: present)

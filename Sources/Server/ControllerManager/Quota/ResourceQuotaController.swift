@@ -88,7 +88,8 @@ struct ResourceQuotaController: Sendable {
       of: quota, objects: objects, deviceClasses: deviceClasses,
       nowSeconds: Timestamp.now.seconds)
     if let status {
-      let cause = WriteContext.cause == 0 ? WriteCause(reason: "periodic recount of usage") : nil
+      let isPeriodic = await WriteContext.resolve().revision == 0
+      let cause = isPeriodic ? WriteCause(reason: "periodic recount of usage") : nil
       do {
         try await WriteContext.with(cause) {
           try await context.updateStatusIfPresent(Self.quotas, of: quota, to: status)

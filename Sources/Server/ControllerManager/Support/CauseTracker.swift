@@ -5,13 +5,11 @@ import NIOConcurrencyHelpers
 
 /// Keeps the `WorkloadCauses` of every workload of one kind, from informer events.
 struct CauseTracker: Sendable {
-  private let informers: [Informer]
   private let causes: NIOLockedValueBox<[ObjectKey: WorkloadCauses]> = NIOLockedValueBox([:])
 
-  /// Tracks the spec changes of `owners`. The caller reports the events of `dependents` through
-  /// `update`.
-  init(owners: Informer, dependents: [Informer]) {
-    informers = [owners] + dependents
+  /// Tracks the spec changes of `owners`. The caller reports the events of their dependents
+  /// through `update`.
+  init(owners: Informer) {
     owners.addHandler { [causes] delta in
       causes.withLockedValue { causes in
         guard let new = delta.new?.meta else {
@@ -54,10 +52,12 @@ struct CauseTracker: Sendable {
     }
   }
 
-  /// Returns causes that cover every change that the informers showed before the call.
+  /// Returns causes that cover every change that the running reconcile has read, and no spec
+  /// change after this version of `owner`.
   func causes(of owner: JSONValue) async -> WorkloadCauses {
-    for informer in informers { await informer.waitForHandlers() }
-    return causes.withLockedValue { $0[owner.key] } ?? WorkloadCauses()
+    await Reconciliation.current?.waitForHandlers()
+    let known = causes.withLockedValue { $0[owner.key] } ?? WorkloadCauses()
+    return known.forOwner(at: WriteCause(versionOf: owner).revision)
   }
 
   /// Returns the cause of a status write: a new generation, else the last change of a dependent.

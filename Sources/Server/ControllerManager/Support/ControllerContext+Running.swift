@@ -10,7 +10,8 @@ extension ControllerContext {
     reconcile: @escaping @Sendable (Key) async throws -> Requeue?
   ) async {
     await Controller(
-      name: name, queue: queue, workers: workers ?? options.workers, reconcile: reconcile
+      name: name, queue: queue, workers: workers ?? options.workers, informers: informers,
+      reconcile: reconcile
     ).run()
   }
 }

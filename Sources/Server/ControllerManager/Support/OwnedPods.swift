@@ -14,8 +14,7 @@ struct OwnedPods: Sendable {
   private let context: ControllerContext
   private let pending = NIOLockedValueBox(PendingPods())
 
-  /// - Parameter others: Further informers whose handlers update `causes`.
-  init(_ kind: PodOwnerKind, _ context: ControllerContext, others: [Informer] = []) {
+  init(_ kind: PodOwnerKind, _ context: ControllerContext) {
     self.kind = kind
     self.context = context
     owners = context.informers.informer(kind.resource)
@@ -23,7 +22,7 @@ struct OwnedPods: Sendable {
     pods.addIndex(SharedIndex.owner, StandardIndex.ownerUID)
     pods.addIndex(SharedIndex.orphans, SharedIndex.withoutController)
     let selectors = SelectorIndex(owners) { kind.selector(of: $0) }
-    causes = CauseTracker(owners: owners, dependents: [pods] + others)
+    causes = CauseTracker(owners: owners)
     let (queue, pending, causes) = (queue, pending, causes)
     let changes = NIOLockedValueBox(PodChanges())
     owners.addHandler { delta in

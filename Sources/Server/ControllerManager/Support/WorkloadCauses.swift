@@ -13,6 +13,9 @@ struct WorkloadCauses: Sendable {
   /// Events after the last spec change that no create has answered.
   private var slots: [String: UInt64] = [:]
 
+  /// The spec revision and the slots that the last spec change replaced.
+  private var previous: (specRevision: UInt64, slots: [String: UInt64]) = (0, [:])
+
   /// The last spec change.
   var spec: WriteCause { WriteCause(revision: specRevision) }
 
@@ -20,8 +23,19 @@ struct WorkloadCauses: Sendable {
   var progress: WriteCause { WriteCause(revision: max(specRevision, progressRevision)) }
 
   mutating func specChanged(at revision: UInt64) {
+    previous = (specRevision, slots)
     specRevision = revision
     slots = slots.filter { $0.value > revision }
+  }
+
+  /// Returns the causes for a reconcile that read the owner at `revision`, which may precede the
+  /// last spec change.
+  func forOwner(at revision: UInt64) -> WorkloadCauses {
+    guard revision < specRevision else { return self }
+    var causes = self
+    causes.specRevision = min(previous.specRevision, revision)
+    causes.slots = previous.slots
+    return causes
   }
 
   mutating func progressed(at revision: UInt64) {

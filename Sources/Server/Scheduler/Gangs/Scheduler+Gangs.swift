@@ -63,9 +63,13 @@ extension Scheduler {
   func reportGroups(_ queue: WorkQueue<ObjectKey>, _ state: NIOLockedValueBox<SchedulerState>) async
   {
     await Controller(name: "podgroup-status", queue: queue) { key in
-      guard let update = state.withLockedValue({ $0.groups[key]?.statusUpdate(now: .now) }) else {
-        return nil
+      let update = state.withLockedValue { state in
+        // A handler's change reaches the queue only with the next scheduling step.
+        if let cause = state.changedGroups.removeValue(forKey: key) { queue.add(key, cause: cause) }
+        Reconciliation.current?.didReadHandlerState()
+        return state.groups[key]?.statusUpdate(now: .now)
       }
+      guard let update else { return nil }
       _ = try await WriteContext.with(update.cause.map { WriteCause(revision: $0) }) {
         try await client.update(
           .podGroups, namespace: key.namespace, name: key.name, object: update.object,
