@@ -31,7 +31,7 @@ import Testing
     try await cluster.create(.deployments, "Deployment", "web", #""replicas":4,$pods"#)
     try await cluster.expect(
       4, "create pods web-", "create replicasets web-", "create deployments web")
-    try await cluster.waitUntilReady("web", 4)
+    try await waitForRollout(4, cluster)
     try await cluster.create(
       .services, "Service", "web", #""selector":{"app":"web"},"ports":[{"port":80}]"#)
     try await cluster.expect(1, "create endpointslices web-", "create services web")
@@ -46,23 +46,14 @@ import Testing
     for name in lost { try await cluster.delete(.pods, name) }
     let roots = try await cluster.expect(3, "create pods web-", "delete pods web-")
     #expect(roots.sorted() == lost.map { "delete pods \($0)" }.sorted())
-    try await cluster.waitUntilReady("web", 4)
+    try await waitForRollout(4, cluster)
 
     try await cluster.patch(
       .deployments, "web", spec: ["template": ["metadata": ["annotations": ["v": "2"]]]])
     try await cluster.expect(
       4, "delete pods web-", "patch replicasets web-", "patch deployments web")
-    try await cluster.waitUntilReady("web", 4)
     // A status write would conflict with the rescale, and leave it to the autoscaler's timer.
-    try await eventuallyObserved("the end of the rollout") {
-      let web = try await cluster.client.get(.deployments, namespace: "default", name: "web")
-      let status = web["status"] ?? [:]
-      let isComplete =
-        Conditions.find("Progressing", in: status)?["reason"] == "NewReplicaSetAvailable"
-        && status["observedGeneration"] == web.at("metadata", "generation")
-        && status["terminatingReplicas"]?.intValue ?? 0 == 0
-      return (isComplete, "\(status)")
-    }
+    try await waitForRollout(4, cluster)
     try await cluster.create(
       .horizontalPodAutoscalers, "HorizontalPodAutoscaler", "web",
       #""minReplicas":5,"maxReplicas":5,"scaleTargetRef":{"apiVersion":"apps/v1","kind":"Deployment","name":"web"}"#
@@ -71,7 +62,7 @@ import Testing
       1, "create pods web-", "patch replicasets web-",
       "update deployments/scale web (autoscaler web wants 5 replicas",
       "create horizontalpodautoscalers")
-    try await cluster.waitUntilReady("web", 5)
+    try await waitForRollout(5, cluster)
 
     // Without its selector the Service keeps no address, in slices of either controller.
     try await cluster.patch(.services, "web", spec: ["selector": .null])
@@ -86,6 +77,24 @@ import Testing
       5, "delete pods web-", "delete replicasets web-", "delete deployments web")
   }
 
+  /// Waits until the Deployment's status reports its pods. The controllers have then handled the
+  /// pods' events, which could otherwise arrive during the next step and cause its writes.
+  private func waitForRollout(_ replicas: Int, _ cluster: CauseCluster) async throws {
+    try await cluster.waitUntilReady("web", replicas)
+    try await eventuallyObserved("the end of the rollout") {
+      let web = try await cluster.client.get(.deployments, namespace: "default", name: "web")
+      let status = web["status"] ?? [:]
+      let isComplete =
+        Conditions.find("Progressing", in: status)?["reason"] == "NewReplicaSetAvailable"
+        && status["observedGeneration"] == web.at("metadata", "generation")
+        && status["terminatingReplicas"]?.intValue ?? 0 == 0
+        && ["replicas", "updatedReplicas", "availableReplicas"].allSatisfy {
+          status[$0] == .int(Int64(replicas))
+        }
+      return (isComplete, "\(status)")
+    }
+  }
+
   private func statefulSet(_ cluster: CauseCluster) async throws {
     try await cluster.create(.statefulSets, "StatefulSet", "db", #""replicas":2,$pods"#)
     try await cluster.expect(2, "create pods db-", "create statefulsets db")
@@ -98,9 +107,11 @@ import Testing
         selector.isNull ? 2 : 1, "create pods db-1", "delete pods db-1", "patch statefulsets db")
     }
     try await cluster.waitUntilReady("db", 2)
+    // With a class that does not exist, the volume controller writes nothing after the deletion.
     try await cluster.create(
       .persistentVolumeClaims, "PersistentVolumeClaim", "data",
-      #""accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1"}}"#)
+      #""storageClassName":"absent","accessModes":["ReadWriteOnce"],"#
+        + #""resources":{"requests":{"storage":"1"}}"#)
     try await cluster.delete(.persistentVolumeClaims, "data")
     try await cluster.expect(
       1, "update persistentvolumeclaims data", "delete persistentvolumeclaims data")
@@ -122,8 +133,8 @@ import Testing
         + #""selector":{"matchLabels":{"a":"b"}},"template":{"metadata":{"labels":{"a":"b"}},"#
         + #""spec":{"schedulerName":"absent",$containers}}"#)
     try await cluster.expect(1, "create pods tick-", "create jobs tick-")
-    try await cluster.delete(.cronJobs, "tick")
     try await cluster.expect(1, "update cronjobs/status tick (schedule \"@every 1s\" was due at 2")
+    try await cluster.delete(.cronJobs, "tick")
     try await cluster.expect(
       1, "create pods twice-", "update pods/status twice-", "create pods/binding",
       "create pods twice-", "create jobs twice")

@@ -15,9 +15,13 @@ import Testing
 /// client.
 final class CauseCluster: WatchSink {
   let client: HTTPSClient
+  let inProcess: InProcessClient
   private let events: NIOLockedValueBox<[Keyspace.Event]> = NIOLockedValueBox([])
 
-  private init(client: HTTPSClient) { self.client = client }
+  private init(client: HTTPSClient, inProcess: InProcessClient) {
+    self.client = client
+    self.inProcess = inProcess
+  }
 
   /// Runs `body` with a new cluster, and removes the cluster afterwards.
   static func run(_ body: (CauseCluster) async throws -> Void) async throws {
@@ -32,7 +36,11 @@ final class CauseCluster: WatchSink {
     let client = try HTTPSClient(
       configuration: KubeConfiguration.load(path: server.kubeconfig),
       options: .init(userAgent: "test"))
-    let cluster = CauseCluster(client: client)
+    let cluster = CauseCluster(
+      client: client,
+      inProcess: InProcessClient(
+        api: server.api, user: .init(name: "test", groups: ["system:masters"]), agent: "test",
+        logger: Logger(label: "test")))
     let store = server.api.registry.store
     let watch = try store.watch(prefix: Key(""), after: store.current().revision, sink: cluster)
     let pods = Informer(client: client, resource: .pods)

@@ -2,6 +2,7 @@ import Crypto
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import TestSupport
 import Testing
 import X509
 
@@ -37,6 +38,12 @@ import X509
   /// begins, so they cannot be its cause.
   private func prepare(_ cluster: CauseCluster) async throws {
     try await setAddress("192.0.2.1", cluster)
+    // Its status shows that the load balancer controller has run and knows the address.
+    try await createLoadBalancer("first", port: 8000, cluster)
+    try await eventually("the address of the first load balancer") {
+      try await cluster.client.get(.services, namespace: "default", name: "first")["status"]?.text
+        .contains("192.0.2.1") == true
+    }
     try await create(.serviceAccounts, "ServiceAccount", "robot", in: "default", cluster, [:])
     try await cluster.create(.services, "Service", "manual", #""ports":[{"port":80}]"#)
     try await cluster.create(
@@ -71,6 +78,11 @@ import X509
     try await cluster.create(.persistentVolumeClaims, "PersistentVolumeClaim", "data", Self.claim)
     try await cluster.expect(
       1, "update persistentvolumes disk", "create persistentvolumeclaims data")
+    // The binding's last write, which would otherwise be newer than a later step.
+    try await eventually("the claim is bound") {
+      try await cluster.client.get(.persistentVolumeClaims, namespace: "default", name: "data")
+        .at("status", "phase") == "Bound"
+    }
   }
 
   private func token(_ cluster: CauseCluster) async throws {
@@ -84,18 +96,19 @@ import X509
   private func loadBalancers(_ cluster: CauseCluster) async throws {
     try await withThrowingDiscardingTaskGroup { group in
       for number in 1...8 {
-        group.addTask {
-          try await cluster.create(
-            .services, "Service", "lb-\(number)",
-            #""type":"LoadBalancer","allocateLoadBalancerNodePorts":false,"#
-              + #""ports":[{"port":800\#(number)}]"#)
-        }
+        group.addTask { try await createLoadBalancer("lb-\(number)", port: 8000 + number, cluster) }
       }
     }
     for number in 1...8 {
       try await cluster.expect(
         1, "update services/status lb-\(number)", "create services lb-\(number)")
     }
+  }
+
+  private func createLoadBalancer(_ name: String, port: Int, _ cluster: CauseCluster) async throws {
+    try await cluster.create(
+      .services, "Service", name,
+      #""type":"LoadBalancer","allocateLoadBalancerNodePorts":false,"ports":[{"port":\#(port)}]"#)
   }
 
   private func certificate(_ cluster: CauseCluster) async throws {

@@ -74,6 +74,7 @@ import Testing
     pods.addHandler { queue.add($0.key, cause: $0.revision) }
     return Controller(name: "pretended-kubelet", queue: queue) { key in
       guard var pod = pods[key], !CoreV1.Pod(pod).spec.nodeName.isEmpty else { return nil }
+      await WriteContext.resolve()
       if pod.meta.isBeingDeleted {
         _ = try await ignoringNotFound {
           try await client.delete(

@@ -27,6 +27,17 @@ import Testing
         == WriteCause(revision: 5, reason: "node n has been gone for 40 s"))
   }
 
+  @Test func aSpecChangeAfterTheReadIsNoCause() {
+    var causes = WorkloadCauses()
+    causes.specChanged(at: 3)
+    causes.slotChanged("lost", at: 5)
+    causes.specChanged(at: 9)
+    let revisions = [8, 9].map { (read: UInt64) in
+      ["lost", "other"].map { causes.forOwner(at: read).cause(of: $0).revision }
+    }
+    #expect(revisions == [[5, 3], [9, 9]])
+  }
+
   @Test func aStandbyKeepsABoundedNumberOfLossesUntilTheSpecChanges() {
     var causes = WorkloadCauses()
     for revision: UInt64 in 1...5_000 { causes.slotChanged("pod-\(revision)", at: revision) }
