@@ -166,7 +166,10 @@ import Testing
           options: ListOptions(labelSelector: "kubernetes.io/service-name=web"))
         let endpoints = slices.items.flatMap { $0["endpoints"]?.arrayValue ?? [] }
         let ready = endpoints.filter { $0.at("conditions", "ready") == true }
-        let plain = try await client.get(.endpoints, namespace: namespace, name: "web")
+        let plain =
+          try await ignoringNotFound {
+            try await client.get(.endpoints, namespace: namespace, name: "web")
+          } ?? [:]
         return (
           ready.count == 4 && plain["subsets"]?[0]?["addresses"]?.arrayValue?.count == 4
             && plain["subsets"]?[0]?["ports"]?[0]?["port"] == 8080,
@@ -176,8 +179,12 @@ import Testing
       let account = try await client.get(
         .serviceAccounts, namespace: namespace, name: "default")
       #expect(account.meta.name == "default")
-      let root = try await client.get(
-        .configMaps, namespace: namespace, name: "kube-root-ca.crt")
+      // No step so far depends on the controller that publishes it.
+      let root = try await poll("the root certificate") {
+        try await ignoringNotFound {
+          try await client.get(.configMaps, namespace: namespace, name: "kube-root-ca.crt")
+        }
+      }
       #expect(root.at("data", "ca.crt") == "the root")
       _ = try await client.patch(
         .deployments, namespace: namespace, name: "web",
