@@ -7,10 +7,13 @@ public struct Change: Sendable, Hashable {
   public var previous: LoggedEvent?
   /// The changed fields in a few words. Contains users' text; escape it for terminals.
   public var summary: String
+  /// Derived from the values, and kept without them.
+  var helm: HelmMarker?
 
   public init(event: LoggedEvent, previous: LoggedEvent?) {
     let previous = previous?.markingValues(changedBy: event)
-    var summary = ChangeSummary.text(from: previous?.object, to: event.object)
+    let (old, new) = (previous?.object, event.object)
+    var summary = ChangeSummary.text(from: old, to: new)
     if let reason = event.unreadableReason {
       summary = "unreadable: \(reason)"
     } else if event.kind == .delete {
@@ -21,6 +24,7 @@ public struct Change: Sendable, Hashable {
       summary = "written; the previous version is compacted"
     }
     self.init(event: event, previous: previous, summary: summary)
+    helm = HelmMarker(key: event.key, object: new ?? old)
   }
 
   init(event: LoggedEvent, previous: LoggedEvent?, summary: String) {
@@ -30,10 +34,11 @@ public struct Change: Sendable, Hashable {
   }
 
   var withoutValues: Change {
-    var event = event
-    event.value = []
-    event.redactedValues = [:]
-    return Change(event: event, previous: nil, summary: summary)
+    var change = self
+    change.event.value = []
+    change.event.redactedValues = [:]
+    change.previous = nil
+    return change
   }
 }
 

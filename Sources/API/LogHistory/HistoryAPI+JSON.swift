@@ -57,6 +57,7 @@ extension LoggedEvent {
       "resource": .nonEmpty(reference?.resource), "namespace": .nonEmpty(reference?.namespace),
       "name": .nonEmpty(reference?.name), "user": .string(provenance.user),
       "impersonator": .nonEmpty(provenance.impersonator), "agent": .string(provenance.agent),
+      "command": .nonEmpty(session?.command), "session": .nonEmpty(session?.id),
       "verb": .string(provenance.verb), "subresource": .nonEmpty(provenance.subresource),
       "cause": .unsigned(provenance.cause), "reason": .nonEmpty(provenance.reason),
       "previousRevision": .unsigned(previousRevision), "createRevision": .unsigned(createRevision),
@@ -77,6 +78,7 @@ extension LoggedEvent {
         subresource: json.string("subresource"), cause: json.unsigned("cause"),
         reason: json.string("reason")), timeMilliseconds: json.time("time") ?? 0,
       createRevision: json.unsigned("createRevision"))
+    session = ClientSession(command: json.string("command"), id: json.string("session")) ?? session
     isRedacted = json["redacted"] == true
     unreadableReason = json["unreadable"]?.stringValue
   }
@@ -96,6 +98,7 @@ extension Change {
       ])
     for (name, value) in members.objectValue ?? [:] { result[name] = value }
     result["change"] = .string(summary)
+    result["helm"] = helm?.json
     result["previous"] = previous?.json
     return result
   }
@@ -104,6 +107,9 @@ extension Change {
     self.init(
       event: LoggedEvent(json: json), previous: json["previous"].map(LoggedEvent.init(json:)),
       summary: json.string("change"))
+    helm =
+      json["helm"].map(HelmMarker.init(json:))
+      ?? HelmMarker(key: event.key, object: json["value"] ?? json.at("previous", "value"))
   }
 }
 

@@ -22,6 +22,12 @@ public enum HistoryAPI {
       parameters.first { $0.name == name && !$0.value.isEmpty }?.value
     }
 
+    /// The values of a parameter that may be repeated; nil if there are none.
+    func all(_ name: String) -> [String]? {
+      let values = parameters.filter { $0.name == name && !$0.value.isEmpty }.map(\.value)
+      return values.isEmpty ? nil : values
+    }
+
     public func number(_ name: String) throws -> UInt64? {
       try parsed(name, "a non-negative integer") { UInt64($0) }
     }
@@ -111,7 +117,8 @@ extension ChangeQuery {
       "until": filter.untilMilliseconds.map(rfc3339),
       "internal": filter.includesInternal ? "true" : nil,
       "leaseRenewals": filter.includesLeaseRenewals ? nil : "false",
-    ])
+      "external": filter.isExternalOnly ? "true" : nil,
+    ]) + (filter.writers ?? []).sorted().map { (name: "writer", value: $0) }
   }
 
   public init(_ reader: HistoryAPI.ParameterReader, namespace: String?) throws {
@@ -130,6 +137,8 @@ extension ChangeQuery {
     filter.untilMilliseconds = try reader.time("until")
     filter.includesInternal = try reader.flag("internal") ?? false
     filter.includesLeaseRenewals = try reader.flag("leaseRenewals") ?? true
+    filter.isExternalOnly = try reader.flag("external") ?? false
+    filter.writers = reader.all("writer").map(Set.init)
     self.init(
       filter, after: try reader.number("after") ?? 0, through: try reader.number("through") ?? .max,
       newestFirst: try reader.flag("newestFirst") ?? false,

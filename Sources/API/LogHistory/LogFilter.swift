@@ -19,6 +19,13 @@ public struct LogFilter: Sendable {
   public var includesInternal: Bool = false
   /// Whether to include Lease updates that only move `spec.renewTime`.
   public var includesLeaseRenewals: Bool = true
+  /// Whether to match only the changes of people and outside tools.
+  public var isExternalOnly: Bool = false
+  /// Exact user names, at most `maximumWriters`.
+  var writers: Set<String>?
+
+  /// Keeps the URL of a query short.
+  static let maximumWriters: Int = 16
 
   public init() {}
 
@@ -35,6 +42,8 @@ public struct LogFilter: Sendable {
     {
       return false
     }
+    if let writers, !writers.contains(event.provenance.user) { return false }
+    if isExternalOnly, !event.isExternal { return false }
     return includesInternal || !event.isInternal
   }
 

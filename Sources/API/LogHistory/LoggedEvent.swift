@@ -15,6 +15,8 @@ public struct LoggedEvent: Sendable, Hashable {
   /// The size of the stored value, also if `value` was left out.
   public var storedBytes: Int
   public var provenance: Provenance
+  /// The run of kubectl that made the write; nil for other clients and in logs of earlier releases.
+  public var session: ClientSession?
   public var timeMilliseconds: UInt64
   /// Set if the value is a placeholder for a Secret that cannot be decrypted.
   public var unreadableReason: String?
@@ -34,6 +36,8 @@ public struct LoggedEvent: Sendable, Hashable {
     self.key = key
     self.value = value
     self.previousRevision = previousRevision
+    var provenance = provenance
+    session = ClientSession.extract(from: &provenance.agent)
     self.provenance = provenance
     self.timeMilliseconds = timeMilliseconds
   }
@@ -46,6 +50,9 @@ public struct LoggedEvent: Sendable, Hashable {
   public static func isInternal(_ key: Key) -> Bool {
     internalPrefixes.contains { key.hasPrefix($0) }
   }
+
+  /// Whether the write removed the object or requested its deletion.
+  public var isDeletion: Bool { kind == .delete || provenance.verb.hasPrefix("delete") }
 
   var isSecret: Bool { key.hasPrefix(Self.secretPrefix) }
   var isLeaseUpdate: Bool { kind == .put && previousRevision > 0 && key.hasPrefix(Self.leasePrefix) }

@@ -14,6 +14,8 @@ public struct RequestContext: Sendable {
   public var impersonator: String
   /// The client's User-Agent.
   public var agent: String
+  /// The User-Agent with the client's session, which the log stores in place of `agent`.
+  package var agentWithSession: String?
   /// The revision that this call reacts to; 0 where it begins a chain.
   public var cause: Revision
   /// The timer or runtime event that this call reacts to, in words; empty if there is none.
@@ -56,7 +58,7 @@ public struct RequestContext: Sendable {
 
   func provenance(verb: String, subresource: String) -> Provenance {
     Provenance(
-      user: user.name, impersonator: impersonator, agent: agent, verb: verb,
+      user: user.name, impersonator: impersonator, agent: agentWithSession ?? agent, verb: verb,
       subresource: subresource, cause: cause, reason: reason)
   }
 }

@@ -47,7 +47,11 @@ public struct RemoteLogSource: LogSource {
   }
 
   public func changes(_ query: ChangeQuery) async throws -> ChangePage {
-    ChangePage(json: try await get(path("changes", in: scope(query.filter), query.parameters)))
+    var page = ChangePage(
+      json: try await get(path("changes", in: scope(query.filter), query.parameters)))
+    // Earlier servers ignore the parameters `external` and `writer`.
+    if query.filter.isExternalOnly { page.changes.removeAll { !query.filter.matches($0.event) } }
+    return page
   }
 
   public func changes(at revision: Revision) async throws -> [Change] {

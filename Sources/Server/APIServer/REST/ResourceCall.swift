@@ -2,6 +2,7 @@ import Keyspace
 import KubernetesCore
 import KubernetesRules
 import KubernetesSchema
+import LogHistory
 import NIOHTTP1
 
 /// An HTTP request for a resource, with its negotiated representation and its options.
@@ -55,6 +56,12 @@ struct ResourceCall: Sendable {
       context.reason = String(
         String.UnicodeScalarView(
           scalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
+    }
+    if request.method != .GET, let id = request.headers.first(name: "kubectl-session") {
+      // The first 64 bits of a UUID tell the runs of one user apart.
+      context.agentWithSession = ClientSession(
+        command: request.headers.first(name: "kubectl-command") ?? "", id: String(id.prefix(18)))?
+        .appended(to: context.agent)
     }
     // Reads ignore these options, and deletions have `DeleteOptions`.
     let isWrite = request.method != .GET && request.method != .DELETE

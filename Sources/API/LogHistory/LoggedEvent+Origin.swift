@@ -1,0 +1,41 @@
+import Keyspace
+
+extension LoggedEvent {
+  private static let builtInUsers: Set<String> = [
+    "", "system:apiserver", "system:kube-controller-manager", "system:kube-scheduler",
+    "system:kube-proxy", "system:restore", "system:taffrail", "system:taffrail:hosts",
+  ]
+  private static let eventPrefixes: [Key] = [Key("events/"), Key("events.events.k8s.io/")]
+
+  /// Whether a person or an outside tool, such as a CI job or an operator, made this change.
+  ///
+  /// False for the writes of the control plane and the kubelets, and for writes that only report:
+  /// Events, Lease renewals and an operator's status updates. Needs no value.
+  public var isExternal: Bool {
+    if isBuiltIn || isInternal || Self.eventPrefixes.contains(where: key.hasPrefix) { return false }
+    let isReport = isLeaseUpdate || provenance.subresource == "status" && isByServiceAccount
+    return !isReport || session != nil || program == "kubectl" || program == "helm"
+  }
+
+  /// The client's name in lower case, without its version.
+  var program: String {
+    let name = Self.shortAgent(provenance.agent).lowercased()
+    return name.hasSuffix(".exe") ? String(name.dropLast(4)) : name
+  }
+
+  private var isByServiceAccount: Bool { provenance.user.hasPrefix("system:serviceaccount:") }
+
+  private var isBuiltIn: Bool {
+    let user = provenance.user
+    // The server updates a disruption budget on behalf of the user who evicts a pod.
+    if user == "system:apiserver", provenance.agent == "kube-apiserver" { return true }
+    guard provenance.impersonator.isEmpty else { return false }
+    // Outside tools have service accounts in kube-system too.
+    if user.hasPrefix("system:serviceaccount:kube-system:") {
+      return Self.shortAgent(provenance.agent) == "kube-controller-manager"
+    }
+    // A standalone or hollow kubelet may run with an administrator's kubeconfig.
+    return Self.builtInUsers.contains(user) || user.hasPrefix("system:node:")
+      || user.hasPrefix("system:bootstrap:") || provenance.agent.hasPrefix("kubelet/")
+  }
+}
