@@ -14,8 +14,12 @@ public struct Change: Sendable, Hashable {
     let previous = previous?.markingValues(changedBy: event)
     let (old, new) = (previous?.object, event.object)
     var summary = ChangeSummary.text(from: old, to: new)
+    var event = event
+    event.isEviction = Eviction.isStarted(by: event, old: old)
     if let reason = event.unreadableReason {
       summary = "unreadable: \(reason)"
+    } else if let eviction = Eviction.summary(of: event, old: old) {
+      summary = eviction
     } else if event.kind == .delete {
       summary = "removed"
     } else if previous?.unreadableReason != nil {

@@ -59,15 +59,16 @@ public struct ChangeSet: Sendable, Hashable {
   }
 
   /// One change per object: its deletion or creation if the run has one, or else its last change.
-  /// Leaves out a Helm run's release records and the IPAddresses that are written with a Service.
+  /// Leaves out a Helm run's release records, and the objects that the server adds to a request's
+  /// transaction, such as a Service's IPAddress or a quota's usage.
   private var principalChanges: [Change] {
-    let sizes = Dictionary(changes.map { ($0.event.revision, 1) }, uniquingKeysWith: +)
+    var revision: Revision = 0
     var result: [Change] = []
     var indices: [Key: Int] = [:]
     for change in changes {
       let event = change.event
-      if releaseStatus != nil, change.helm?.record != nil { continue }
-      if event.key.resourceName == "ipaddresses.networking.k8s.io", sizes[event.revision] != 1 {
+      defer { revision = event.revision }
+      if event.revision == revision || releaseStatus != nil && change.helm?.record != nil {
         continue
       }
       guard let index = indices[event.key] else {

@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// What a write changed, in a few words for one line of the log.
 public enum ChangeSummary {
@@ -20,27 +21,48 @@ public enum ChangeSummary {
     case (nil, let new?): return created(new)
     case (_?, nil): return "removed"
     case (let old?, let new?):
+      if !old.meta.isBeingDeleted, new.meta.isBeingDeleted { return "deletion requested" }
+      if let event = eventText(new) { return event }
       let changes = ObjectDiff.changes(from: old, to: new).filter { change in
         !isBookkeeping(change.path) && !isTimeOnly(change)
       }
       if changes.isEmpty { return "touched" }
-      // What people ask for stands first: the spec, then the rest, the status last.
-      let ordered = changes.enumerated().sorted {
-        (rank($0.element.path), $0.offset) < (rank($1.element.path), $1.offset)
-      }.map(\.element)
-      var parts = ordered.prefix(limit).map(describe)
+      var items: [(rank: Rank, text: () -> String)] = []
+      if changes.contains(where: { $0.path == "status" || isStatusDetail($0.path) }) {
+        items += newReasons(from: old, to: new).map { text in (.reason, { text }) }
+        items += transitions(from: old, to: new).map { text in (.transition, { text }) }
+      }
+      let hasWords = !items.isEmpty
+      for change in changes where !(hasWords && isStatusDetail(change.path)) {
+        // kubectl's copy of the manifest repeats the other changes.
+        if change.path == lastApplied, changes.count > 1 { continue }
+        items.append((rank(change.path), { describe(change) }))
+      }
+      let ordered = items.enumerated().sorted {
+        ($0.element.rank, $0.offset) < ($1.element.rank, $1.offset)
+      }
+      var parts = ordered.prefix(limit).map { $0.element.text() }
       if ordered.count > limit { parts.append("+\(ordered.count - limit) more") }
       return parts.joined(separator: ", ")
     }
   }
 
-  private static func rank(_ path: String) -> Int {
-    if path.hasPrefix("metadata.deletion") { return 0 }
-    if path == "status.phase" { return 1 }
-    if path.hasPrefix("spec") || path.hasPrefix("data") { return 2 }
-    if path.hasPrefix("status.conditions") { return 5 }
-    if path.hasPrefix("status") { return 4 }
-    return 3
+  private static let lastApplied: String =
+    "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]"
+  private static let podTemplate: String = "spec.template.spec."
+
+  /// The order of a summary's parts: failures, then what people ask for, then progress.
+  private enum Rank: Comparable {
+    case deletion, reason, phase, rollout, spec, specLabels, metadata, transition, status
+  }
+
+  private static func rank(_ path: String) -> Rank {
+    if path.hasPrefix("metadata.deletion") { return .deletion }
+    if path == "status.phase" { return .phase }
+    if path.hasPrefix("status") { return .status }
+    if path.hasPrefix("metadata") { return .metadata }
+    if path == "spec.replicas" || path.hasSuffix("].image") { return .rollout }
+    return path.hasPrefix("spec.template.metadata") ? .specLabels : .spec
   }
 
   private static func isTimeOnly(_ change: ObjectChange) -> Bool {
@@ -52,22 +74,45 @@ public enum ChangeSummary {
 
   private static func created(_ object: JSONValue) -> String {
     if let replicas = object.at("spec", "replicas")?.intValue {
-      return "created, \(replicas) replicas"
+      let image = AppsV1.Deployment(object).spec.template.spec.containers.first?.image ?? ""
+      return "created, \(replicas) \(replicas == 1 ? "replica" : "replicas")"
+        + (image.isEmpty ? "" : " of \(line(image, limit: 80))")
     }
     if let node = object.at("spec", "nodeName")?.stringValue { return "created on \(node)" }
-    if object["kind"]?.stringValue == "Event", let reason = object["reason"]?.stringValue {
-      return "\(reason): \(object["message"]?.stringValue ?? "")"
+    return eventText(object) ?? "created"
+  }
+
+  /// The reason and message of an Event; nil for other kinds.
+  private static func eventText(_ object: JSONValue) -> String? {
+    guard object["kind"]?.stringValue == "Event", let reason = object["reason"]?.stringValue else {
+      return nil
     }
-    return "created"
+    let count = (object.at("series", "count") ?? object["count"])?.intValue ?? 1
+    return "\(reason): \(object["message"]?.stringValue ?? "")" + (count > 1 ? " (x\(count))" : "")
   }
 
   private static func describe(_ change: ObjectChange) -> String {
+    let path = change.path.dropFirst(change.path.hasPrefix(podTemplate) ? podTemplate.count : 0)
     switch (change.old, change.new) {
-    case (nil, let new?): "\(change.path)=\(brief(new))"
-    case (_?, nil): "-\(change.path)"
+    case (nil, let new?): return "\(path)=\(outline(new))"
+    case (_?, nil): return "-\(path)"
+    case (.string(let old)?, .string(let new)?) where max(old.count, new.count) > 40:
+      // Long values, such as images and files, often differ only after a common start.
+      let common = old.prefix(zip(old, new).prefix { $0 == $1 }.count)
+      let start = common.lastIndex { $0 == "/" || $0.isNewline }.map { common[...$0].count } ?? 0
+      let skipped = common.count - start > 30 ? common.count - 10 : start
+      let lead = skipped > 0 ? "…" : ""
+      return "\(path) \(line(lead + old.dropFirst(skipped)))→\(line(lead + new.dropFirst(skipped)))"
     default:
-      "\(change.path) \(change.old.map(brief) ?? "")→\(change.new.map(brief) ?? "")"
+      return "\(path) \(change.old.map(outline) ?? "")→\(change.new.map(outline) ?? "")"
     }
+  }
+
+  /// As `brief`, but shows a list by its elements or their names.
+  private static func outline(_ value: JSONValue) -> String {
+    guard case .array(let elements) = value else { return brief(value) }
+    let names = elements.prefix(20).map { brief($0["name"] ?? $0["key"] ?? $0["ip"] ?? $0) }
+    return "[\(line(names.joined(separator: ",")))]"
   }
 
   /// A value in at most 40 characters.
@@ -79,7 +124,12 @@ public enum ChangeSummary {
     case .object(let object): text = "{\(object.keys.prefix(3).joined(separator: ","))}"
     default: text = value.text
     }
+    return line(text)
+  }
+
+  /// Joins the lines of `text`, and truncates it to `limit` characters.
+  static func line(_ text: String, limit: Int = 40) -> String {
     let line = text.split(whereSeparator: \.isNewline).joined(separator: "⏎")
-    return line.count > 40 ? line.prefix(39) + "…" : line
+    return line.count > limit ? line.prefix(limit - 1) + "…" : line
   }
 }

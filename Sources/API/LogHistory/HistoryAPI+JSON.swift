@@ -61,6 +61,7 @@ extension LoggedEvent {
       "verb": .string(provenance.verb), "subresource": .nonEmpty(provenance.subresource),
       "cause": .unsigned(provenance.cause), "reason": .nonEmpty(provenance.reason),
       "previousRevision": .unsigned(previousRevision), "createRevision": .unsigned(createRevision),
+      "eviction": isEviction ? true : nil,
       "redacted": isRedacted ? true : nil, "unreadable": .nonEmpty(unreadableReason),
       "value": object, "valueBase64": object == nil ? .nonEmpty(Base64.encode(value)) : nil,
     ])
@@ -79,6 +80,7 @@ extension LoggedEvent {
         reason: json.string("reason")), timeMilliseconds: json.time("time") ?? 0,
       createRevision: json.unsigned("createRevision"))
     session = ClientSession(command: json.string("command"), id: json.string("session")) ?? session
+    isEviction = isEviction || json["eviction"] == true
     isRedacted = json["redacted"] == true
     unreadableReason = json["unreadable"]?.stringValue
   }

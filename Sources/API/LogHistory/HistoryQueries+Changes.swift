@@ -27,7 +27,7 @@ extension HistoryQueries {
     let filter = query.filter
     let next = try await scan(query, firstChunk: Self.chunkSize) { headers in
       var events = headers.filter { filter.includesLeaseRenewals || !$0.isLeaseUpdate }
-      if filter.labels != nil {
+      if filter.labels != nil || filter.verb == Eviction.verb {
         events = try await matching(filter, events, bytes: &bytes).map(\.0)
       }
       for event in events { counts.add(event, bucketMilliseconds: bucketMilliseconds) }

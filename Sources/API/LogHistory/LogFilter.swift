@@ -36,7 +36,11 @@ public struct LogFilter: Sendable {
     if let resources, !resources.contains(event.key.resourceName) { return false }
     if let sinceMilliseconds, event.timeMilliseconds < sinceMilliseconds { return false }
     if let untilMilliseconds, event.timeMilliseconds > untilMilliseconds { return false }
-    if let verb, event.verb != verb, event.provenance.verb != verb { return false }
+    if verb == Eviction.verb {
+      guard event.isDeletion, event.key.resourceName == "pods" else { return false }
+    } else if let verb, event.verb != verb, event.provenance.verb != verb {
+      return false
+    }
     if let user, !event.provenance.user.contains(user),
       !event.provenance.impersonator.contains(user)
     {
@@ -50,6 +54,7 @@ public struct LogFilter: Sendable {
   /// Checks the conditions that need the values.
   func matchesValues(_ event: LoggedEvent, previous: LoggedEvent?) -> Bool {
     if !includesLeaseRenewals, Self.isRenewal(event, previous: previous) { return false }
+    if verb == Eviction.verb, !Eviction.isStarted(by: event, old: previous?.object) { return false }
     guard let labels else { return true }
     return [event, previous].contains { version in
       version?.object.map { labels.matches($0.at("metadata", "labels")?.objectValue) } ?? false

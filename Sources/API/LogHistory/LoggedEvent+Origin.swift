@@ -4,6 +4,7 @@ extension LoggedEvent {
   private static let builtInUsers: Set<String> = [
     "", "system:apiserver", "system:kube-controller-manager", "system:kube-scheduler",
     "system:kube-proxy", "system:restore", "system:taffrail", "system:taffrail:hosts",
+    "taffrail:hollow-nodes",
   ]
   private static let eventPrefixes: [Key] = [Key("events/"), Key("events.events.k8s.io/")]
 
@@ -34,8 +35,19 @@ extension LoggedEvent {
     if user.hasPrefix("system:serviceaccount:kube-system:") {
       return Self.shortAgent(provenance.agent) == "kube-controller-manager"
     }
-    // A standalone or hollow kubelet may run with an administrator's kubeconfig.
     return Self.builtInUsers.contains(user) || user.hasPrefix("system:node:")
-      || user.hasPrefix("system:bootstrap:") || provenance.agent.hasPrefix("kubelet/")
+      || user.hasPrefix("system:bootstrap:") || isByUnnamedKubelet
+  }
+
+  /// A standalone or hollow kubelet may run with an administrator's kubeconfig. Hollow nodes send
+  /// the default user agent.
+  private var isByUnnamedKubelet: Bool {
+    let isKubelet = provenance.agent.hasPrefix("kubelet/")
+    guard isKubelet || provenance.agent == "taffrail" else { return false }
+    switch key.resourceName {
+    case "nodes", "leases.coordination.k8s.io", "csinodes.storage.k8s.io": return true
+    case "pods": return isKubelet || isDeletion || provenance.subresource == "status"
+    default: return isKubelet && provenance.subresource == "status"
+    }
   }
 }

@@ -17,6 +17,9 @@ public struct LoggedEvent: Sendable, Hashable {
   public var provenance: Provenance
   /// The run of kubectl that made the write; nil for other clients and in logs of earlier releases.
   public var session: ClientSession?
+  /// Whether the write started the eviction of a pod. Outside a `Change`, it is set only for the
+  /// Eviction API.
+  public var isEviction: Bool
   public var timeMilliseconds: UInt64
   /// Set if the value is a placeholder for a Secret that cannot be decrypted.
   public var unreadableReason: String?
@@ -39,6 +42,7 @@ public struct LoggedEvent: Sendable, Hashable {
     var provenance = provenance
     session = ClientSession.extract(from: &provenance.agent)
     self.provenance = provenance
+    isEviction = provenance.subresource == Eviction.subresource
     self.timeMilliseconds = timeMilliseconds
   }
 
@@ -76,6 +80,7 @@ public struct LoggedEvent: Sendable, Hashable {
 
   /// What happened, in the API's words: the verb, unless the event itself says more.
   public var verb: String {
+    if isEviction { return Eviction.verb }
     if kind == .delete { return "delete" }
     let verb = provenance.verb.isEmpty ? "write" : provenance.verb
     return provenance.subresource.isEmpty ? verb : "\(verb)/\(provenance.subresource)"

@@ -30,6 +30,8 @@ public struct RequestContext: Sendable {
   /// Whether this write is part of what was admitted as a whole, such as an eviction: nobody is asked again,
   /// and nobody owns what it sets.
   package var isPartOfAdmitted = false
+  /// The subresource through which this call deletes an object, such as `eviction`.
+  package var deletionSubresource: String?
   /// What the text of a patch says twice.
   public var patchProblems = TextProblems()
   /// Filled while the call runs; an HTTP answer carries them as Warning headers.
@@ -59,6 +61,7 @@ public struct RequestContext: Sendable {
   func provenance(verb: String, subresource: String) -> Provenance {
     Provenance(
       user: user.name, impersonator: impersonator, agent: agentWithSession ?? agent, verb: verb,
-      subresource: subresource, cause: cause, reason: reason)
+      subresource: verb == "delete" ? deletionSubresource ?? subresource : subresource,
+      cause: cause, reason: reason)
   }
 }
