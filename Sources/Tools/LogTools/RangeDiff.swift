@@ -25,10 +25,23 @@ public struct RangeDiff: Sendable {
   }
 
   private struct History: Sendable {
-    var first: Change
-    var last: LoggedEvent
+    var existed: Bool
     var creation: LoggedEvent?
     var deletionRequest: LoggedEvent?
+    /// The net changes of the runs before `run`.
+    var earlierFields: [Field] = []
+    var run: Run
+
+    var last: LoggedEvent { run.last }
+  }
+
+  /// Consecutive versions of one key. A write that the filter left out ends a run, so that its
+  /// values are not credited to the next write.
+  private struct Run: Sendable {
+    /// The version before the run's first write.
+    var base: LoggedEvent?
+    var last: LoggedEvent
+    var creation: LoggedEvent?
     var authors: [String: LoggedEvent] = [:]
     /// Paths at which a redacted value changed.
     var changedSecrets: Set<String> = []
@@ -43,29 +56,45 @@ public struct RangeDiff: Sendable {
     let event = change.event
     var header = event
     header.value = []
-    var history = histories.removeValue(forKey: event.key) ?? History(first: change, last: event)
-    history.last = event
+    var history =
+      histories.removeValue(forKey: event.key).map { Self.continuing($0, with: change) }
+      ?? History(existed: event.previousRevision > 0, run: Run(base: change.previous, last: event))
+    history.run.last = event
     if event.previousRevision == 0 {
-      (history.creation, history.deletionRequest) = (header, nil)
+      (history.creation, history.run.creation, history.deletionRequest) = (header, header, nil)
     }
-    if event.kind == .delete || event.provenance.verb.hasPrefix("delete") {
+    if event.isDeletion {
       history.deletionRequest = history.deletionRequest ?? header
     }
     if let old = change.previous?.object, let new = event.object {
       for field in ObjectDiff.changes(from: old, to: new) {
-        history.authors[field.path] = header
+        history.run.authors[field.path] = header
         if event.isRedacted, field.old?.stringValue == SecretRedaction.changedMarker {
-          history.changedSecrets.insert(field.path)
+          history.run.changedSecrets.insert(field.path)
         }
       }
     }
     histories[event.key] = history
   }
 
+  /// Starts a new run if writes are missing between the last one of `history` and `change`.
+  private static func continuing(_ history: History, with change: Change) -> History {
+    let (last, event) = (history.last, change.event)
+    guard event.previousRevision != (last.kind == .put ? last.revision : 0) else { return history }
+    var history = history
+    history.earlierFields = fields(of: history)
+    history.run = Run(base: event.previousRevision == 0 ? last : change.previous, last: event)
+    if event.previousRevision > 0, event.createRevision != last.createRevision {
+      // A missing write created this incarnation of the object.
+      (history.existed, history.creation, history.deletionRequest) = (true, nil, nil)
+    }
+    return history
+  }
+
   /// The objects that differ, in key order. One that was created and deleted again is left out.
   public var objects: [Object] {
     histories.sorted { $0.key < $1.key }.compactMap { _, history in
-      let existed = history.first.event.previousRevision > 0
+      let existed = history.existed
       guard history.last.kind == .put else {
         let author = history.deletionRequest ?? history.last
         return existed ? Object(outcome: .deleted, author: author, fields: []) : nil
@@ -77,7 +106,7 @@ public struct RangeDiff: Sendable {
       if let creation = history.creation {
         return Object(outcome: .recreated, author: creation, fields: fields)
       }
-      let isUnreadable = [history.first.previous, history.last].contains {
+      let isUnreadable = [history.run.base, history.last].contains {
         $0?.unreadableReason != nil
       }
       guard !fields.isEmpty || isUnreadable else { return nil }
@@ -86,21 +115,42 @@ public struct RangeDiff: Sendable {
     }
   }
 
+  /// Each field goes from its value before the first run that changed it to that after the last.
   private static func fields(of history: History) -> [Field] {
-    guard let before = history.first.previous, before.unreadableReason == nil,
-      history.last.unreadableReason == nil
+    var fields = history.earlierFields
+    let indices = Dictionary(fields.enumerated().map { ($1.change.path, $0) }) { $1 }
+    var undone: Set<Int> = []
+    for var field in Self.fields(of: history.run) {
+      guard let index = indices[field.change.path] else {
+        fields.append(field)
+        continue
+      }
+      let earlier = fields[index].change
+      if earlier.old != field.change.new {
+        field.change.old = earlier.old
+      } else if earlier.new == field.change.old {
+        undone.insert(index)
+      }
+      // Otherwise the write set back a value of a missing write, which is a change.
+      fields[index] = field
+    }
+    return fields.indices.filter { !undone.contains($0) }.map { fields[$0] }
+  }
+
+  private static func fields(of run: Run) -> [Field] {
+    guard let before = run.base, before.unreadableReason == nil, run.last.kind == .put,
+      run.last.unreadableReason == nil
     else { return [] }
-    var changes = ObjectDiff.changes(from: before.object, to: history.last.object)
-    for path in history.changedSecrets.subtracting(changes.map(\.path)).sorted() {
+    var changes = ObjectDiff.changes(from: before.object, to: run.last.object)
+    for path in run.changedSecrets.subtracting(changes.map(\.path)).sorted() {
       changes.append(
         ObjectChange(
           path: path, old: .string(SecretRedaction.changedMarker),
           new: .string(SecretRedaction.marker)))
     }
     return changes.filter { !ChangeSummary.isBookkeeping($0.path) }.compactMap { change in
-      let writes = history.authors.filter { overlap($0.key, change.path) }.map(\.value)
-      // A field without an author was changed by a write that the filter left out.
-      return (writes + [history.creation].compactMap(\.self)).max { $0.revision < $1.revision }
+      let writes = run.authors.filter { overlap($0.key, change.path) }.map(\.value)
+      return (writes + [run.creation].compactMap(\.self)).max { $0.revision < $1.revision }
         .map { Field(change: change, author: $0) }
     }
   }
