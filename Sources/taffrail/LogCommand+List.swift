@@ -20,10 +20,7 @@ extension LogCommand {
     @OptionGroup var filters: LogFilterOptions
     @Argument(help: "Resources or one object: TYPE[,TYPE], TYPE NAME or TYPE/NAME.")
     var resources: [String] = []
-    @Option(help: "Start time: 10m, \"10 minutes ago\", 18:04 or a date and time.")
-    var since: String?
-    @Option(help: "End time, in the same formats as --since.")
-    var until: String?
+    @OptionGroup var times: LogTimeOptions
     @Option(help: "Print only this many of the most recent events.")
     var tail: Int?
     @Flag(name: .shortAndLong, help: "Keep printing new events.")
@@ -33,14 +30,6 @@ extension LogCommand {
 
     func validate() throws {
       if let tail, tail < 0 { throw ValidationError("--tail must not be negative") }
-      _ = try times()
-    }
-
-    private func times() throws -> (since: UInt64?, until: UInt64?) {
-      (
-        try since.map { try Position.time($0, option: "--since") },
-        try until.map { try Position.time($0, option: "--until") }
-      )
     }
 
     func run() async throws {
@@ -48,7 +37,7 @@ extension LogCommand {
         showsSecrets: redaction.showSecrets, namespace: filters.namedNamespace(resources))
       let source = opened.source
       var filter = try await filters.filter(resources, in: opened)
-      (filter.sinceMilliseconds, filter.untilMilliseconds) = try times()
+      (filter.sinceMilliseconds, filter.untilMilliseconds) = try times.range()
       if output == .wide { filter.includesInternal = true }
       if output == .json {
         filter.includesLeaseRenewals = true

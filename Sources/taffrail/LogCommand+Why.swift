@@ -4,18 +4,32 @@ import LogTools
 extension LogCommand {
   struct Why: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-      abstract: "Trace the chain of causes from an object back to the original request.")
+      abstract: "Trace an object's causes back to the original request, and explain its failures.",
+      discussion: """
+        After the chains of causes come the reasons that the object, its ReplicaSets, Jobs and \
+        pods, and their Events report, such as Unschedulable or CrashLoopBackOff. For a missing \
+        ConfigMap, Secret, claim or service account, and for a quota that rejects pods, it names \
+        the write that is responsible. With -o json, the first line has them as "reasons".
+        """)
 
     @OptionGroup var target: LogObjectOptions
 
     func run() async throws {
       let (source, object, revision) = try await target.open()
       let chains = try await source.chains(of: object, at: revision)
-      let text =
-        target.output == .json
-        ? chains.map { TraceText.jsonLines($0, withParents: false) }.joined()
-        : chains.map(TraceText.causes).joined(separator: "\n")
-      print(text, terminator: "")
+      let diagnosis = try await source.diagnosis(of: object, at: revision)
+      if target.output == .json {
+        var links = chains.flatMap { TraceText.json($0, withParents: false) }
+        if !links.isEmpty { links[0]["reasons"] = diagnosis.json }
+        for link in links { print(TerminalText.escaped(link.text)) }
+      } else {
+        let sections = chains.map { TraceText.causes($0) } + [diagnosis.text]
+        print(sections.filter { !$0.isEmpty }.joined(separator: "\n"), terminator: "")
+      }
+      guard !diagnosis.withheldResources.isEmpty else { return }
+      LogOutput.note(
+        "There may be more reasons: you may not list "
+          + diagnosis.withheldResources.sorted().joined(separator: ", ") + ".")
     }
   }
 }

@@ -13,6 +13,7 @@ struct LogCommand: AsyncParsableCommand {
       """,
     subcommands: [
       List.self,
+      Changes.self,
       Show.self,
       Why.self,
       Effects.self,

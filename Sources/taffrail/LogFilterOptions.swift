@@ -2,12 +2,12 @@ import ArgumentParser
 import KubernetesCore
 import LogTools
 
-/// The filters that `log list` and `log diff` share.
+/// The filters that `log list`, `log changes` and `log diff` share.
 struct LogFilterOptions: ParsableArguments {
   /// Those of the API, and of the servers' own writes.
   private static let verbs: Set<String> = [
     "create", "update", "patch", "delete", "deletecollection", "apply", "write", "expire",
-    "revoke", "compact", "other",
+    "revoke", "compact", "other", "evict",
   ]
   private static let leases: String = "leases.coordination.k8s.io"
 
@@ -24,7 +24,7 @@ struct LogFilterOptions: ParsableArguments {
   var user: String?
   @Option(help: "Filter by resource, kind or category; a comma-separated list.")
   var kind: String?
-  @Option(help: "Filter by verb: create, update, patch or delete.")
+  @Option(help: "Filter by verb: create, update, patch, delete or evict.")
   var verb: String?
   @Flag(help: "Include the servers' internal keys.")
   var `internal`: Bool = false
@@ -33,7 +33,7 @@ struct LogFilterOptions: ParsableArguments {
 
   func validate() throws {
     if let verb, !Self.verbs.contains(String(verb.prefix { $0 != "/" })) {
-      throw ValidationError("unknown verb \"\(verb)\"; use create, update, patch or delete")
+      throw ValidationError("unknown verb \"\(verb)\"; use create, update, patch, delete or evict")
     }
     _ = try labels()
   }

@@ -40,7 +40,7 @@ public struct EventLine: Sendable {
         Timestamp(milliseconds: Int64(clamping: event.timeMilliseconds)).rfc3339Milli()),
       "user": .string(event.provenance.user),
       "agent": .string(event.provenance.agent),
-      "verb": .string(event.verb),
+      "verb": .string(event.isEviction ? "delete" : event.verb),
       "kind": .string(event.kind == .put ? "put" : "delete"),
       "key": .string(event.key.description),
       "object": .string(event.objectName),
@@ -52,6 +52,8 @@ public struct EventLine: Sendable {
       object["impersonator"] = .string(event.provenance.impersonator)
     }
     if !event.provenance.reason.isEmpty { object["reason"] = .string(event.provenance.reason) }
+    if event.isEviction { object["eviction"] = true }
+    if let session = event.session { object["command"] = .string(session.command) }
     if includeObject, let value = event.object { object["value"] = value }
     return .object(object)
   }

@@ -21,6 +21,7 @@ public enum EventReport {
     field("User", event.provenance.user)
     field("Impersonated by", event.provenance.impersonator)
     field("Agent", event.provenance.agent)
+    field("Command", event.session?.command ?? "")
     field("Verb", event.verb)
     field("Object", event.objectName)
     field("Before", event.previousRevision == 0 ? "absent" : "revision \(event.previousRevision)")

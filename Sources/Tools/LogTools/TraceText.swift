@@ -5,7 +5,9 @@ import LogHistory
 /// Renders chains of causes and trees of effects, each link indented below its parent.
 public enum TraceText {
   /// The newest write first. A chain that began with a timer or the runtime ends with its reason.
-  public static func causes(_ trace: CausalTrace) -> String {
+  ///
+  /// - Parameter margin: If set, the chain hangs below a line with this indentation.
+  public static func causes(_ trace: CausalTrace, margin: String? = nil) -> String {
     let reason = trace.isTruncated ? "" : trace.links.last?.change?.event.provenance.reason ?? ""
     var lines = trace.links.enumerated().map { index, link in
       line(link, withReason: reason.isEmpty || index + 1 < trace.links.count)
@@ -14,8 +16,10 @@ public enum TraceText {
     if trace.isTruncated, let last = trace.links.last {
       lines.append("(the chain continues; see taffrail log show \(last.revision))")
     }
-    return lines.enumerated().map { depth, line in
-      (depth == 0 ? "" : String(repeating: "   ", count: depth - 1) + "└─ ") + line + "\n"
+    return lines.enumerated().map { index, line in
+      let depth = margin == nil ? index : index + 1
+      let branch = depth == 0 ? "" : String(repeating: "   ", count: depth - 1) + "└─ "
+      return (margin ?? "") + branch + line + "\n"
     }.joined()
   }
 
@@ -39,13 +43,17 @@ public enum TraceText {
 
   /// One JSON object per link, in the format of `log list`.
   public static func jsonLines(_ trace: CausalTrace, withParents: Bool) -> String {
+    json(trace, withParents: withParents).map { TerminalText.escaped($0.text) + "\n" }.joined()
+  }
+
+  public static func json(_ trace: CausalTrace, withParents: Bool) -> [JSONValue] {
     trace.links.filter { $0.content != .compacted }.map { link in
       var object =
         link.change.map { EventLine($0).json(includeObject: false) }
         ?? ["revision": .int(Int64(clamping: link.revision)), "hidden": true]
       if withParents { object["parent"] = .int(Int64(clamping: link.parent)) }
-      return TerminalText.escaped(object.text) + "\n"
-    }.joined()
+      return object
+    }
   }
 
   private static func line(_ link: CausalTrace.Link, withReason: Bool) -> String {

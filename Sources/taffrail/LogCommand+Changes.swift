@@ -1,0 +1,53 @@
+import ArgumentParser
+import Foundation
+import LogTools
+
+extension LogCommand {
+  struct Changes: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+      abstract: "List what people and outside tools changed, one entry per kubectl or Helm run.",
+      discussion: """
+        Leaves out the writes of the built-in controllers, the scheduler and the kubelets, as well \
+        as Events, Lease renewals and operators' status updates. The filters select entries; an \
+        entry always has all writes of its run. `taffrail log revert --change REVISION` undoes \
+        the entry that contains a revision.
+        """)
+
+    @OptionGroup var log: LogOptions
+    @OptionGroup var redaction: RedactionOptions
+    @OptionGroup var filters: LogFilterOptions
+    @Argument(help: "Resources or one object: TYPE[,TYPE], TYPE NAME or TYPE/NAME.")
+    var resources: [String] = []
+    @OptionGroup var times: LogTimeOptions
+    @Option(help: "Print only this many of the most recent entries.")
+    var tail: Int?
+    @Option(
+      name: .shortAndLong,
+      help: "Output format; wide lists every write, and json prints one entry per line.")
+    var output: EventFormat = .text
+
+    func validate() throws {
+      if let tail, tail < 0 { throw ValidationError("--tail must not be negative") }
+      if filters.internal {
+        throw ValidationError("only the servers write internal keys; use `log list --internal`")
+      }
+    }
+
+    func run() async throws {
+      let opened = try await log.open(
+        showsSecrets: redaction.showSecrets, namespace: filters.namedNamespace(resources))
+      var filter = try await filters.filter(resources, in: opened)
+      (filter.sinceMilliseconds, filter.untilMilliseconds) = try times.range()
+      let sets = try await opened.source.changeSets(ChangeQuery(filter), last: tail ?? .max)
+      // A closed pipe ends the program, as it does other filters.
+      signal(SIGPIPE, SIG_DFL)
+      if output == .json {
+        for set in sets { print(TerminalText.escaped(ChangeSetLine.json(set).text)) }
+      } else if sets.isEmpty {
+        LogOutput.note("No changes by people or outside tools match.")
+      } else {
+        print(ChangeSetLine.table(sets, filter: filter, wide: output == .wide), terminator: "")
+      }
+    }
+  }
+}
