@@ -11,6 +11,8 @@ struct ChangeGrouper: Sendable {
   /// No run contains a longer pause. It bounds the context that grouping needs.
   static let horizonMilliseconds: UInt64 = 3_600_000
   private static let burstPauseMilliseconds: UInt64 = 2_000
+  /// kubectl waits for nothing between the objects of a manifest.
+  private static let kubectlPauseMilliseconds: UInt64 = 1_000
   /// Helm waits this long for CRDs to be established before it writes the release record.
   private static let preparationPauseMilliseconds: UInt64 = 60_000
 
@@ -31,6 +33,8 @@ struct ChangeGrouper: Sendable {
     var releaseID: String?
     /// Whether every write is one that Helm makes before the release record.
     var isPreparation: Bool = true
+    /// Whether every write deletes an unmarked object, as Helm does before a pre-delete hook.
+    var isHookCleanup: Bool = true
   }
 
   private struct HelmRun {
@@ -145,8 +149,12 @@ struct ChangeGrouper: Sendable {
     guard let burst = candidates.burst, burst.releaseID ?? marker.releaseID == marker.releaseID
     else { return nil }
     candidates.burst = nil
-    let isRecent = pause(burst.group, event) <= Self.preparationPauseMilliseconds
-    return burst.isPreparation && isRecent ? burst.group : nil
+    let pause = pause(burst.group, event)
+    let belongs =
+      marker.record.flatMap { Self.actions[$0.status] } == "uninstall"
+      ? burst.isHookCleanup && pause <= Self.burstPauseMilliseconds
+      : burst.isPreparation && pause <= Self.preparationPauseMilliseconds
+    return belongs ? burst.group : nil
   }
 
   /// Returns the group of the Helm run that wrote an object other than a release record.
@@ -174,7 +182,13 @@ struct ChangeGrouper: Sendable {
     let releaseID = change.helm?.releaseID
     func continues(_ burst: Burst) -> Bool {
       let isWaiting = burst.isPreparation && isPreparation && event.program == "helm"
-      let limit = isWaiting ? Self.preparationPauseMilliseconds : Self.burstPauseMilliseconds
+      var limit = isWaiting ? Self.preparationPauseMilliseconds : Self.burstPauseMilliseconds
+      if event.program == "kubectl" {
+        // Only a drain, which marks pods, writes again after it has deleted.
+        let followsDeletion = groups[burst.group].changes.last?.event.isDeletion == true
+        if followsDeletion, !event.isDeletion, target.subresource.isEmpty { return false }
+        limit = Self.kubectlPauseMilliseconds
+      }
       let isOtherRelease =
         event.program == "helm" && releaseID != nil && burst.releaseID ?? releaseID != releaseID
       return pause(burst.group, event) <= limit && !burst.targets.contains(target)
@@ -186,6 +200,7 @@ struct ChangeGrouper: Sendable {
     burst.targets.insert(target)
     burst.releaseID = burst.releaseID ?? releaseID
     burst.isPreparation = burst.isPreparation && isPreparation
+    burst.isHookCleanup = burst.isHookCleanup && event.isDeletion && change.helm == nil
     candidates.burst = burst
     return burst.group
   }

@@ -23,8 +23,8 @@ public enum ChangeSummary {
     case (let old?, let new?):
       if !old.meta.isBeingDeleted, new.meta.isBeingDeleted { return "deletion requested" }
       if let event = eventText(new) { return event }
-      let changes = ObjectDiff.changes(from: old, to: new).filter { change in
-        !isBookkeeping(change.path) && !isTimeOnly(change)
+      let changes = ObjectDiff.changes(from: old, to: new).map(withZeroCounts).filter { change in
+        !isBookkeeping(change.path) && !isTimeOnly(change) && change.old != change.new
       }
       if changes.isEmpty { return "touched" }
       var items: [(rank: Rank, text: () -> String)] = []
@@ -58,11 +58,19 @@ public enum ChangeSummary {
 
   private static func rank(_ path: String) -> Rank {
     if path.hasPrefix("metadata.deletion") { return .deletion }
-    if path == "status.phase" { return .phase }
+    if path == "status.phase" || path == "status.readyReplicas" { return .phase }
     if path.hasPrefix("status") { return .status }
     if path.hasPrefix("metadata") { return .metadata }
     if path == "spec.replicas" || path.hasSuffix("].image") { return .rollout }
     return path.hasPrefix("spec.template.metadata") ? .specLabels : .spec
+  }
+
+  /// A status leaves out the replica counts that are zero.
+  private static func withZeroCounts(_ change: ObjectChange) -> ObjectChange {
+    guard change.path.hasPrefix("status."), change.path.hasSuffix("eplicas"),
+      (change.old ?? change.new)?.intValue != nil
+    else { return change }
+    return ObjectChange(path: change.path, old: change.old ?? 0, new: change.new ?? 0)
   }
 
   private static func isTimeOnly(_ change: ObjectChange) -> Bool {
@@ -108,8 +116,12 @@ public enum ChangeSummary {
     }
   }
 
-  /// As `brief`, but shows a list by its elements or their names.
+  /// As `brief`, but shows a small map with its values, and a list by its elements or their names.
   private static func outline(_ value: JSONValue) -> String {
+    if case .object(let members) = value, members.keys.count <= 3 {
+      let pairs = members.map { "\($0)=\(brief($1))" }.joined(separator: ",")
+      if pairs.count <= 38 { return "{\(pairs)}" }
+    }
     guard case .array(let elements) = value else { return brief(value) }
     let names = elements.prefix(20).map { brief($0["name"] ?? $0["key"] ?? $0["ip"] ?? $0) }
     return "[\(line(names.joined(separator: ",")))]"

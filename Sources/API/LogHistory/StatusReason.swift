@@ -39,7 +39,11 @@ public struct StatusReason: Sendable, Hashable {
       reasons.append(StatusReason(reason: status.reason, message: status.message))
     }
     reasons += status.allContainerStatuses.compactMap(Self.init(container:))
-    let conditions = status.conditions.filter(isAbnormal)
+    let abnormal = status.conditions.filter(isAbnormal)
+    let symptoms = ["Ready", "Available"]
+    let conditions =
+      abnormal.filter { !symptoms.contains($0.type) }
+      + abnormal.filter { symptoms.contains($0.type) }
     // Any other reason explains a lack of readiness better.
     let isExplained = !reasons.isEmpty || conditions.contains { !$0.type.hasSuffix("Ready") }
     for condition in conditions where condition.type != "ContainersReady" {

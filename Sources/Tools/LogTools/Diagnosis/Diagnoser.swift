@@ -63,14 +63,15 @@ private struct Diagnoser {
     if !objects.contains(where: \.isUnhealthy) { diagnosis.withheldResources = [] }
   }
 
-  /// Names the request behind a removal that a kubelet or a finalizer completed.
+  /// Names the request behind a removal that a kubelet or a finalizer completed, unless the chain
+  /// of causes starts with it.
   private mutating func examineRemoval(_ last: Change) async throws {
     let key = last.event.key
     for reason in last.previous?.object.map(StatusReason.all) ?? [] where reason.subject.isEmpty {
       diagnosis.add(.init(key: key, reason: reason, revision: last.event.previousRevision))
     }
     guard let request = try await deletionRequest(before: last.event),
-      request.revision != last.event.revision
+      ![last.event.revision, last.event.provenance.cause].contains(request.revision)
     else { return }
     diagnosis.findings.append(
       .init(

@@ -35,12 +35,7 @@ public struct Diagnosis: Sendable {
         findings[index].similarCount += 1
         return
       }
-      if known.reason.reason == new.reason, known.revision != nil,
-        known.key == finding.key && new.subject == WarningEvent.subject
-          || known.key != finding.key && known.reason.message == new.message
-      {
-        return
-      }
+      if known.key != finding.key, known.reason == new, finding.origin == nil { return }
     }
     findings.append(finding)
   }

@@ -5,7 +5,7 @@ import LogHistory
 
 /// Selects the Warning Events that still describe an object.
 enum WarningEvent {
-  static let subject: String = "Event"
+  private static let subject: String = "Event"
   /// The fields that `current` reads.
   static let fields: [String] = ["involvedObject.uid", "type", "reason", "message"]
 
@@ -48,6 +48,7 @@ enum WarningEvent {
       guard event.isWarning, resolution?.write.revision ?? 0 < event.write.revision else {
         return false
       }
+      if object.reasons.contains(where: { $0.reason == event.reason }) { return false }
       return object.isUnhealthy
         ? !object.hasOvercome(event.reason) : event.write.revision > object.write.revision
     }.sorted { $0.write.revision < $1.write.revision }.map {
