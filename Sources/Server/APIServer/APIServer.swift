@@ -9,6 +9,7 @@ import Logging
 import MetricFamilies
 import NIOCore
 import NIOPosix
+import UserText
 
 /// Why the API server did not start.
 public enum APIServerError: Error, Sendable, CustomStringConvertible {
@@ -51,7 +52,7 @@ public final class APIServer: Sendable {
     let tls = try ServingTLS.reloading(configuration)
     let keyPath = configuration.serviceAccountKeyPath
     let tokens = ServiceAccountTokens(
-      keys: try TokenKeys { try? String(contentsOfFile: keyPath, encoding: .utf8) },
+      keys: try TokenKeys { try? UserText.read(keyPath) },
       issuer: configuration.serviceAccountIssuer)
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
     do {
@@ -223,9 +224,9 @@ public final class APIServer: Sendable {
 
   static func read(_ path: String, _ what: String) throws -> String {
     do {
-      return try String(contentsOfFile: path, encoding: .utf8)
-    } catch {
-      throw APIServerError.configuration("cannot read the \(what) \(path): \(error)")
+      return try UserText.read(path)
+    } catch let error as UserText.ReadError {
+      throw APIServerError.configuration("cannot read the \(what) \(path): \(error.reason)")
     }
   }
 }

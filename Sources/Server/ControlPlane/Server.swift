@@ -11,6 +11,7 @@ import KubernetesCore
 import Logging
 import Scheduler
 import SecretEncryption
+import UserText
 
 /// One server of a cluster: a replica of the store or a client of etcd, an API server on it, and
 /// the controllers and the scheduler, which wait until they hold their Leases.
@@ -58,8 +59,8 @@ public struct Server: Sendable {
     let deaths = ServerDeaths()
     replicaConfiguration.onPeerDeath = { deaths.report(server: $0) }
     let apiConfiguration = try apiConfiguration(keys: keys)
-    let rootCertificate = try String(contentsOfFile: keys.authority, encoding: .utf8)
-    let authorityKey = try? String(contentsOfFile: keys.authorityKey, encoding: .utf8)
+    let rootCertificate = try UserText.read(keys.authority)
+    let authorityKey = try? UserText.read(keys.authorityKey)
     let (store, encryption, api, hosts, operations) = try await start(
       replicaConfiguration, apiConfiguration, renewer)
     let hosting = Task { await hosts?.run(api: api) }

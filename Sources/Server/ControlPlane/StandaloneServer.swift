@@ -8,6 +8,7 @@ import EventStore
 import Foundation
 import Logging
 import SecretEncryption
+import UserText
 
 /// One replica and an API server from flags alone, without a cluster.conf, with controllers and
 /// scheduler where wanted: for trying things out and for tests.
@@ -141,7 +142,7 @@ public struct StandaloneServer: Sendable {
           api, identity: settings.etcd.isEnabled ? "standalone-\(store.memberID)" : "standalone",
           rootCertificate: rootCertificate,
           authorityKey: usesOwnCA
-            ? try? String(contentsOfFile: keys.authorityKey, encoding: .utf8) : nil))
+            ? try? UserText.read(keys.authorityKey) : nil))
     } catch {
       await startedEncryption?.stop()
       await store.shutdown()

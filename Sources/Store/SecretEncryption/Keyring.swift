@@ -1,6 +1,7 @@
 import ChildProcesses
 import Crypto
 import Foundation
+import UserText
 
 /// Sixteen hexadecimal digits derived from a key by SHA-256, so an ID also verifies its key.
 public typealias KeyID = String
@@ -39,7 +40,7 @@ public struct Keyring: Sendable, Equatable {
       let handle = try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
       defer { try? handle.close() }
       let data = try handle.read(upToCount: Self.maximumFileBytes) ?? Data()
-      self.init(text: String(decoding: data, as: UTF8.self))
+      self.init(text: UserText.decodeExactly(Array(data)) ?? String(decoding: data, as: UTF8.self))
     } catch {
       throw EncryptionError(
         "cannot read the key file \(file): \(error.localizedDescription) Check its permissions.")

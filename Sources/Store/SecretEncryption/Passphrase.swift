@@ -1,7 +1,7 @@
-import ChildProcesses
 import Crypto
 import CryptoExtras
 import Foundation
+import UserText
 
 /// Derives keys from the content of a passphrase file, however an editor saved it.
 public enum Passphrase {
@@ -28,7 +28,7 @@ public enum Passphrase {
   /// Returns the passphrase that seals: the text as UTF-8 with LF, without surrounding white space.
   /// Content that is not text only loses a final line break.
   public static func normalized(_ content: [UInt8]) -> [UInt8] {
-    guard let text = SavedText.decode(content) else { return withoutLineBreak(content) }
+    guard let text = UserText.decodeExactly(content) else { return withoutLineBreak(content) }
     func isSpace(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 || byte == 0x0A }
     var bytes = Array(text.utf8.drop(while: isSpace))
     while bytes.last.map(isSpace) == true { bytes.removeLast() }

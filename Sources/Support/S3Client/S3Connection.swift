@@ -1,3 +1,4 @@
+import ConnectionSupport
 import Foundation
 import HTTPRelay
 import NIOCore
@@ -123,7 +124,7 @@ public struct S3Connection: Sendable {
     configuration.minimumTLSVersion = .tlsv12
     do {
       if let caFile {
-        configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(caFile))
+        configuration.trustRoots = .certificates(try PEMFile.certificates(at: caFile))
       }
       let isAddress = (try? SocketAddress(ipAddress: host, port: 0)) != nil
       return Backend.TLS(

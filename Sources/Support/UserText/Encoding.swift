@@ -19,6 +19,12 @@ struct Encoding {
     }
   }
 
+  /// Selects UTF-16 if `bytes` start with its byte order mark, else UTF-8.
+  init(markedIn bytes: [UInt8]) {
+    isBigEndian = bytes.starts(with: [0xFE, 0xFF])
+    unitSize = isBigEndian || bytes.starts(with: [0xFF, 0xFE]) ? 2 : 1
+  }
+
   /// Converts to UTF-8, up to the first invalid or incomplete sequence.
   func transcode(_ bytes: [UInt8]) -> (utf8: [UInt8], isValid: Bool) {
     if unitSize == 1, String(validating: bytes, as: UTF8.self) != nil { return (bytes, true) }

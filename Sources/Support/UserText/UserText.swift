@@ -10,6 +10,8 @@ public enum UserText {
     public let reason: String
     /// Whether no file exists at the path.
     public var isMissing: Bool = false
+    /// The first line that is not text, counted from 1.
+    public var line: Int?
 
     public var description: String { "cannot read \(name): \(reason)" }
   }
@@ -28,14 +30,38 @@ public enum UserText {
     let encoding = Encoding(of: bytes)
     var (utf8, isValid) = encoding.transcode(bytes)
     if let nul = utf8.firstIndex(of: 0) { (utf8, isValid) = (Array(utf8[..<nul]), false) }
-    let text = normalizeLines(utf8)
+    let text = normalizeLines(utf8, dropsInnerMarks: true)
     guard isValid else {
       let line = text.count { $0 == lineFeed } + 1
       throw ReadError(
         name: name,
-        reason: "line \(line) is not valid \(encoding.name) text; save the file as UTF-8")
+        reason: "line \(line) is not valid \(encoding.name) text; save the file as UTF-8",
+        line: line)
     }
     return String(decoding: text, as: UTF8.self)
+  }
+
+  /// Decodes only UTF-8, and UTF-16 with a byte order mark, without guessing. Drops a leading mark,
+  /// turns line breaks into LF and keeps every other character.
+  ///
+  /// Encryption keys are derived from the result, so it must never change for any input.
+  ///
+  /// - Returns: Nil if the bytes are not such text.
+  public static func decodeExactly(_ bytes: [UInt8]) -> String? {
+    let (utf8, isValid) = Encoding(markedIn: bytes).transcode(bytes)
+    guard isValid else { return nil }
+    return String(decoding: normalizeLines(utf8, dropsInnerMarks: false), as: UTF8.self)
+  }
+
+  /// Converts text to UTF-8 as `decode` does, and returns other content unchanged. For formats such
+  /// as PEM, whose parser skips comments in any encoding and reports its own errors.
+  public static func normalized(_ bytes: [UInt8]) -> [UInt8] {
+    (try? decode(bytes, name: "")).map { Array($0.utf8) } ?? bytes
+  }
+
+  /// Reads a file and applies `normalized`.
+  public static func normalizedBytes(at path: String) throws(ReadError) -> [UInt8] {
+    normalized(try bytes(at: path))
   }
 
   /// Reads and decodes a file, which may be a pipe such as `/dev/stdin`.
@@ -78,12 +104,14 @@ public enum UserText {
   private static let carriageReturn: UInt8 = 0x0D
   private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
-  private static func normalizeLines(_ utf8: [UInt8]) -> [UInt8] {
+  private static func normalizeLines(_ utf8: [UInt8], dropsInnerMarks: Bool) -> [UInt8] {
     var text: [UInt8] = []
     text.reserveCapacity(utf8.count)
     var rest = utf8[...]
     while !rest.isEmpty {
-      while rest.starts(with: byteOrderMark) { rest = rest.dropFirst(byteOrderMark.count) }
+      while text.isEmpty || dropsInnerMarks, rest.starts(with: byteOrderMark) {
+        rest = rest.dropFirst(byteOrderMark.count)
+      }
       let end = rest.firstIndex { $0 == lineFeed || $0 == carriageReturn } ?? rest.endIndex
       text += rest[..<end]
       rest = rest[end...]

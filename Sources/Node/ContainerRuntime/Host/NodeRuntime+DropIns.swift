@@ -1,5 +1,6 @@
 import Foundation
 import PodNetwork
+import UserText
 
 extension NodeRuntime {
   /// Returns containerd's configuration with the drop-in files, in the order of their names. An
@@ -12,7 +13,7 @@ extension NodeRuntime {
     for name in names.sorted() where name.hasSuffix(".toml") && !name.hasPrefix(".") {
       let path = "\(directory)/\(name)"
       do {
-        guard let dropIn = try? String(contentsOfFile: path, encoding: .utf8) else {
+        guard let dropIn = try? UserText.read(path) else {
           throw ContainerdDropIn.Invalid(description: "it is not a readable UTF-8 file")
         }
         let merged = try ContainerdDropIn.merge(dropIn, into: text, runDirectory: runDirectory)

@@ -1,6 +1,6 @@
-import ChildProcesses
 import Foundation
 import Glibc
+import UserText
 import YAMLDocument
 
 /// Reads the YAML and JSON files that configure a kubelet. Errors do not name the path.
@@ -32,7 +32,7 @@ enum DocumentFile {
   static func document(_ bytes: Data, apiVersion: String, kind: String) throws(KubeletSettingError)
     -> YAMLReader.Document
   {
-    guard let text = SavedText.decode(Array(bytes)) else {
+    guard let text = try? UserText.decode(Array(bytes), name: "the file") else {
       throw KubeletSettingError("not text; save the file as UTF-8")
     }
     let document: YAMLReader.Document

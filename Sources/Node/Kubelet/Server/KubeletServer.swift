@@ -77,13 +77,13 @@ public final class KubeletServer: Sendable {
 
   private static func tlsContext(_ configuration: Configuration) throws -> NIOSSLContext {
     var tls = TLSConfiguration.makeServerConfiguration(
-      certificateChain: try NIOSSLCertificate.fromPEMFile(configuration.certificatePath).map {
+      certificateChain: try PEMFile.certificates(at: configuration.certificatePath).map {
         .certificate($0)
       },
       privateKey: .privateKey(
-        try NIOSSLPrivateKey(file: configuration.keyPath, format: .pem)))
+        try PEMFile.privateKey(at: configuration.keyPath)))
     tls.trustRoots = .certificates(
-      try NIOSSLCertificate.fromPEMFile(configuration.clientAuthorityPath))
+      try PEMFile.certificates(at: configuration.clientAuthorityPath))
     // Those who show none are told so over HTTP, where clients understand it.
     tls.certificateVerification = .optionalVerification
     return try NIOSSLContext(configuration: tls)

@@ -1,4 +1,5 @@
 import Foundation
+import UserText
 
 /// What a machine's `/etc/resolv.conf` says, as resolv.conf(5) describes it.
 public struct ResolverConfiguration: Sendable, Hashable {
@@ -28,6 +29,7 @@ public struct ResolverConfiguration: Sendable, Hashable {
   /// Empty where there is no such file.
   public static func read(path: String = path) -> ResolverConfiguration {
     let data = FileManager.default.contents(atPath: path) ?? Data()
-    return ResolverConfiguration(parsing: String(decoding: data, as: UTF8.self))
+    return ResolverConfiguration(
+      parsing: String(decoding: UserText.normalized(Array(data)), as: UTF8.self))
   }
 }

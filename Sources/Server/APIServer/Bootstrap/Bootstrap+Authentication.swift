@@ -1,17 +1,17 @@
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import UserText
 
 extension Bootstrap {
   /// Tells aggregated APIs how to know callers: by certificates of the clients' authority, or by
   /// what a front proxy says that shows a certificate of its own.
   func keepAuthenticationConfiguration() async throws(APIStatus) {
     var data: JSONValue = [:]
-    if let authority = try? String(contentsOfFile: configuration.clientCAPath, encoding: .utf8) {
+    if let authority = try? UserText.read(configuration.clientCAPath) {
       data["client-ca-file"] = .string(authority)
     }
-    if let authority = try? String(contentsOfFile: configuration.frontProxyCAPath, encoding: .utf8)
-    {
+    if let authority = try? UserText.read(configuration.frontProxyCAPath) {
       data["requestheader-client-ca-file"] = .string(authority)
       for (name, values) in [
         ("allowed-names", [configuration.frontProxyName]),

@@ -1,6 +1,7 @@
 import Foundation
 import JSONDocument
 import KubernetesCore
+import UserText
 import YAMLDocument
 
 /// An unreadable or invalid configuration file.
@@ -26,13 +27,9 @@ package enum ConfigurationText {
     else { throw ConfigurationFileError("not a regular file of at most 4 MiB") }
     let data: Data
     do { data = try file.readToEnd() ?? Data() } catch { throw ConfigurationFileError("\(error)") }
-    let isUTF16 = data.starts(with: [0xFF, 0xFE]) || data.starts(with: [0xFE, 0xFF])
-    let text =
-      isUTF16
-      ? String(data: data, encoding: .utf16)
-      : String(
-        validating: data.dropFirst(data.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0), as: UTF8.self)
-    guard let text else { throw ConfigurationFileError("not text; save it as UTF-8") }
+    guard let text = try? UserText.decode(Array(data), name: path) else {
+      throw ConfigurationFileError("not text; save it as UTF-8")
+    }
     return text
   }
 }

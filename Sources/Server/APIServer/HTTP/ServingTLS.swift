@@ -17,8 +17,8 @@ struct ServingTLS: Sendable {
 
   private init(_ configuration: APIServerConfiguration) throws {
     do {
-      let chain = try NIOSSLCertificate.fromPEMFile(configuration.certificatePath)
-      let key = try NIOSSLPrivateKey(file: configuration.keyPath, format: .pem)
+      let chain = try PEMFile.certificates(at: configuration.certificatePath)
+      let key = try PEMFile.privateKey(at: configuration.keyPath)
       var tls = TLSConfiguration.makeServerConfiguration(
         certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(key))
       tls.minimumTLSVersion = .tlsv12

@@ -57,7 +57,7 @@ final class TLSContexts: Sendable {
     configuration.applicationProtocols = ["http/1.1"]
     if !peer.authoritiesPath.isEmpty {
       configuration.trustRoots = .certificates(
-        try NIOSSLCertificate.fromPEMFile(peer.authoritiesPath))
+        try PEMFile.certificates(at: peer.authoritiesPath))
     } else if !peer.authorities.isEmpty {
       configuration.trustRoots = .certificates(
         try NIOSSLCertificate.fromPEMBytes(peer.authorities))
@@ -68,10 +68,10 @@ final class TLSContexts: Sendable {
       configuration.certificateVerification = .noHostnameVerification
     }
     if !peer.certificatePath.isEmpty {
-      configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(peer.certificatePath)
+      configuration.certificateChain = try PEMFile.certificates(at: peer.certificatePath)
         .map { .certificate($0) }
       configuration.privateKey = .privateKey(
-        try NIOSSLPrivateKey(file: peer.keyPath, format: .pem))
+        try PEMFile.privateKey(at: peer.keyPath))
     } else if !peer.certificate.isEmpty {
       configuration.certificateChain = try NIOSSLCertificate.fromPEMBytes(peer.certificate)
         .map { .certificate($0) }

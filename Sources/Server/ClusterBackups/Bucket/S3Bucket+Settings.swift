@@ -1,8 +1,8 @@
-import ChildProcesses
 import ClusterConfiguration
 import EventStore
 import Foundation
 import S3Client
+import UserText
 
 extension S3Bucket {
   /// Reads the credentials and CAs that `settings` name. Sends no request.
@@ -34,7 +34,7 @@ extension S3Credentials {
     defer { try? handle.close() }
     let bytes = [UInt8]((try? handle.read(upToCount: 1 << 20)) ?? Data())
     // A comment in another encoding does no harm, and values are checked.
-    let text = SavedText.decode(bytes) ?? String(decoding: bytes, as: UTF8.self)
+    let text = String(decoding: UserText.normalized(bytes), as: UTF8.self)
     try self.init(text: text, source: "the S3 credentials file \(file)")
   }
 }

@@ -1,6 +1,6 @@
-import ChildProcesses
 import JSONDocument
 import KubernetesCore
+import UserText
 import YAMLDocument
 
 /// A manifest file that cannot be read, parsed or applied.
@@ -20,7 +20,7 @@ struct Manifest: Sendable, Hashable, CustomStringConvertible {
 
   /// Parses a YAML stream or a JSON document. Lists are flattened and empty documents skipped.
   static func parse(_ bytes: [UInt8]) throws(ManifestError) -> [Manifest] {
-    guard let text = SavedText.decode(bytes) else {
+    guard let text = try? UserText.decode(bytes, name: "the file") else {
       throw ManifestError("the file is not UTF-8 or UTF-16 text")
     }
     if let json = try? JSONValue(parsing: Array(text.utf8)) {

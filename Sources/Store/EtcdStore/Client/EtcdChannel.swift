@@ -4,6 +4,7 @@ import GRPCNIOTransportHTTP2Posix
 import NIOCore
 import NIOSSL
 import Synchronization
+import UserText
 
 /// The gRPC connection to one etcd member.
 final class EtcdChannel: Sendable {
@@ -36,7 +37,8 @@ final class EtcdChannel: Sendable {
     let transport: Transport
     do {
       transport = try Transport(
-        target: Self.target(endpoint), transportSecurity: Self.security(endpoint, configuration),
+        target: Self.target(endpoint),
+        transportSecurity: try Self.security(endpoint, configuration),
         config: Self.transportConfiguration, eventLoopGroup: EtcdLoop.shared.loop)
     } catch {
       if configuration.caFile == nil,
@@ -126,16 +128,22 @@ final class EtcdChannel: Sendable {
 
   private static func security(
     _ endpoint: EtcdConfiguration.Endpoint, _ configuration: EtcdConfiguration
-  ) -> Transport.TransportSecurity {
+  ) throws -> Transport.TransportSecurity {
     guard endpoint.usesTLS else { return .plaintext }
+    let authorities = try configuration.caFile.map { try PEMFile.certificates(at: $0) }
+    let credentials = try configuration.credentials.map {
+      (
+        chain: try PEMFile.certificates(at: $0.certificate).map { try $0.toDERBytes() },
+        key: try UserText.normalizedBytes(at: $0.key)
+      )
+    }
+    let roots = try authorities?.map { try $0.toDERBytes() }
     return .tls { tls in
       tls.serverCertificateVerification = .fullVerification
-      if let file = configuration.caFile {
-        tls.trustRoots = .certificates([.file(path: file, format: .pem)])
-      }
-      if let credentials = configuration.credentials {
-        tls.certificateChain = [.file(path: credentials.certificate, format: .pem)]
-        tls.privateKey = .file(path: credentials.key, format: .pem)
+      if let roots { tls.trustRoots = .certificates(roots.map { .bytes($0, format: .der) }) }
+      if let credentials {
+        tls.certificateChain = credentials.chain.map { .bytes($0, format: .der) }
+        tls.privateKey = .bytes(credentials.key, format: .pem)
       }
     }
   }

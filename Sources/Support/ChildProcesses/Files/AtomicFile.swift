@@ -1,4 +1,5 @@
 import Foundation
+import UserText
 
 /// Writes files so that a reader, or a crash, sees the old content or the new and nothing between.
 public enum AtomicFile {
@@ -41,6 +42,7 @@ public enum AtomicFile {
   }
 
   /// The text of the file at `path`, nil if there is none. Reads at most 1 MiB.
+  /// Accepts the byte order mark, UTF-16 and CRLF that an editor may have saved.
   ///
   /// - Throws: `HomeError` if it is there but can't be read as text.
   /// - Parameter lossy: Replaces invalid UTF-8, for callers that rewrite a corrupt file.
@@ -57,11 +59,9 @@ public enum AtomicFile {
     } catch {
       throw HomeError(path: path, message: "cannot be read")
     }
-    if lossy { return String(decoding: data, as: UTF8.self) }
-    guard let text = String(data: data, encoding: .utf8) else {
-      throw HomeError(path: path, message: "is not UTF-8 text")
-    }
-    return text
+    if let text = UserText.decodeExactly(Array(data)) { return text }
+    guard lossy else { throw HomeError(path: path, message: "is not UTF-8 text") }
+    return String(decoding: data, as: UTF8.self)
   }
 
   /// Makes the folder and those above it, for the owner only.
