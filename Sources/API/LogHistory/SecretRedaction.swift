@@ -1,5 +1,6 @@
 import JSONDocument
 import Keyspace
+import KubernetesCore
 
 /// Removes Secret values from the objects that log commands print.
 public enum SecretRedaction {
@@ -9,13 +10,37 @@ public enum SecretRedaction {
   /// The member that replaces the content of a Secret that cannot be decrypted.
   public static let unreadableMember: String = "unreadable"
 
-  private static let lastApplied: [String] = [
-    "metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration",
+  /// The annotations that only identify a Secret or its manager. Any other may hold a copy of the
+  /// values, or a hash from which a weak password can be recovered.
+  private static let identifyingAnnotations: Set<String> = [
+    "kubernetes.io/service-account.name", "kubernetes.io/service-account.uid",
+    "meta.helm.sh/release-name", "meta.helm.sh/release-namespace",
+    "helm.sh/resource-policy", "helm.sh/hook", "helm.sh/hook-weight", "helm.sh/hook-delete-policy",
+    "argocd.argoproj.io/tracking-id",
+    "cert-manager.io/certificate-name", "cert-manager.io/issuer-name",
+    "cert-manager.io/issuer-kind", "cert-manager.io/issuer-group",
+    "taffrail.dev/manifest",
   ]
+
+  /// Returns a valid Secret without values, for an API server to serve: its keys have empty values,
+  /// and only identifying annotations remain. Clients would fail to parse `marker`.
+  public static func emptied(_ secret: JSONValue) -> JSONValue {
+    var secret = secret
+    let keys = secret["data"]?.objectValue.map { Array($0.keys) } ?? []
+    secret["data"] = .object(JSONObject(keys.map { ($0, "") }))
+    secret["stringData"] = nil
+    for name in sensitiveAnnotations(of: secret) { secret.meta.annotations[name] = nil }
+    return secret
+  }
+
+  private static func sensitiveAnnotations(of secret: JSONValue) -> [String] {
+    let annotations = secret.at("metadata", "annotations")?.objectValue
+    return annotations?.keys.filter { !identifyingAnnotations.contains($0) } ?? []
+  }
 
   /// Replaces every value in `secret` by `marker`. Returns the original values by path.
   static func redact(_ secret: inout JSONValue) -> [[String]: JSONValue] {
-    var paths = [lastApplied]
+    var paths = sensitiveAnnotations(of: secret).map { ["metadata", "annotations", $0] }
     for field in ["data", "stringData"] {
       paths += secret[field]?.objectValue?.keys.map { [field, $0] } ?? [[field]]
     }

@@ -72,11 +72,8 @@ public struct PastState: Sendable {
   /// - Parameter redacts: Empties the values of a Secret. Its keys remain, for the DATA column.
   mutating func add(_ entry: Entry, redacts: Bool) {
     guard redacts else { return entries.append(entry) }
-    guard var secret = try? JSONValue(parsing: entry.value) else { return }
-    let keys = secret["data"]?.objectValue.map { Array($0.keys) } ?? []
-    secret["data"] = .object(JSONObject(keys.map { ($0, "") }))
-    secret["stringData"] = nil
-    secret.meta.annotations["kubectl.kubernetes.io/last-applied-configuration"] = nil
+    guard let stored = try? JSONValue(parsing: entry.value) else { return }
+    let secret = SecretRedaction.emptied(stored)
     var entry = entry
     entry.value = secret.serialized()
     entries.append(entry)
