@@ -7,11 +7,12 @@ import LogTools
 enum Position {
   static func parse(_ text: String) throws -> LogPosition {
     if let revision = Revision(text) { return .revision(revision) }
-    guard let time = milliseconds(text) else {
+    do { return .time(try milliseconds(text)) } catch {
       throw ValidationError(
-        "\"\(text)\" is neither a revision nor a time; write e.g. 214, \(TimeExpression.examples)")
+        error.reason.map { "\"\(text)\": \($0)" }
+          ?? "\"\(text)\" is neither a revision nor a time; write e.g. 214, "
+          + TimeExpression.examples)
     }
-    return .time(time)
   }
 
   static func validate(_ text: String) throws { _ = try parse(text) }
@@ -22,21 +23,25 @@ enum Position {
     let moment = try await source.moment(position)
     if case .time(let time) = position {
       LogOutput.note("At \(TimeExpression.text(time)) the revision was \(moment.revision).")
+      if time > now {
+        LogOutput.note("That time is in the future; add a date or a zone, or write yesterday.")
+      }
     }
     return moment
   }
 
   /// Parses the value of a time option into milliseconds since 1970.
   static func time(_ text: String, option: String) throws -> UInt64 {
-    guard let time = milliseconds(text) else {
+    do { return try milliseconds(text) } catch {
       throw ValidationError(
-        "\(option) \"\(text)\" is not a time; write e.g. \(TimeExpression.examples)")
+        error.reason.map { "\(option) \"\(text)\": \($0)" }
+          ?? "\(option) \"\(text)\" is not a time; write e.g. \(TimeExpression.examples)")
     }
-    return time
   }
 
-  private static func milliseconds(_ text: String) -> UInt64? {
-    TimeExpression.parse(text, nowMilliseconds: Int64(Date().timeIntervalSince1970 * 1000))
-      .map { UInt64(clamping: $0) }
+  private static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1000) }
+
+  private static func milliseconds(_ text: String) throws(TimeExpression.Invalid) -> UInt64 {
+    UInt64(clamping: try TimeExpression.milliseconds(text, nowMilliseconds: now))
   }
 }

@@ -15,7 +15,7 @@ struct CommandInputTests {
       "01:00 +02": "25 23:00:00.000", "yesterday 9:05": "24 09:05:00.000",
       "10 minutes ago": "25 23:20:00.000", "an hour ago": "25 22:30:00.000",
       "1h 30m ago": "25 22:00:00.000", "2 days": "23 23:30:00.000", "now": "25 23:30:00.000",
-      "2026-02-30": nil, "2026-12-25 24:00": nil, "18:04 +25": nil, "18:04 CET": nil, "ago": nil,
+      "2026-02-30": nil, "2026-12-25 24:00": nil, "18:04 +25": nil, "18:04 CST": nil, "ago": nil,
       "18:04.5": nil, "10 lightyears ago": nil, "2026-12-25x": nil, ".": nil, " ": nil,
       String(repeating: "999999999w", count: 40): nil,
     ]

@@ -84,7 +84,7 @@ struct TextTests {
     #expect(TimeExpression.parse(text, nowMilliseconds: 1_000_000) == expected)
   }
 
-  @Test(arguments: ["", "10", "10x", "25:00", "yesterday", "1:2:3:4"])
+  @Test(arguments: ["", "10", "10x", "25:00", "tomorrow", "1:2:3:4"])
   func refusesWhatIsNoMoment(_ text: String) {
     #expect(TimeExpression.parse(text, nowMilliseconds: 1_000_000) == nil)
   }
