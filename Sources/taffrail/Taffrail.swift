@@ -41,6 +41,6 @@ struct Taffrail: AsyncParsableCommand {
     if CommandLine.arguments.dropFirst().first == RunTestAssetCommand.name {
       return await RunTestAssetCommand.main(Array(CommandLine.arguments.dropFirst(2)))
     }
-    await main(nil)
+    await main(separatingShortOptions(Array(CommandLine.arguments.dropFirst())))
   }
 }
