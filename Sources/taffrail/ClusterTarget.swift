@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChildProcesses
 import ClusterConfiguration
 import ClusterTools
 import Foundation
@@ -40,7 +41,8 @@ struct ClusterTarget: ParsableArguments {
     switch ClusterLocation(hints, exists: FileManager.default.fileExists(atPath:)) {
     case .configuration(let path):
       let (configuration, home) = try options.loadLocal(path: path)
-      return .local(configuration, home)
+      guard options.config == nil else { return .local(configuration, home) }
+      return try Self.resolve(local: configuration, home)
     case .kubeconfig(let paths):
       return .remote(try KubeConfiguration.load(paths: paths, context: context))
     case nil where context != nil:
@@ -52,6 +54,28 @@ struct ClusterTarget: ParsableArguments {
         "no cluster found: cluster.conf is missing and KUBECONFIG is not set; pass --kubeconfig "
           + "FILE or --config FILE, or run this command as root on a server host")
     }
+  }
+
+  /// The files in `KUBECONFIG`, as absolute paths.
+  static var listedKubeconfigs: [String] {
+    (ProcessInfo.processInfo.environment["KUBECONFIG"] ?? "").split(separator: ":")
+      .map { URL(fileURLWithPath: String($0)).standardizedFileURL.path }
+  }
+
+  /// Selects a cluster on this machine, unless `KUBECONFIG` names its kubeconfig and the user has
+  /// edited that to select another identity. Reading the data directory would bypass the edit.
+  static func resolve(local configuration: ClusterConfiguration, _ home: TaffrailHome) throws
+    -> Resolved
+  {
+    guard listedKubeconfigs == [home.kubeconfig],
+      FileManager.default.fileExists(atPath: home.kubeconfig)
+    else { return .local(configuration, home) }
+    let kubeconfig = try KubeConfiguration.load(path: home.kubeconfig)
+    let administrator = ClusterPKI.layout(configuration: configuration, home: home).admin
+    let key = try? AtomicFile.read(administrator.key)
+    let hasOwnKey = key.map { Array($0.utf8) == kubeconfig.clientKey } ?? true
+    return hasOwnKey && kubeconfig.usesOnlyClientCertificate
+      ? .local(configuration, home) : .remote(kubeconfig)
   }
 
   func connect(userAgent: String = "taffrail-cluster") async throws -> ClusterClients {

@@ -71,10 +71,14 @@ struct KubeconfigCommand: AsyncParsableCommand {
       defer { client.shutDown() }
       let certificate = try await UserCertificate.issue(
         user: user, groups: group, lifetimeSeconds: try lifetimeSeconds(), client: client)
-      let kubeconfig = Kubeconfig(
+      var kubeconfig = Kubeconfig(
         cluster: name, user: user, server: server ?? address,
         authorityPEM: String(decoding: authority, as: UTF8.self),
         certificatePEM: certificate.certificatePEM, keyPEM: certificate.keyPEM)
+      if kubeconfig.server == admin.server { kubeconfig.tlsServerName = admin.tlsServerName }
+      if admin.usesProxy {
+        LogOutput.note("Your proxy-url is not copied; add it if the user needs the proxy too.")
+      }
       if let output {
         try AtomicFile.write(kubeconfig.yaml, to: output, mode: 0o600)
       } else {

@@ -81,12 +81,11 @@ struct LogOptions: ParsableArguments {
       return try cluster.resolve()
     }
     let local = try? cluster.options.loadLocal()
-    let listed = (ProcessInfo.processInfo.environment["KUBECONFIG"] ?? "").split(separator: ":")
-      .map { URL(fileURLWithPath: String($0)).standardizedFileURL.path }
+    let listed = ClusterTarget.listedKubeconfigs
     if let (configuration, home) = local,
       listed.isEmpty ? home.exists : listed == [home.kubeconfig]
     {
-      return .local(configuration, home)
+      return try ClusterTarget.resolve(local: configuration, home)
     }
     return listed.isEmpty ? try cluster.resolve() : .remote(try .load(paths: listed))
   }

@@ -12,6 +12,8 @@ public struct Kubeconfig: Sendable, Hashable {
   public var keyPEM: String
   /// The context's default namespace; nil leaves it unset.
   public var namespace: String?
+  /// The name to verify the server's certificate against, if it is not the host in `server`.
+  public var tlsServerName: String?
 
   public init(
     cluster: String, user: String, server: String, authorityPEM: String, certificatePEM: String,
@@ -46,13 +48,14 @@ public struct Kubeconfig: Sendable, Hashable {
   }
 
   public var yaml: String {
-    """
+    let serverName = tlsServerName.map { "\n    tls-server-name: \(Self.quoted($0))" } ?? ""
+    return """
       apiVersion: v1
       kind: Config
       clusters:
       - name: \(Self.quoted(cluster))
         cluster:
-          server: \(Self.quoted(server))
+          server: \(Self.quoted(server))\(serverName)
           certificate-authority-data: \(Self.base64(authorityPEM))
       users:
       - name: \(Self.quoted(user))

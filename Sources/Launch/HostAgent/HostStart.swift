@@ -59,7 +59,7 @@ struct HostStart: Sendable {
       }
       try await wait("Waiting for the API at https://\(host.host.proxyAddress)", log: server) {
         let api = try HTTPSClient(
-          configuration: KubeConfiguration.load(path: home.kubeconfig),
+          configuration: KubeConfiguration.load(path: home.kubeconfig).withoutImpersonation(),
           options: .init(requestTimeoutSeconds: 5, retryBudgetMilliseconds: 0))
         defer { api.shutDown() }
         return try await api.notReadyReason()

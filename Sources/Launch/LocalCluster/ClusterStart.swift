@@ -79,7 +79,7 @@ public struct ClusterStart: Sendable {
         try await startSupervisor()
       }
     }
-    let kubeConfiguration = try KubeConfiguration.load(path: home.kubeconfig)
+    let kubeConfiguration = try KubeConfiguration.load(path: home.kubeconfig).withoutImpersonation()
     let client = try HTTPSClient(
       configuration: kubeConfiguration,
       options: .init(

@@ -29,14 +29,21 @@ extension AccessFiles {
 
   private static func endpoint(kubeconfig path: String) throws -> AuditConfiguration.Endpoint {
     let kubeconfig = try KubeConfiguration.parse(ConfigurationText.read(path), path: path)
+    guard !kubeconfig.usesCredentialPlugin, !kubeconfig.usesProxy else {
+      throw KubeConfigurationError(
+        "exec and proxy-url are not supported for the audit webhook; connect directly, with a "
+          + "client certificate, token or tokenFile")
+    }
+    guard (kubeconfig.clientCertificate == nil) == (kubeconfig.clientKey == nil) else {
+      throw KubeConfigurationError("only one of client-certificate and client-key is set; set both")
+    }
     var endpoint = AuditConfiguration.Endpoint(url: kubeconfig.server)
     endpoint.serverName = kubeconfig.tlsServerName
     endpoint.certificateAuthority = kubeconfig.certificateAuthority ?? []
     endpoint.skipsVerification = kubeconfig.skipsVerification
     endpoint.clientCertificate = kubeconfig.clientCertificate ?? []
     endpoint.clientKey = kubeconfig.clientKey ?? []
-    // As in client-go, a token is never sent in the clear.
-    if kubeconfig.usesTLS, kubeconfig.token?.isEmpty == false { endpoint.token = kubeconfig.token }
+    endpoint.headers = kubeconfig.identityHeaders
     return endpoint
   }
 }

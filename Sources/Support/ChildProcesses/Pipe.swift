@@ -47,11 +47,11 @@ extension ChildProcess {
       _ = poll(&polls, nfds_t(polls.count), timeoutMilliseconds)
     }
 
-    /// Reads what is there.
-    func drain() {
+    /// Reads what is there, but stops once `bytes` exceed `limit`.
+    func drain(limit: Int = .max) {
       guard !isRead else { return }
       _ = fcntl(readingEnd, F_SETFL, O_NONBLOCK)
-      while true {
+      while bytes.count <= limit {
         var count = 0
         let part = [UInt8](unsafeUninitializedCapacity: 65_536) { buffer, initialized in
           count = read(readingEnd, buffer.baseAddress, buffer.count)

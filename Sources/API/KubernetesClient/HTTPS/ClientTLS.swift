@@ -1,5 +1,6 @@
 import ConnectionSupport
 import NIOSSL
+import Synchronization
 
 /// A TLS context for one set of credentials. A connection is reused only while the instance that
 /// opened it is current, so no request is sent with a superseded client certificate.
@@ -8,7 +9,11 @@ final class ClientTLS: Sendable {
   private static let checkInterval: Duration = .milliseconds(250)
 
   let context: NIOSSLContext
-  private let credentials: [[UInt8]?]
+  /// Set if the connection must check the server's name, which `context` then does not.
+  let identity: ServerIdentity?
+  private let configuration: KubeConfiguration
+  /// The instance for the latest certificate of a credential plugin.
+  private let issued: Mutex<ClientTLS?> = Mutex(nil)
 
   /// Returns the credentials of `configuration`, following its kubeconfig file if it has one.
   ///
@@ -20,10 +25,37 @@ final class ClientTLS: Sendable {
       checkInterval: checkInterval
     ) { previous in
       guard let source else { return previous }
-      var latest = try KubeConfiguration.load(path: source.path, context: source.context)
-      latest.skipsVerification = configuration.skipsVerification
-      return credentials(of: latest) == previous.credentials ? previous : try ClientTLS(latest)
+      let loaded = try KubeConfiguration.load(paths: source.paths, context: source.context)
+      // A stronger certificate must not be used without the impersonation that came with it.
+      guard source.ignoresImpersonation || loaded.impersonation == configuration.impersonation
+      else {
+        throw KubeConfigurationError("the impersonated user has changed; restart to apply it")
+      }
+      var latest = configuration
+      latest.certificateAuthority = loaded.certificateAuthority
+      if (loaded.clientCertificate == nil) == (configuration.clientCertificate == nil) {
+        (latest.clientCertificate, latest.clientKey) = (loaded.clientCertificate, loaded.clientKey)
+      }
+      return try previous.replaced(by: latest)
     }
+  }
+
+  /// Returns these settings with the client certificate of `credential`, if it has one.
+  func presenting(_ credential: IssuedCredential?) throws -> ClientTLS {
+    guard let credential, credential.certificate != nil else { return self }
+    var latest = configuration
+    (latest.clientCertificate, latest.clientKey) = (credential.certificate, credential.key)
+    return try issued.withLock { issued in
+      let tls = try (issued ?? self).replaced(by: latest)
+      issued = tls
+      return tls
+    }
+  }
+
+  /// Returns this instance if the credentials are the same, which keeps its connections in use.
+  private func replaced(by latest: KubeConfiguration) throws -> ClientTLS {
+    Self.credentials(of: latest) == Self.credentials(of: configuration)
+      ? self : try ClientTLS(latest)
   }
 
   private static func credentials(of configuration: KubeConfiguration) -> [[UInt8]?] {
@@ -31,7 +63,10 @@ final class ClientTLS: Sendable {
   }
 
   private init(_ configuration: KubeConfiguration) throws {
-    credentials = Self.credentials(of: configuration)
+    try configuration.checkCredentials()
+    self.configuration = configuration
+    let name = configuration.tlsServerName ?? (configuration.usesProxy ? configuration.host : nil)
+    identity = configuration.skipsVerification ? nil : name.map(ServerIdentity.init)
     var settings = TLSConfiguration.makeClientConfiguration()
     settings.applicationProtocols = ["http/1.1"]
     settings.minimumTLSVersion = .tlsv12
@@ -48,6 +83,7 @@ final class ClientTLS: Sendable {
       if let key = configuration.clientKey {
         settings.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: key, format: .pem))
       }
+      if identity != nil { settings.certificateVerification = .noHostnameVerification }
       if configuration.skipsVerification { settings.certificateVerification = .none }
       try SystemTrust.check(settings)
       context = try NIOSSLContext(configuration: settings)

@@ -33,15 +33,17 @@ final class HTTPConnectionPool: Sendable {
 
   /// Runs `body` with a connection, alone. The connection is kept when `body` says that it can be.
   func withConnection<Result: Sendable>(
+    for credential: IssuedCredential? = nil,
     _ body: (HTTPConnection) async throws -> (Result, reusable: Bool)
   ) async throws -> Result {
     try await takeSlot()
     defer { returnSlot() }
+    let tls = try connector.currentTLS(for: credential)
     let connection: HTTPConnection
-    if let idle = takeIdle() {
+    if let idle = takeIdle(tls: tls) {
       connection = idle
     } else {
-      connection = try await connector.connect()
+      connection = try await connector.connect(tls: tls)
     }
     do {
       let (result, reusable) = try await body(connection)
@@ -69,8 +71,7 @@ final class HTTPConnectionPool: Sendable {
 
   /// Closes connections that were opened with superseded credentials: the server rejects their
   /// requests once the old certificate expires.
-  private func takeIdle() -> HTTPConnection? {
-    let tls = connector.tls?.current
+  private func takeIdle(tls: ClientTLS?) -> HTTPConnection? {
     while let connection = state.withLockedValue({ $0.idle.popLast() }) {
       if connection.isActive, connection.tls === tls { return connection }
       connection.close()

@@ -11,15 +11,20 @@ struct HTTPConnector: Sendable {
   let port: Int
   let tls: Reloading<ClientTLS>?
   let tlsServerName: String?
+  let proxy: ProxyServer?
   let group: any EventLoopGroup
 
   /// A living server of the neighbourhood answers a SYN at once.
   static let connectTimeout = TimeAmount.seconds(3)
+  /// For the handshakes through a proxy, which must first resolve and reach the server.
+  static let tunnelTimeout: TimeAmount = .seconds(10)
 
   init(configuration: KubeConfiguration, group: any EventLoopGroup) throws {
     host = configuration.host
     port = configuration.port
+    proxy = configuration.proxy
     self.group = group
+    try configuration.checkCredentials()
     guard configuration.usesTLS else {
       tls = nil
       tlsServerName = nil
@@ -32,9 +37,13 @@ struct HTTPConnector: Sendable {
     tlsServerName = isAddress ? nil : name
   }
 
+  /// The settings for a request that is sent now; nil without TLS.
+  func currentTLS(for credential: IssuedCredential?) throws -> ClientTLS? {
+    try tls?.current.presenting(credential)
+  }
+
   /// Returns when the connection stands, TLS included. Failures are `HTTPFailure.neverSent`.
-  func connect() async throws -> HTTPConnection {
-    let tls = tls?.current
+  func connect(tls: ClientTLS?) async throws -> HTTPConnection {
     let usesTLS = tls != nil
     let loop = group.next()
     let ready = loop.makePromise(of: Void.self)
@@ -49,21 +58,30 @@ struct HTTPConnector: Sendable {
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           let pipeline = channel.pipeline.syncOperations
+          if let proxy {
+            let handshake = ProxyHandshake(proxy: proxy, host: host, port: port)
+            try pipeline.addHandler(ProxyTunnelHandler(handshake, ready: ready))
+          }
           if let tls {
             try pipeline.addHandler(
               NIOSSLClientHandler(context: tls.context, serverHostname: tlsServerName))
+          }
+          if let identity = tls?.identity {
+            try pipeline.addHandler(ServerIdentityHandler(identity, ready: ready))
           }
           try pipeline.addHTTPClientHandlers()
           try pipeline.addHandler(HTTPExchangeHandler(ready: ready, usesTLS: usesTLS))
         }
       }
+    let peer = (host: proxy?.host ?? host, port: proxy?.port ?? port)
+    let handshakeTimeout = proxy == nil ? Self.connectTimeout : Self.tunnelTimeout
     do {
-      return try await bootstrap.connect(host: host, port: port).flatMapThrowing { channel in
+      return try await bootstrap.connect(host: peer.host, port: peer.port).flatMapThrowing { channel in
         HTTPConnection(
           channel: channel, tls: tls,
           handler: try channel.pipeline.syncOperations.handler(type: HTTPExchangeHandler.self))
       }.flatMap { connection in
-        let limit = connection.channel.eventLoop.scheduleTask(in: Self.connectTimeout) {
+        let limit = connection.channel.eventLoop.scheduleTask(in: handshakeTimeout) {
           connection.close()
         }
         return ready.futureResult.map { connection }.always { _ in limit.cancel() }
@@ -72,7 +90,8 @@ struct HTTPConnector: Sendable {
         throw error
       }.get()
     } catch {
-      throw HTTPFailure.neverSent("\(host):\(port): \(Self.reason(error))")
+      let route = proxy.map { " through the proxy \($0.host):\($0.port)" } ?? ""
+      throw HTTPFailure.neverSent("\(host):\(port)\(route): \(Self.reason(error))")
     }
   }
 

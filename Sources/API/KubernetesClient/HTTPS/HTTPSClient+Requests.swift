@@ -10,11 +10,21 @@ extension HTTPSClient {
   public func raw(
     method: String, path: String, body: [UInt8]? = nil, contentType: String = "application/json"
   ) async throws -> HTTPAnswer {
-    let method = HTTPMethod(rawValue: method)
+    try await authenticated {
+      try await send(
+        HTTPMethod(rawValue: method), path: path, body: body, contentType: contentType,
+        credential: $0)
+    }
+  }
+
+  private func send(
+    _ method: HTTPMethod, path: String, body: [UInt8]?, contentType: String,
+    credential: IssuedCredential?
+  ) async throws -> HTTPAnswer {
     let isRead = method == .GET || method == .HEAD
     let head = head(
       method, path, contentType: body == nil ? nil : contentType,
-      bodyBytes: isRead ? nil : body?.count ?? 0)
+      bodyBytes: isRead ? nil : body?.count ?? 0, credential: credential)
     var backoff = Backoff(initialMilliseconds: 20, maximumMilliseconds: 500)
     let budget = Duration.milliseconds(options.retryBudgetMilliseconds)
     let start = ContinuousClock.now
@@ -22,7 +32,7 @@ extension HTTPSClient {
       options.requestTimeoutSeconds > 30 ? nil : .seconds(options.silenceTimeoutSeconds)
     while true {
       do {
-        let answer = try await pool.withConnection { connection in
+        let answer = try await pool.withConnection(for: credential) { connection in
           let answer = try await connection.perform(
             head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds),
             silenceTimeout: silence)

@@ -67,11 +67,13 @@ extension HTTPSClient {
     receive: @escaping @Sendable (ByteBuffer?) throws -> Void
   ) async throws {
     do {
-      let connection = try await connector.connect()
-      defer { connection.close() }
-      let answer = try await connection.perform(
-        head: head(.GET, path, contentType: nil, bodyBytes: nil), body: nil,
-        timeout: .seconds(timeoutSeconds), silenceTimeout: silence, receive: receive)
+      let answer = try await authenticated { credential in
+        let connection = try await connector.connect(tls: connector.currentTLS(for: credential))
+        defer { connection.close() }
+        return try await connection.perform(
+          head: head(.GET, path, contentType: nil, bodyBytes: nil, credential: credential),
+          body: nil, timeout: .seconds(timeoutSeconds), silenceTimeout: silence, receive: receive)
+      }
       guard (200..<300).contains(answer.status) else {
         throw Self.status(of: answer, parsed: try? JSONValue(parsing: answer.body))
       }

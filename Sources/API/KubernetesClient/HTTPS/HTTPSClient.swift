@@ -57,9 +57,10 @@ public final class HTTPSClient: Sendable {
   /// Closes idle connections and refuses further requests; running ones end by themselves.
   public func shutDown() { pool.shutDown() }
 
-  func head(_ method: HTTPMethod, _ path: String, contentType: String?, bodyBytes: Int?)
-    -> HTTPRequestHead
-  {
+  func head(
+    _ method: HTTPMethod, _ path: String, contentType: String?, bodyBytes: Int?,
+    credential: IssuedCredential?
+  ) -> HTTPRequestHead {
     var headers = HTTPHeaders()
     let host = configuration.host
     headers.add(
@@ -68,7 +69,8 @@ public final class HTTPSClient: Sendable {
         ? "[\(host)]:\(configuration.port)" : "\(host):\(configuration.port)")
     headers.add(name: "User-Agent", value: options.userAgent)
     headers.add(name: "Accept", value: "application/json")
-    if let token = configuration.token {
+    headers.add(contentsOf: configuration.identityHeaders.map { ($0.name, $0.value) })
+    if let token = credential?.token {
       headers.add(name: "Authorization", value: "Bearer \(token)")
     }
     let cause = WriteContext.cause
@@ -81,6 +83,7 @@ public final class HTTPSClient: Sendable {
     }
     if let contentType { headers.add(name: "Content-Type", value: contentType) }
     if let bodyBytes { headers.add(name: "Content-Length", value: String(bodyBytes)) }
-    return HTTPRequestHead(version: .http1_1, method: method, uri: path, headers: headers)
+    return HTTPRequestHead(
+      version: .http1_1, method: method, uri: configuration.pathPrefix + path, headers: headers)
   }
 }

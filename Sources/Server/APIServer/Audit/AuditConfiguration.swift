@@ -25,7 +25,8 @@ public struct AuditConfiguration: Sendable {
     public var skipsVerification: Bool = false
     public var clientCertificate: [UInt8] = []
     public var clientKey: [UInt8] = []
-    public var token: String?
+    /// The `Authorization` and impersonation headers.
+    public var headers: [(name: String, value: String)] = []
 
     public init(url: String) { self.url = url }
 

@@ -38,7 +38,7 @@ struct AuditWebhookSink: AuditSink {
     let endpoint: AuditConfiguration.Endpoint
     do { endpoint = try webhook.load() } catch { return (unusable(error), true) }
     var headers: HTTPHeaders = ["Content-Type": "application/json"]
-    if let token = endpoint.token { headers.add(name: "Authorization", value: "Bearer \(token)") }
+    for (name, value) in endpoint.headers { headers.add(name: name, value: value) }
     do throws(URLClient.Failure) {
       let code = try await client.send(
         .POST, endpoint.url, headers: headers, body: body, peer: endpoint.peer,

@@ -58,7 +58,8 @@ final class MemberRelay: Sendable {
     try clients.withLock { clients in
       if let client = clients[id], client.configuration.address == address { return client }
       let client = try HTTPSClient(
-        configuration: try KubeConfiguration.load(path: kubeconfig).connecting(to: address),
+        configuration: try KubeConfiguration.load(path: kubeconfig).withoutImpersonation()
+          .connecting(to: address),
         options: .init(
           userAgent: "taffrail-relay", requestTimeoutSeconds: 3, retryBudgetMilliseconds: 0))
       clients.updateValue(client, forKey: id)?.shutDown()
