@@ -45,6 +45,12 @@ extension Asset {
       [...parent.querySelectorAll("button")].find((node) => node.dataset.id === id)?.focus();
     }
 
+    export const titled = (node, title) => Object.assign(node, { title: printable(title) });
+
+    /** The author of a write. A diamond marks people and outside tools, as in the lanes. */
+    export const author = (write) =>
+      element(write.external ? "span.person" : "span.muted", write.who);
+
     export const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
     export const percent = (fraction) => `${fraction * 100}%`;
     export const count = (number, noun) =>
@@ -61,6 +67,10 @@ extension Asset {
     /** "18:04:05.123" in the browser's time zone. */
     export const clock = (time) =>
       `${new Date(time).toTimeString().slice(0, 8)}.${pad(time % 1000, 3)}`;
+
+    /** "18:04:05", with the date unless it is that of `now`. */
+    export const shortTime = (time, now) =>
+      (day(time) === day(now) ? "" : `${day(time)} `) + clock(time).slice(0, 8);
 
     const zoneFormat = new Intl.DateTimeFormat("en", { timeZoneName: "short" });
 

@@ -10,6 +10,7 @@ extension Asset {
       <title>Taffrail timeline</title>
       <link rel="icon" href="icon.svg">
       <link rel="stylesheet" href="style.css">
+      <link rel="stylesheet" href="lanes.css">
       <script type="module" src="app.js"></script>
     </head>
     <body>
@@ -28,7 +29,9 @@ extension Asset {
         <section id="timeline" class="card" aria-label="Timeline">
           <div class="bar">
             <label class="moment">Revision
-              <input id="revision" inputmode="numeric" autocomplete="off">
+              <input id="revision" autocomplete="off" spellcheck="false" placeholder="or a time"
+                title="A revision, or a time such as 18:04, yesterday 9pm or 10m (g)"
+                aria-label="Revision or time" aria-describedby="moment-notice">
             </label>
             <span id="time"></span>
             <span id="ago" class="muted grow"></span>
@@ -41,6 +44,7 @@ extension Asset {
               <button id="live" title="Follow new writes (l)">Live</button>
             </div>
           </div>
+          <p id="moment-notice" class="notice" role="alert"></p>
           <div id="slider" role="slider" tabindex="0" aria-label="Revision">
             <svg id="bars" preserveAspectRatio="none" aria-hidden="true"></svg>
             <div id="marks"></div>
@@ -54,25 +58,30 @@ extension Asset {
           <div class="bar">
             <div id="tabs" role="tablist" aria-label="List"></div>
             <div class="filters">
+              <input id="kind" placeholder="Kind" aria-label="Kind" list="kinds">
               <input id="search" placeholder="Search  /" aria-label="Search">
               <input id="namespace" placeholder="All namespaces" aria-label="Namespace"
                 list="namespaces">
               <input id="selector" placeholder="Label selector" aria-label="Label selector">
               <input id="user" placeholder="User" aria-label="User">
               <datalist id="namespaces"></datalist>
+              <datalist id="kinds"></datalist>
             </div>
           </div>
+          <div id="incident" role="status" hidden></div>
           <div class="summary">
             <strong id="count"></strong>
             <div id="statuses" role="group" aria-label="Status filter"></div>
             <div id="shares" aria-hidden="true"></div>
-            <label id="leases-label" class="muted">
-              <input id="leases" type="checkbox"> Lease renewals
-            </label>
-            <button id="older">Load older writes</button>
+            <div id="switches" class="bar muted">
+              <label><input id="external" type="checkbox"> People and tools only</label>
+              <label><input id="leases" type="checkbox"> Lease renewals</label>
+            </div>
+            <button id="older"></button>
           </div>
           <p id="list-notice" class="notice" role="status"></p>
           <div id="list" role="grid" tabindex="0"></div>
+          <p id="announcement" role="status"></p>
         </section>
 
         <aside id="inspector" class="card" aria-labelledby="object-name" tabindex="-1" hidden>
@@ -93,13 +102,15 @@ extension Asset {
               <button id="rewind" class="quiet"></button>
             </div>
             <div id="versions" role="grid" tabindex="0" aria-label="Versions"></div>
-            <div class="heading"><h3>Causes and effects</h3></div>
-            <ol id="tree"></ol>
             <div class="heading">
               <h3>Diff</h3>
               <label class="muted"><input id="whole" type="checkbox"> Whole object</label>
             </div>
             <pre id="diff" tabindex="0" aria-label="Diff"></pre>
+            <div class="heading"><h3>Causes and effects</h3></div>
+            <ol id="tree"></ol>
+            <div class="heading"><h3>Events</h3></div>
+            <ul id="events" tabindex="0" aria-label="Events"></ul>
           </div>
         </aside>
       </main>
@@ -113,8 +124,10 @@ extension Asset {
           <dt>← →</dt><dd>Slider: one revision</dd>
           <dt>PgUp PgDn</dt><dd>Slider: a twentieth of the chart</dd>
           <dt>Home End</dt><dd>Slider: oldest revision, live</dd>
-          <dt>1 2 3 4</dt><dd>Workloads, pods, nodes, writes</dd>
+          <dt>g</dt><dd>Go to a revision or a time</dd>
+          <dt>0 … 5</dt><dd>Health, workloads, pods, nodes, writes, any kind</dd>
           <dt>↑ ↓ Enter</dt><dd>Move in a list, open the row</dd>
+          <dt>← →</dt><dd>Lane: previous or next transition or change</dd>
           <dt>/</dt><dd>Search</dd>
           <dt>Esc</dt><dd>Leave a field, close the object</dd>
           <dt>t</dt><dd>Change the theme</dd>

@@ -2,9 +2,10 @@ extension Asset {
   static let inspector: Asset = Asset(
     "text/javascript",
     #"""
-    // The open object: its versions, and the diff, causes and effects of one of them.
+    // The open object: its versions and Events, and the diff, causes and effects of one of them.
 
     import * as dom from "./dom.js";
+    import { renderEvents } from "./events.js";
     import { showTab } from "./lists.js";
     import { Loader, get, latestWrites } from "./query.js";
     import { cluster, notify, revision, update, view } from "./state.js";
@@ -27,7 +28,7 @@ extension Asset {
     const open = (write) => update({ object: write.key, write: write.revision }, { isStep: true });
 
     const table = new VirtualTable(byID("versions"), {
-      rowHeight: 28,
+      rowHeight: 42,
       identify: (write) => write.revision,
       classify: (write) => [
         write.revision === detail?.write?.revision && "selected",
@@ -36,9 +37,14 @@ extension Asset {
       open,
     });
     table.setColumns([
-      { title: "Revision", width: "8ch", cell: (write) => write.revision },
-      { title: "Time", width: "60px", cell: (write) => dom.clock(write.time).slice(0, 8) },
-      { title: "Change", width: "minmax(0, 1fr)", cell: (write) => write.change },
+      {
+        title: "Version",
+        width: "minmax(0, 1fr)",
+        cell: (write) => element("div",
+          element("span.line", element("span.grow", dom.author(write)),
+            element("span.muted", `${dom.shortTime(write.time, cluster.range.now)} · ${write.revision}`)),
+          element("span.line", element("span.change", write.change))),
+      },
     ]);
 
     function revealSelection() {
@@ -128,6 +134,7 @@ extension Asset {
         table.setRows(list.writes, "No retained writes.");
         byID("older-versions").hidden = !list.next || versionLimit >= maximumVersions;
         if (isFirst) revealSelection();
+        if (list.isPartial) historyLoader.resume();
       },
       fail(error, isOutdated) {
         if (isOutdated) table.setRows([], dom.printable(error.message));
@@ -178,6 +185,7 @@ extension Asset {
         latestWrites({ key, leases: 1 }, last, versionLimit, versions, signal));
       detailLoader.load([key, view.write || view.at], at, (signal) =>
         get("version", { key, at }, signal));
+      renderEvents(key, detail?.kind);
       const selected = detail?.write?.revision;
       if (selected) {
         // Effects follow their cause closely, so the tree of an old write is loaded once.

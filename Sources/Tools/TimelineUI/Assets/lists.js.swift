@@ -2,86 +2,47 @@ extension Asset {
   static let lists: Asset = Asset(
     "text/javascript",
     #"""
-    // The tabs: workloads, pods and nodes at the revision on display, and the writes up to it.
+    // The list: health lanes, the objects at the revision on display, or the writes up to it.
 
     import * as dom from "./dom.js";
+    import { renderIncident } from "./incident.js";
+    import { fetchLanes, laneKeys, openLane } from "./lanes.js";
     import { Loader, get, latestWrites } from "./query.js";
     import { cluster, nextChoice, notify, revision, update, view, writeFilters } from "./state.js";
     import { VirtualTable } from "./table.js";
+    import { printerColumns, tabs } from "./tabs.js";
+    import { buckets } from "./timeline.js";
 
     const { byID, element, parseKey, setText } = dom;
-    const writesPerPage = 200;
-    const maximumWrites = 5000;
-    const fields = ["search", "namespace", "selector", "user"];
-
-    const column = (title, width, cell) => ({ title, width, cell });
-    const flexible = (share) => `minmax(70px, ${share}fr)`;
-    const muted = (text) => element("span.muted", text);
-    const name = column("Name", flexible(3), (row) => element("span.name", row.name));
-    const namespace = column("Namespace", flexible(1.2), (row) => muted(row.namespace));
-    const status = column("Status", flexible(1.7), (row) =>
-      element(`span.${row.tone}`, element("span.dot"), row.status));
-    const age = column("Age", "44px", (row) =>
-      muted(cluster.time && row.created ? dom.duration(cluster.time - row.created) : ""));
-    const text = (title, share, field) =>
-      column(title, flexible(share), (row) => muted(row[field]));
-
-    const tabs = {
-      workloads: {
-        title: "Workloads",
-        noun: "workload",
-        columns: [
-          name, namespace, text("Kind", 1.2, "kind"), status,
-          column("Ready", "72px", (row) => row.ready), text("Images", 2, "detail"), age,
-        ],
-      },
-      pods: {
-        title: "Pods",
-        noun: "pod",
-        columns: [
-          name, namespace, status, column("Ready", "48px", (row) => row.ready),
-          text("Restarts", 0.8, "detail"), text("Node", 1.3, "node"), age,
-        ],
-      },
-      nodes: {
-        title: "Nodes",
-        noun: "node",
-        columns: [name, status, text("Taints", 3, "detail"), age],
-      },
-      writes: {
-        title: "Writes",
-        noun: "write",
-        columns: [
-          column("Revision", "64px", (row) => muted(row.revision)),
-          column("Time", "92px", (row) => muted(dom.clock(row.time))),
-          column("Object", flexible(3), (row) => element("span.name", row.object)),
-          column("Verb", flexible(1.1), (row) =>
-            element(row.deleted ? "span.removal" : "span", row.verb)),
-          text("User", 2, "who"), text("Change", 3, "change"),
-        ],
-      },
-    };
+    const rowsPerPage = 200;
+    /** The tabs that the server searches and pages, and the most rows that they load. */
+    const maximumRows = { writes: 5000, health: 2000 };
+    const fields = ["kind", "search", "namespace", "selector", "user"];
+    const switches = ["external", "leases"];
 
     /** The loaded rows of one tab. */
     let data = { rows: [] };
     let drawn = [];
     /** The tab that has been scrolled to the open object. */
     let revealed = "";
-    let writeLimit = writesPerPage;
+    let limit = rowsPerPage;
 
     const isOpen = (row) =>
-      row.key === view.object && (view.tab !== "writes" || row.revision === view.write);
+      row.key && row.key === view.object && (view.tab !== "writes" || row.revision === view.write);
 
     const table = new VirtualTable(byID("list"), {
       rowHeight: 34,
       identify: (row) => (row.verb ? `${row.revision} ${row.key}` : row.key),
-      classify: (row) => (isOpen(row) ? "selected" : ""),
-      open: (row) =>
-        update({ object: row.key, write: row.verb ? row.revision : 0 }, { isStep: true }),
+      classify: (row) => (isOpen(row) ? "selected" : row.revision > revision() ? "later" : ""),
+      open(row, click) {
+        if (view.tab === "health") return openLane(row, click);
+        update({ object: row.key, write: row.verb ? row.revision : 0 }, { isStep: true });
+      },
     });
 
-    function drawSummary(rows) {
-      const groups = new Map();
+    /** Counts the statuses of `rows`, unless the server has: then they are in `counted`. */
+    function drawSummary(rows, counted = []) {
+      const groups = new Map(counted.map((group) => [group.status, group]));
       for (const { status, tone } of rows) {
         if (!status) continue;
         if (!groups.has(status)) groups.set(status, { status, tone, size: 0 });
@@ -111,26 +72,28 @@ extension Asset {
       const inputs = [data, view.tab, view.search, view.status];
       if (inputs.every((input, index) => input === drawn[index])) return table.draw();
       drawn = inputs;
-      const { noun, columns } = tabs[view.tab];
+      const { noun, columns, rowHeight = 34 } = tabs[view.tab];
       const isLoaded = data.tab === view.tab;
+      const isPaged = view.tab in maximumRows;
       // "node=NAME" matches a whole name, and every other word a part of a cell.
       const words = view.search.toLowerCase().split(/\s+/)
         .map((word) => (word.startsWith("node=") ? `${word} ` : word));
       const found = (isLoaded ? data.rows : []).filter((row) =>
-        words.every((word) => row.searchText.includes(word)));
-      const rows = view.status ? found.filter((row) => row.status === view.status) : found;
-      const isFiltered = view.status || fields.some((field) => view[field]);
-      const empty = `No ${noun}s ${isFiltered ? "match the filters " : ""}at this revision.`;
-      table.setColumns(columns);
+        isPaged || words.every((word) => row.searchText.includes(word)));
+      const rows = found.filter((row) => isPaged || !view.status || row.status === view.status);
+      const isFiltered = view.status || fields.some((field) => field !== "kind" && view[field]);
+      const empty = data.emptyText ??
+        `No ${noun}s ${isFiltered ? "match the filters " : ""}at this revision.`;
+      table.setColumns((isLoaded && data.columns) || columns, rowHeight);
       table.setRows(rows, isLoaded ? (data.isFailed ? "" : empty) : "Loading…");
       if (isLoaded && revealed !== view.tab) {
         revealed = view.tab;
         table.moveTo(rows.findIndex(isOpen));
       }
-      drawSummary(found);
-      const total = (data.hasMore ? "Latest " : "") + dom.count(found.length, noun);
+      drawSummary(found, isLoaded ? data.groups : []);
+      const total = data.countText ?? dom.count(found.length, noun);
       setText(byID("count"), isLoaded && !data.isFailed ? total : "");
-      byID("older").hidden = !(isLoaded && data.hasMore && data.rows.length < maximumWrites);
+      byID("older").hidden = !(isLoaded && data.hasMore && limit < maximumRows[view.tab]);
     }
 
     const loader = new Loader({
@@ -138,7 +101,9 @@ extension Asset {
       show(loaded) {
         data = loaded;
         setText(byID("list-notice"), data.notice);
-        draw();
+        if (data.isPartial) loader.resume();
+        // A hidden page stops reading; the next poll continues.
+        if (!document.hidden) notify();
       },
       fail(error, isOutdated) {
         // A failover leaves the last rows in place, unless they belong to another view.
@@ -154,25 +119,43 @@ extension Asset {
     }
 
     async function fetchObjects(parameters, signal) {
-      const { tab } = parameters;
+      const { tab, kind } = parameters;
+      if (tab === "resources" && !kind) {
+        return { tab, rows: [], emptyText: "Enter a kind, such as services, cm or a custom resource." };
+      }
       const known = data.tab === tab && data.version;
       const response = await get("objects", { ...parameters, known }, signal);
       if (!response.rows) return data;
       for (const row of response.rows) {
         Object.assign(row, parseKey(row.key));
         const node = row.node && `node=${row.node} `;
-        searchable(row, row.name, row.namespace, row.kind, row.status, row.detail, node);
+        searchable(row, row.name, row.namespace, row.kind, row.status, row.detail, node,
+          ...(row.cells ?? []));
       }
       offerNamespaces(response.rows);
-      return { ...response, tab };
+      const columns = response.columns && printerColumns(response.columns, response.namespaced);
+      return { ...response, tab, columns };
     }
 
     async function fetchWrites(filters, until, signal) {
-      const list = await latestWrites(filters, until, writeLimit, data.list, signal);
-      const rows = list.writes.map((row) =>
-        searchable(row, row.object, row.verb, row.who, row.change, row.reason));
-      return { tab: "writes", rows, list, hasMore: list.next > 0 };
+      const list = await latestWrites(filters, until, limit, data.list, signal);
+      const { writes, next, isPartial } = list;
+      const total = dom.count(writes.length, "write");
+      const progress = `Searching, ${dom.count(next - cluster.range.first, "revision")} to go`;
+      const none = filters.search ? "No write in the retained history matches." : undefined;
+      return {
+        tab: "writes", rows: writes, list, isPartial, hasMore: next > 0 && !isPartial,
+        countText: isPartial ? `${total} · ${progress}` : (next ? "Latest " : "") + total,
+        emptyText: isPartial ? "Searching…" : none,
+      };
     }
+
+    const kindLoader = new Loader({
+      show: ({ kinds }) =>
+        byID("kinds").replaceChildren(...kinds.map((kind) => element("option", kind))),
+      // The field works without suggestions.
+      fail() {},
+    });
 
     const namespaces = new Set();
 
@@ -185,14 +168,26 @@ extension Asset {
     }
 
     export function renderLists() {
-      const { tab, selector } = view;
+      const { tab, namespace, selector, search, status } = view;
+      const { last } = cluster.range;
       const at = revision();
-      if (tab === "writes") {
-        const filters = writeFilters();
-        loader.load([tab, view.at, filters, writeLimit], at, (signal) =>
-          fetchWrites(filters, at, signal));
+      if (tab === "health") {
+        const filters = { namespace, selector, search, status, limit };
+        const { since, until } = buckets();
+        const subject = [tab, view.at, view.span, view.end, filters];
+        loader.load(subject, `${until} ${last}`, async (signal) => {
+          const lanes = await fetchLanes({ ...filters, since, until, at }, signal);
+          offerNamespaces(lanes.rows);
+          return { ...lanes, tab };
+        });
+      } else if (tab === "writes") {
+        // A search also finds the writes after the revision on display.
+        const filters = { ...writeFilters(), search };
+        const until = search ? last : at;
+        loader.load([tab, search ? 0 : view.at, filters, limit], until, (signal) =>
+          fetchWrites(filters, until, signal));
       } else {
-        const filters = { tab, selector, namespace: tab === "nodes" ? "" : view.namespace };
+        const filters = { tab, selector, namespace, kind: tab === "resources" ? view.kind : "" };
         loader.load([view.at, filters], at, (signal) => fetchObjects({ ...filters, at }, signal));
       }
       for (const node of byID("tabs").children) {
@@ -204,13 +199,19 @@ extension Asset {
       }
       byID("namespace").placeholder = cluster.range.namespace || "All namespaces";
       byID("list").ariaLabel = tabs[tab].title;
-      byID("user").hidden = byID("leases-label").hidden = tab !== "writes";
-      byID("leases").checked = view.leases;
+      byID("browser").dataset.tab = tab;
+      byID("user").hidden = byID("switches").hidden = tab !== "writes";
+      byID("kind").hidden = tab !== "resources";
+      if (tab === "resources") kindLoader.load(tab, 0, (signal) => get("kinds", {}, signal));
+      else kindLoader.reset();
+      for (const name of switches) byID(name).checked = view[name];
+      setText(byID("older"), tab === "writes" ? "Load older writes" : "Load more");
+      renderIncident(tab === "health" && data.tab === tab ? data.rows : []);
       draw();
     }
 
     export function showTab(tab, changes = {}) {
-      if (tab !== view.tab) writeLimit = writesPerPage;
+      if (tab !== view.tab) limit = rowsPerPage;
       update({ tab, status: "", ...changes }, { isStep: true });
     }
 
@@ -231,19 +232,22 @@ extension Asset {
         const input = Object.assign(byID(field), { spellcheck: false, autocomplete: "off" });
         const apply = () => update({ [field]: input.value.trim() });
         let timer;
-        // The search is local. The other filters make requests, so they wait for a pause in typing.
+        // Filters that make requests wait for a pause in typing.
         input.addEventListener("input", () => {
           clearTimeout(timer);
-          if (field === "search") apply();
+          if (field === "search" && !(view.tab in maximumRows)) apply();
           else timer = setTimeout(apply, 300);
         });
         input.addEventListener("change", apply);
         input.addEventListener("keydown", ({ key }) => key === "Enter" && byID("list").focus());
       }
-      byID("leases").addEventListener("change", ({ target }) =>
-        update({ leases: +target.checked }));
+      for (const name of switches) {
+        byID(name).addEventListener("change", ({ target }) => update({ [name]: +target.checked }));
+      }
+      byID("list").addEventListener("keydown", (event) =>
+        view.tab === "health" && table.current && laneKeys(table.current, event));
       byID("older").addEventListener("click", () => {
-        writeLimit += 2 * writesPerPage;
+        limit = Math.min(limit + 2 * rowsPerPage, maximumRows[view.tab]);
         notify();
       });
     }

@@ -70,6 +70,12 @@ extension Asset {
         this.fail(result.error, this.#isOutdated);
       }
 
+      /** Lets the next `load` run at once, to continue a partial result. */
+      resume() {
+        this.#version = Symbol("resume");
+        this.#notBefore = 0;
+      }
+
       get isPending() {
         return this.#request !== null;
       }
@@ -85,33 +91,38 @@ extension Asset {
     export async function scanWrites(parameters, limit, signal) {
       const writes = [];
       let next;
-      // A page may be short or empty if few writes match, so the number of pages is bounded too.
-      for (let pages = 0; pages < 12 && next !== 0 && writes.length < limit; pages++) {
+      // A page may be short or empty if few writes match, so the time is bounded too.
+      const deadline = performance.now() + 700;
+      do {
         const resumed = next && (parameters.oldestFirst ? { after: next - 1 } : { until: next });
         const size = Math.min(limit - writes.length, 500);
         const page = await get("writes", { ...parameters, ...resumed, limit: size }, signal);
         writes.push(...page.writes);
         next = page.next;
-      }
+      } while (next && writes.length < limit && performance.now() < deadline);
       return { writes, next };
     }
 
-    /** Returns the last `limit` writes up to `until`. Reads only those that `known` lacks. */
+    /**
+     * Returns the last `limit` writes up to `until`. Reads only those that `known` lacks. While
+     * `isPartial` is set, another call with the result as `known` searches further back.
+     */
     export async function latestWrites(filters, until, limit, known, signal) {
       // A compaction makes the known writes useless.
       const id = JSON.stringify([filters, cluster.range.first]);
       const after = known?.id === id && known.until <= until ? known.until : 0;
       let { writes, next } = await scanWrites({ ...filters, after, until }, limit, signal);
       if (after && !next) [writes, next] = [[...writes, ...known.writes], known.next];
-      if (after && next && limit > known.limit && writes.length < limit) {
+      if (after && next && writes.length < limit) {
         const older = await scanWrites({ ...filters, until: next }, limit - writes.length, signal);
         [writes, next] = [[...writes, ...older.writes], older.next];
       }
       if (writes.length > limit) {
-        next = writes[limit - 1].revision - 1;
-        writes = writes.filter((write) => write.revision > next);
+        const oldest = writes[limit - 1].revision;
+        if (writes.at(-1).revision < oldest) next = oldest - 1;
+        writes = writes.filter((write) => write.revision >= oldest);
       }
-      return { id, until, limit, writes, next };
+      return { id, until, writes, next, isPartial: next > 0 && writes.length < limit };
     }
     """#)
 }

@@ -8,12 +8,14 @@ extension Asset {
       at: 0, // The revision on display; 0 follows the newest.
       span: 0, // The chart's width in seconds; 0 covers the retained history.
       end: 0, // The chart's right edge in Unix milliseconds; 0 is now.
-      tab: "workloads",
+      tab: "health",
+      kind: "", // The resource of the "resources" tab.
       search: "",
       namespace: "",
       selector: "",
       user: "",
       status: "",
+      external: 0,
       leases: 0,
       object: "", // The store key of the open object.
       write: 0, // Its selected version; 0 is the one at the revision on display.
@@ -21,7 +23,7 @@ extension Asset {
       theme: "auto",
     };
     const choices = {
-      tab: ["workloads", "pods", "nodes", "writes"],
+      tab: ["health", "workloads", "pods", "nodes", "writes", "resources"],
       theme: ["auto", "light", "dark"],
     };
 
@@ -37,6 +39,7 @@ extension Asset {
       namespace: view.namespace,
       selector: view.selector,
       user: view.tab === "writes" ? view.user : "",
+      external: view.tab === "writes" ? view.external : 0,
       leases: view.leases,
     });
 

@@ -14,6 +14,7 @@ extension Asset {
       --accent-soft: light-dark(#e6f1f5, #1a303b);
       --bar: light-dark(#5fa3bb, #3f8aa5);
       --later: light-dark(#d3d9e0, #333d49);
+      --person: light-dark(#6b3fc9, #b79cff);
       --good: light-dark(#2f9467, #52bd8c);
       --warn: light-dark(#b9790f, #e0ab4e);
       --bad: light-dark(#c8423b, #f08079);
@@ -61,6 +62,12 @@ extension Asset {
     .grow { flex: 1; min-width: 0; }
     .muted { color: var(--muted); }
     .name { font-weight: 500; }
+    .person { color: var(--text); font-weight: 600; }
+    .person::before {
+      content: ""; display: inline-block; width: 7px; height: 7px; margin: 0 6px 1px 2px;
+      background: var(--person); rotate: 45deg;
+    }
+    .line { display: flex; }
     .removal { color: var(--bad); }
     .notice { padding: 8px 14px; background: var(--warn-soft); overflow-wrap: anywhere; }
     .empty { padding: 32px; color: var(--muted); text-align: center; }
@@ -101,8 +108,12 @@ extension Asset {
     #timeline { position: relative; padding: 12px 16px 6px; }
     .moment { font-size: 17px; font-weight: 600; }
     #revision {
-      padding: 0 4px; border-color: transparent; background: var(--raised); text-align: center;
+      field-sizing: content; min-width: 5ch; max-width: 60vw; padding: 0 6px;
+      border-color: transparent; background: var(--raised); text-align: center;
     }
+    @supports not (field-sizing: content) { #revision { width: 12ch; } }
+    #revision:focus { min-width: 12ch; }
+    #moment-notice { margin-top: 8px; border-radius: 6px; }
     #revision, #time, #axis, #replicas, #count { font-variant-numeric: tabular-nums; }
     #ago { min-width: 8ch; white-space: nowrap; }
     #live { --tone: var(--later); }
@@ -154,7 +165,7 @@ extension Asset {
     #tabs button { height: 46px; border: 0; border-radius: 0; background: none; font-weight: 500; }
     #tabs [aria-selected="false"] { color: var(--muted); }
     #tabs [aria-selected="true"] { box-shadow: inset 0 -2px var(--accent); }
-    .filters { display: flex; flex: 1 1 420px; justify-content: end; gap: 6px; padding: 8px 0; }
+    .filters { display: flex; flex: 1 1 320px; justify-content: end; gap: 6px; padding: 8px 0; }
     .filters input { flex: 1; width: 0; max-width: 170px; }
     .summary { display: flex; align-items: center; gap: 10px; min-height: 42px; padding: 0 16px; }
     #count { font-weight: 600; white-space: nowrap; }
@@ -178,6 +189,7 @@ extension Asset {
     }
     .rows .row { position: absolute; }
     .rows .row:hover { background: var(--raised); }
+    .rows .row.later { color: var(--muted); font-style: italic; }
     .rows .row.selected { background: var(--accent-soft); }
     .row > div, .line > span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
     .row.head {
@@ -209,15 +221,18 @@ extension Asset {
     #labels li {
       padding: 1px 7px; border-radius: 4px; background: var(--raised); overflow-wrap: anywhere;
     }
-    #versions { max-height: 114px; border: 1px solid var(--line); border-radius: 6px; }
+    #versions { max-height: 170px; border: 1px solid var(--line); border-radius: 6px; }
     #versions .head { display: none; }
     #versions .row { padding: 0 10px; font-size: 12px; }
-    #versions .row > :not(:last-child) { color: var(--muted); font-variant-numeric: tabular-nums; }
-    #versions .later { color: var(--muted); font-style: italic; }
+    #versions .line { gap: 12px; font-variant-numeric: tabular-nums; }
     #versions .empty { padding: 10px; }
+    #events { max-height: 22vh; overflow-y: auto; font-size: 12px; }
+    #events li { padding: 3px 8px; border-radius: 4px; overflow-wrap: anywhere; }
+    #events strong { font-weight: 600; }
+    #events .warning { background: var(--warn-soft); }
 
     /* Each entry draws its stretch of the rails of all shallower depths, and its own marker. */
-    #tree { position: relative; max-height: 34vh; overflow-y: auto; font-size: 12px; }
+    #tree { position: relative; max-height: 24vh; overflow-y: auto; font-size: 12px; }
     #tree li {
       --indent: calc(var(--depth) * 16px);
       content-visibility: auto; contain-intrinsic-block-size: auto 42px;
@@ -232,7 +247,6 @@ extension Asset {
     }
     #tree li > * { display: block; width: 100%; height: auto; padding: 4px 8px; border: 0; }
     #tree button { text-align: left; line-height: 1.4; }
-    #tree .line { display: flex; }
     #tree .line > .muted { flex: none; }
     #tree .line > :last-child { margin-left: 12px; }
     #tree .who { max-width: 40%; color: var(--muted); }
@@ -245,7 +259,7 @@ extension Asset {
     #tree .note { color: var(--muted); font-style: italic; }
     #tree .note::before { border-color: var(--later); }
     #diff {
-      flex: 0 1 auto; min-height: 110px; padding: 6px 0; overflow-y: auto;
+      max-height: 34vh; padding: 6px 0; overflow-y: auto;
       border: 1px solid var(--line); border-radius: 6px;
       font: 11.5px/1.55 var(--mono); white-space: pre-wrap; overflow-wrap: anywhere;
     }

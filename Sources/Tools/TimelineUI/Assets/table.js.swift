@@ -22,21 +22,22 @@ extension Asset {
         this.body.role = "rowgroup";
         this.empty = element("p.empty");
         root.append(this.head, this.body, this.empty);
-        root.style.setProperty("--row-height", `${rowHeight}px`);
         root.addEventListener("scroll", () => this.draw(), { passive: true });
         root.addEventListener("keydown", (event) => this.#press(event));
         // Live updates replace the rows, so a click's press and release may hit different elements.
         this.body.addEventListener("click", (event) => {
           const offset = event.clientY - this.body.getBoundingClientRect().top;
-          this.#cursor = clamp(Math.floor(offset / rowHeight), 0, this.#rows.length - 1);
-          this.open(this.#rows[this.#cursor]);
+          this.#cursor = clamp(Math.floor(offset / this.rowHeight), 0, this.#rows.length - 1);
+          this.open(this.#rows[this.#cursor], event);
         });
         new ResizeObserver(() => this.draw()).observe(root);
       }
 
       /** A column has a `title`, a grid track `width`, and `cell(row)`: an element or text. */
-      setColumns(columns) {
+      setColumns(columns, rowHeight = this.rowHeight) {
         if (columns === this.#columns) return;
+        this.rowHeight = rowHeight;
+        this.root.style.setProperty("--row-height", `${rowHeight}px`);
         this.#columns = columns;
         this.#rows = [];
         this.root.scrollTop = 0;
@@ -63,6 +64,11 @@ extension Asset {
           this.root.scrollTop = scrollTop + (moved - top) * this.rowHeight;
         }
         this.draw();
+      }
+
+      /** The row under the cursor. */
+      get current() {
+        return this.#rows[this.#cursor];
       }
 
       /** Moves the cursor and scrolls it into sight. */

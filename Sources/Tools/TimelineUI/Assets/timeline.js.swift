@@ -25,7 +25,7 @@ extension Asset {
       1000 * (roundSeconds.find((s) => s * 1000 >= least) ?? Math.ceil(least / 864e5) * 86400);
 
     /** Aligns the buckets to round times, so that the bars keep their shape as time passes. */
-    function buckets() {
+    export function buckets() {
       const { firstTime, now } = cluster.range;
       const end = Math.min((view.span && view.end) || now, now);
       const length = view.span * 1000 || Math.max(end - firstTime, 20000);
@@ -44,7 +44,7 @@ extension Asset {
     let seeking = null;
 
     /** Shows the revision that was current at a time, as limited by `bound`. */
-    async function seek(time, bound = (found) => found) {
+    export async function seek(time, bound = (found) => found) {
       seeking?.abort();
       const { signal } = (seeking = new AbortController());
       try {
@@ -67,6 +67,30 @@ extension Asset {
     export function goLive() {
       seeking?.abort();
       update({ at: 0, end: 0, write: 0 });
+    }
+
+    /** Fits the chart to a period, with a margin on both sides. */
+    export function zoom(from, to) {
+      const margin = Math.max(10000, (to - from) / 2);
+      const end = Math.min(Math.round(to + margin), cluster.range.now);
+      const span = Math.ceil((end - from + margin) / 1000);
+      update({ span, end: view.at || end < cluster.range.now ? end : 0 }, { isStep: true });
+    }
+
+    /** Rewinds to a revision, or to a time in any form that `taffrail log` accepts. */
+    async function jump(text) {
+      setText(byID("moment-notice"), "");
+      if (/^\d+$/.test(text)) return rewind(Number(text), { isStep: true });
+      if (!text) return;
+      seeking?.abort();
+      const { signal } = (seeking = new AbortController());
+      const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+      try {
+        const found = await get("moment", { when: text, zone }, signal);
+        if (!signal.aborted) rewind(found.revision, { isStep: true });
+      } catch (error) {
+        if (!signal.aborted) setText(byID("moment-notice"), error.message);
+      }
     }
 
     let stepping = Promise.resolve();
@@ -176,7 +200,6 @@ extension Asset {
 
       const time = cluster.time ? dom.fullTime(cluster.time) : "";
       if (document.activeElement !== byID("revision")) byID("revision").value = revision();
-      byID("revision").style.width = `${Math.max(3, String(last).length) + 1.5}ch`;
       setText(byID("time"), view.at ? time : time.replace(/\.\d+/, ""));
       setText(byID("ago"), view.at && time ? `${dom.duration(now - cluster.time)} ago` : "");
       slider.ariaValueMin = first;
@@ -240,11 +263,13 @@ extension Asset {
         event.preventDefault();
         keys[event.key]();
       });
-      byID("revision").addEventListener("change", ({ target }) => {
+      byID("revision").addEventListener("change", async ({ target }) => {
         if (!cluster.range) return;
-        if (/^\s*\d+\s*$/.test(target.value)) rewind(Number(target.value), { isStep: true });
-        target.value = revision();
+        await jump(target.value.trim());
+        // Text that was rejected stays for correction.
+        if (!byID("moment-notice").textContent) target.value = revision();
       });
+      byID("revision").addEventListener("blur", () => setText(byID("moment-notice"), ""));
       byID("spans").append(...spans.map(([label, span]) => dom.button("button", () =>
         update({ span, end: view.at && cluster.time && centered(cluster.time, span) }), label)));
       byID("previous").addEventListener("click", () => step(-1));

@@ -16,7 +16,13 @@ extension Change {
       "verb": .string(event.verb), "deleted": .bool(event.kind == .delete),
       "who": .string(event.who), "user": .string(event.provenance.user),
       "change": .string(summary), "reason": .string(event.provenance.reason),
+      "external": .bool(self.event.isExternal),
     ]
+  }
+
+  /// The texts in which the search field looks.
+  var searchTexts: [String] {
+    [event.objectName, event.verb, event.who, summary, event.provenance.reason]
   }
 
   /// The write with the object's labels and its YAML diff. Each line starts with `+`, `-` or a space.
@@ -31,7 +37,7 @@ extension Change {
     }
     let object = new ?? old ?? [:]
     var detail: JSONObject = [
-      "write": .object(row), "lines": .array(lines),
+      "write": .object(row), "lines": .array(lines), "kind": object["kind"] ?? "",
       "labels": .object(object.meta.labelObject ?? [:]),
     ]
     if object.at("spec", "template") != nil, object.at("spec", "selector", "matchLabels") != nil {

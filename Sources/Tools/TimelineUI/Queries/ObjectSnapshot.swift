@@ -18,7 +18,7 @@ struct ObjectSnapshot: Sendable {
   private var filter: LogFilter = LogFilter()
   private let expiry: ContinuousClock.Instant = .now + Self.lifetime
   private var revision: Revision
-  private var rows: [Key: JSONValue] = [:]
+  private(set) var rows: [Key: JSONValue] = [:]
   private var withheld: [String] = []
 
   /// Lists the objects that match the namespace and labels of `filter`.
@@ -76,11 +76,19 @@ struct ObjectSnapshot: Sendable {
     var response: JSONObject = [
       "version": .string(version), "rows": .array(rows.sorted { $0.key < $1.key }.map(\.value)),
     ]
-    if !withheld.isEmpty {
-      let scope = filter.namespace.map { "in namespace \($0)" } ?? "across the cluster"
-      response["notice"] = .string("You may not list \(withheld.joined(separator: ", ")) \(scope).")
+    if case .resource = tab {
+      response["columns"] = .array(tab.columns.map { .string($0.title) })
+      response["namespaced"] = .bool(tab.isNamespaced)
     }
+    response["notice"] = notice.map(JSONValue.string)
     return .object(response)
+  }
+
+  /// Names the resources that the rows lack for want of permission.
+  var notice: String? {
+    guard !withheld.isEmpty else { return nil }
+    let scope = filter.namespace.map { "in namespace \($0)" } ?? "across the cluster"
+    return "You may not list \(withheld.joined(separator: ", ")) \(scope)."
   }
 
   /// Applies or undoes a write. Returns false if the version to restore is not available.

@@ -3,10 +3,15 @@ import Keyspace
 import KubernetesCore
 import KubernetesRules
 import KubernetesSchema
+import LogTools
 
 /// A list of objects on the page, and the summary of an object that is its row.
-enum ObjectTab: String, Sendable {
+enum ObjectTab: Sendable, CustomStringConvertible {
   case workloads, pods, nodes
+  /// The Events from which those of the open object are taken.
+  case events
+  /// Any resource, with the columns of `kubectl get`.
+  case resource(ResourceInfo)
 
   /// The color of a status.
   private enum Tone: String {
@@ -22,34 +27,73 @@ enum ObjectTab: String, Sendable {
     var node: String = ""
   }
 
+  /// Accepts the names of the tabs that need no kind.
+  init?(rawValue: String) {
+    let named: [ObjectTab] = [.workloads, .pods, .nodes]
+    guard let tab = named.first(where: { $0.description == rawValue }) else { return nil }
+    self = tab
+  }
+
+  var description: String {
+    if case .workloads = self { "workloads" } else { resources.joined() }
+  }
+
   /// Storage names.
   var resources: [String] {
     switch self {
-    case .workloads:
-      ["deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "cronjobs.batch"]
+    case .workloads: WorkloadStatus.resources.values.sorted() + ["cronjobs.batch"]
     case .pods: ["pods"]
     case .nodes: ["nodes"]
+    case .events: ["events"]
+    case .resource(let info): [ResourceNames.storageName(of: info)]
     }
   }
 
-  /// The fields that `row` reads.
+  var isNamespaced: Bool {
+    switch self {
+    case .workloads, .pods, .events: true
+    case .nodes: false
+    case .resource(let info): info.namespaced
+    }
+  }
+
+  /// The fields that `row` reads; empty for all.
   var fields: [String] {
-    let own: [String] =
-      switch self {
-      case .workloads: ["spec", "status"]
-      case .pods: ["spec.nodeName", "spec.containers", "spec.initContainers", "status"]
-      case .nodes: ["spec", "status.conditions"]
-      }
-    return own + ["kind", "metadata.creationTimestamp", "metadata.deletionTimestamp"]
+    let common = ["kind", "metadata.creationTimestamp", "metadata.deletionTimestamp"]
+    return switch self {
+    case .workloads: common + ["metadata.generation", "spec", "status"]
+    case .pods: common + ["spec.nodeName", "spec.containers", "spec.initContainers", "status"]
+    case .nodes: common + ["spec", "status.conditions"]
+    case .events, .resource: []
+    }
+  }
+
+  /// The printer columns of a resource, without the name and the age, which the page adds.
+  var columns: [(index: Int, title: String)] {
+    guard case .resource(let info) = self else { return [] }
+    return TablePrinter.columns(for: info).enumerated()
+      .filter { $1.priority == 0 && !["Name", "Age", "Created At"].contains($1.name) }
+      .map { ($0, $1.name) }
   }
 
   func row(_ key: Key, _ object: JSONValue) -> JSONValue {
-    let summary =
-      switch self {
-      case .workloads: Self.workload(object)
-      case .pods: Self.pod(CoreV1.Pod(object))
-      case .nodes: Self.node(CoreV1.Node(object))
+    let summary: Summary
+    switch self {
+    case .workloads: summary = Self.workload(object)
+    case .pods: summary = Self.pod(CoreV1.Pod(object))
+    case .nodes: summary = Self.node(CoreV1.Node(object))
+    case .events: return .object(ObjectEvent(json: object).row)
+    case .resource(let info):
+      let cells = TablePrinter.cells(for: object, resource: info, now: .now)
+      let texts = columns.map { column -> JSONValue in
+        guard column.index < cells.count, !cells[column.index].isNull else { return "" }
+        return .string(cells[column.index].stringValue ?? cells[column.index].text)
       }
+      return [
+        "key": .string(key.description), "cells": .array(texts),
+        "created": .int(object.meta.creationTimestamp?.milliseconds ?? 0),
+      ]
+    }
     return [
       "key": .string(key.description), "kind": object["kind"] ?? "",
       "status": .string(summary.status), "tone": .string(summary.tone.rawValue),
@@ -100,20 +144,7 @@ enum ObjectTab: String, Sendable {
       summary =
         spec.suspend == true
         ? Summary(status: "Suspended", tone: .idle) : Summary(status: "Scheduled", tone: .good)
-    case "DaemonSet":
-      let status = AppsV1.DaemonSet(object).status
-      summary = replicated(
-        wanted: status.desiredNumberScheduled, ready: status.numberReady,
-        updated: status.updatedNumberScheduled)
-    default:
-      // A StatefulSet has the same replica counts as a Deployment.
-      let deployment = AppsV1.Deployment(object)
-      summary = replicated(
-        wanted: deployment.spec.replicas, ready: deployment.status.readyReplicas,
-        updated: deployment.status.updatedReplicas)
-      if deployment.status.conditions.contains(where: { $0.reason == "ProgressDeadlineExceeded" }) {
-        (summary.status, summary.tone) = ("Stalled", .bad)
-      }
+    default: summary = replicated(WorkloadStatus(object))
     }
     if object.meta.isBeingDeleted { (summary.status, summary.tone) = ("Terminating", .idle) }
     let template =
@@ -123,19 +154,17 @@ enum ObjectTab: String, Sendable {
     return summary
   }
 
-  private static func replicated(wanted: Int64?, ready: Int64?, updated: Int64?) -> Summary {
-    let (wanted, ready, updated) = (wanted ?? 0, ready ?? 0, updated ?? 0)
+  private static func replicated(_ workload: WorkloadStatus) -> Summary {
     let (status, tone): (String, Tone) =
-      if wanted == 0, ready == 0 {
-        ("No replicas", .idle)
-      } else if ready == wanted, updated >= wanted {
-        ("Ready", .good)
-      } else if ready == 0 {
-        ("Unavailable", .bad)
-      } else {
-        ("Progressing", .warn)
+      switch workload.health.state {
+      case _ where workload.health.reason == "ProgressDeadlineExceeded": ("Stalled", .bad)
+      case .absent, .idle: ("No replicas", .idle)
+      case .healthy: ("Ready", .good)
+      case .progressing: ("Progressing", .warn)
+      case .degraded: ("Degraded", .bad)
+      case .down: ("Unavailable", .bad)
       }
-    return Summary(status: status, tone: tone, ready: "\(ready)/\(wanted)")
+    return Summary(status: status, tone: tone, ready: "\(workload.ready)/\(workload.desired)")
   }
 
   private static func job(_ job: BatchV1.Job) -> Summary {

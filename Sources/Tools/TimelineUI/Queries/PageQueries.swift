@@ -9,14 +9,16 @@ import LogTools
 
 /// Everything that the browser can ask for. No request is forwarded to the cluster as it came.
 enum PageQuery: String, Sendable {
-  case replicas, range, moment, histogram, objects, writes, version, tree
+  case replicas, range, moment, histogram, lanes, objects, kinds, events, writes, version, tree
 }
 
 /// Runs the page's queries. Times in parameters and responses are Unix milliseconds.
 struct PageQueries: Sendable {
   private let cluster: ClusterConnection
   private let histograms: RecentValues<[String?], WriteHistogram> = RecentValues(capacity: 16)
-  private let snapshots: RecentValues<[String?], ObjectSnapshot> = RecentValues(capacity: 8)
+  let snapshots: RecentValues<[String?], ObjectSnapshot> = RecentValues(capacity: 8)
+  /// By namespace.
+  let indexes: RecentValues<String?, HealthIndex> = RecentValues(capacity: 3)
 
   init(cluster: ClusterConnection) { self.cluster = cluster }
 
@@ -27,6 +29,9 @@ struct PageQueries: Sendable {
     case .moment: try await cluster.withHistory { try await moment(parameters, $0) }
     case .histogram: try await cluster.withHistory { try await histogram(parameters, $0) }
     case .objects: try await cluster.withHistory { try await objects(parameters, $0) }
+    case .lanes: try await cluster.withHistory { try await lanes(parameters, $0) }
+    case .kinds: try await cluster.withHistory { try await kinds($0) }
+    case .events: try await cluster.withHistory { try await events(parameters, $0) }
     case .writes: try await cluster.withHistory { try await writes(parameters, $0) }
     case .version: try await cluster.withHistory { try await version(parameters, $0) }
     case .tree: try await cluster.withHistory { try await tree(parameters, $0) }
@@ -64,8 +69,7 @@ struct PageQueries: Sendable {
 
   private func range(_ history: RemoteLogSource) async throws -> JSONValue {
     let moment = try await history.moment(.latest)
-    // The server's clock may be ahead of this machine's.
-    let now = max(UInt64(clamping: Timestamp.now.milliseconds), moment.newestMilliseconds ?? 0)
+    let now = Self.now(moment)
     return [
       "server": .string(cluster.kubeconfig.server),
       "namespace": .string(history.restrictedNamespace ?? ""),
@@ -74,10 +78,26 @@ struct PageQueries: Sendable {
     ]
   }
 
-  /// Converts a `revision` to its time, or a `time` to the revision that was current then.
+  /// The server's clock may be ahead of this machine's.
+  private static func now(_ latest: LogMoment) -> UInt64 {
+    max(UInt64(clamping: Timestamp.now.milliseconds), latest.newestMilliseconds ?? 0)
+  }
+
+  /// Converts a `revision` to its time, or a `time` to the revision that was current then. `when`
+  /// is a time as typed, in the IANA `zone` unless it names its own.
   private func moment(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
     -> JSONValue
   {
+    if let text = parameters["when"] {
+      let latest = try await history.moment(.latest)
+      let time = try TypedTime.milliseconds(
+        text, zone: parameters["zone"] ?? "UTC", now: Self.now(latest))
+      let revision = try await history.revision(at: time)
+      guard revision > 0 else {
+        throw PageError(410, "\"\(text)\" is before the retained history; enter a later time.")
+      }
+      return ["revision": .unsigned(revision)]
+    }
     if parameters["time"] != nil {
       return ["revision": .unsigned(try await history.revision(at: parameters.number("time")))]
     }
@@ -93,7 +113,8 @@ struct PageQueries: Sendable {
       width: try parameters.number("width", in: 1...(1 << 40)),
       buckets: try parameters.number("buckets", in: 1...500))
     let filter = try parameters.filter()
-    let key = ["width", "namespace", "selector", "user", "leases", "key"].map { parameters[$0] }
+    let key = ["width", "namespace", "selector", "user", "external", "leases", "key"]
+      .map { parameters[$0] }
     var histogram = histograms.value(for: key) ?? WriteHistogram()
     let isComplete = try await histogram.extend(to: window, filter: filter, from: history)
     histograms.store(histogram, for: key)
@@ -103,42 +124,21 @@ struct PageQueries: Sendable {
     ]
   }
 
-  /// Returns the rows of a tab at a revision, unless they are the version that is `known`.
-  private func objects(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
-    -> JSONValue
-  {
-    guard let tab = parameters["tab"].flatMap(ObjectTab.init) else {
-      throw PageError(400, "tab must be workloads, pods or nodes")
-    }
-    if tab == .nodes, let namespace = history.restrictedNamespace {
-      throw PageError(
-        403,
-        "You may read only the history of namespace \(namespace), and nodes are cluster-scoped.")
-    }
-    let (filter, revision) = (try parameters.filter(), try parameters.number("at"))
-    let key = ["tab", "namespace", "selector"].map { parameters[$0] }
-    let snapshot: ObjectSnapshot
-    if let moved = try await snapshots.value(for: key)?.moved(to: revision, from: history) {
-      snapshot = moved
-    } else {
-      snapshot = try await ObjectSnapshot(tab, filter: filter, at: revision, from: history)
-    }
-    snapshots.store(snapshot, for: key)
-    return parameters["known"] == snapshot.version ? [:] : snapshot.json
-  }
-
   /// Returns one page of the writes in `after + 1...until`, and the first revision of the next.
+  /// With `search`, a page of the largest size is examined, whatever the `limit`.
   private func writes(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
     -> JSONValue
   {
+    let limit = Int(try parameters.number("limit", in: 1...500))
+    let search = parameters["search"]
     let page = try await history.changes(
       ChangeQuery(
         try parameters.filter(), after: try parameters.number("after", or: 0),
         through: try parameters.number("until"), newestFirst: parameters["oldestFirst"] == nil,
-        limit: Int(try parameters.number("limit", in: 1...500))))
-    return [
-      "writes": .array(page.changes.map { .object($0.row) }), "next": .unsigned(page.next ?? 0),
-    ]
+        limit: search == nil ? limit : ChangeQuery.maximumLimit))
+    let terms = SearchTerms(search ?? "")
+    let found = page.changes.filter { terms.match($0.searchTexts) }
+    return ["writes": .array(found.map { .object($0.row) }), "next": .unsigned(page.next ?? 0)]
   }
 
   /// Returns the last write of an object at or before a revision, with its diff.

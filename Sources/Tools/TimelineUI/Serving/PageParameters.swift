@@ -45,11 +45,12 @@ struct PageParameters: Sendable {
       name: parts[2])
   }
 
-  /// The filter of `namespace`, `selector`, `user`, `leases` and `key`.
+  /// The filter of `namespace`, `selector`, `user`, `external`, `leases` and `key`.
   func filter() throws -> LogFilter {
     var filter = LogFilter()
     filter.namespace = try values["namespace"].map(Self.checked)
     filter.user = values["user"]
+    filter.isExternalOnly = values["external"] != nil
     filter.includesLeaseRenewals = values["leases"] != nil
     if values["key"] != nil { filter.reference = try object() }
     if let selector = values["selector"] {

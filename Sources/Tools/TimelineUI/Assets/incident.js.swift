@@ -1,0 +1,62 @@
+extension Asset {
+  static let incident: Asset = Asset(
+    "text/javascript",
+    #"""
+    // The banner above the lanes: when a workload broke, and the change before it.
+
+    import * as dom from "./dom.js";
+    import { openWrite, summary, when } from "./lanes.js";
+    import { cluster, view } from "./state.js";
+    import { rewind, zoom } from "./timeline.js";
+
+    const { byID, element } = dom;
+    let drawn = "";
+
+    function action(label, perform) {
+      const node = dom.button("button", perform, label);
+      node.dataset.id = label;
+      return node;
+    }
+
+    function headline({ name, namespace, incident: { start, end, state, reason } }) {
+      const verb = state === "down" ? "down" : "degraded";
+      const period = start.time ? `since ${when(start.time)}` : "since before this period";
+      const past = `${start.time ? `from ${when(start.time)} ` : ""}until ${end && when(end.time)}`;
+      return element("h2", `${namespace}/${name} `,
+        end ? `was ${verb} ${past}` : `is ${verb} ${period}`, reason && element("code", reason));
+    }
+
+    function cause({ key, incident: { start, suspect } }) {
+      if (!start.time) return element("p", "Choose a longer time span to see the start.");
+      if (!suspect) {
+        return element("p", "No person or tool changed it or its configuration shortly before.");
+      }
+      const gap = start.time - suspect.time;
+      return element("p", gap < 1000 ? "Just before: " : `${dom.duration(gap)} earlier: `,
+        dom.author(suspect), " ", element("code", summary(suspect, key)));
+    }
+
+    /** Shows the incident of the open workload, or else the first one among `rows`. */
+    export function renderIncident(rows) {
+      const broken = rows.filter((row) => row.incident);
+      const row = broken.find(({ key }) => key === view.object) ?? broken[0];
+      const banner = byID("incident");
+      banner.hidden = !row;
+      const id = JSON.stringify([row?.key, row?.incident, dom.day(cluster.range.now)]);
+      if (!row || id === drawn) return;
+      drawn = id;
+      const { start, end, suspect } = row.incident;
+      banner.classList.toggle("over", Boolean(end));
+      const first = suspect ?? start;
+      const actions = !start.time ? [] : [
+        suspect && action("Show the change", () => openWrite(suspect)),
+        action("Show the failure", () => openWrite(start)),
+        action("Rewind to before", () => rewind(first.revision - 1, { isStep: true })),
+        action("Zoom", () => zoom(first.time, end?.time ?? cluster.range.now)),
+      ];
+      dom.replaceKeepingFocus(banner, [
+        element("div.text", headline(row), cause(row)), element("div.actions", ...actions),
+      ]);
+    }
+    """#)
+}

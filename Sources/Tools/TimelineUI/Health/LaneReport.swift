@@ -1,0 +1,120 @@
+import Foundation
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import LogHistory
+
+/// The lanes of the Health tab, worst first. The size of the response is bounded by `limit` and
+/// the resolution of a lane, whatever the number of workloads and the length of the history.
+struct LaneReport: Sendable {
+  private struct Entry {
+    var key: Key
+    var workload: HealthHistory.Workload
+    var lane: Lane
+    /// Lower ranks come first; within a rank, later times.
+    var rank: Int
+    var time: UInt64
+  }
+
+  private static let segmentSlots: UInt64 = 300
+  private static let markSlots: UInt64 = 80
+
+  /// Unix milliseconds.
+  var window: Range<UInt64>
+  /// The revision on display, which gives each lane its status but not its position.
+  var revision: Revision
+  var search: SearchTerms = SearchTerms("")
+  var labels: LabelSelector?
+  var state: Health.State?
+  var limit: Int = 200
+
+  func json(health: HealthHistory, changes: ExternalChanges) -> JSONObject {
+    var entries: [Entry] = []
+    var counts: [Health.State: Int] = [:]
+    for (key, workload) in health.workloads {
+      guard labels?.matches(workload.labels) ?? true, search.match([key.description]) else {
+        continue
+      }
+      let lane = health.lane(of: key)
+      guard lane.segments(in: window).contains(where: { $0.health.state != .absent }) else {
+        continue
+      }
+      let current = lane.segment(at: revision).health.state
+      counts[current, default: 0] += 1
+      guard state == nil || state == current else { continue }
+      let (rank, time) = order(of: lane)
+      entries.append(Entry(key: key, workload: workload, lane: lane, rank: rank, time: time))
+    }
+    entries.sort { ($0.rank, $1.time, $0.key) < ($1.rank, $0.time, $1.key) }
+    let totals = Health.State.allCases.reversed().compactMap { state -> JSONValue? in
+      counts[state].map { ["state": .string(state.rawValue), "size": JSONValue($0)] }
+    }
+    return [
+      "lanes": .array(entries.prefix(limit).map { row($0, changes: changes) }),
+      "total": JSONValue(entries.count), "counts": .array(totals),
+      "marks": changeSetMarks(changes.all),
+    ]
+  }
+
+  /// Ranks by the end of the window: broken, progressing, recovered, stopped, and all others.
+  private func order(of lane: Lane) -> (rank: Int, time: UInt64) {
+    let visible = lane.segments(in: window)
+    let last = visible[visible.endIndex - 1]
+    let incident = lane.incident(in: window, changes: [])
+    if let incident, last.health.state.isBroken { return (0, incident.start.time) }
+    if last.health.state == .progressing { return (1, last.time) }
+    if let incident { return (2, incident.start.time) }
+    let hasStopped =
+      last.health.state.isStopped && visible.contains { !$0.health.state.isStopped }
+      && !visible.contains { $0.health == .complete }
+    return hasStopped ? (3, last.time) : (4, 0)
+  }
+
+  private func row(_ entry: Entry, changes: ExternalChanges) -> JSONValue {
+    let changes = changes.changes(of: entry.workload.related)
+    var row: JSONObject = [
+      "key": .string(entry.key.description), "kind": .string(entry.workload.kind),
+      "current": entry.lane.segment(at: revision).json,
+      "segments": .array(entry.lane.segments(in: window, slots: Self.segmentSlots).map(\.json)),
+    ]
+    var suspect: Change?
+    if let incident = entry.lane.incident(in: window, changes: changes) {
+      suspect = incident.suspect(among: changes)
+      row["incident"] = [
+        "start": incident.start.json, "end": incident.end?.json ?? .null,
+        "state": .string(incident.worst.state.rawValue), "reason": .string(incident.worst.reason),
+        "suspect": suspect.map { .object($0.row) } ?? .null,
+      ]
+    }
+    let parts = window.partition(changes, slots: Self.markSlots, time: \.event.timeMilliseconds)
+    row["marks"] = .array(
+      parts.map { part in
+        var mark = (part.first { $0 == suspect } ?? part[part.count - 1]).row
+        mark["others"] = JSONValue(part.count - 1)
+        return .object(mark)
+      })
+    return .object(row)
+  }
+
+  /// One mark for each run of kubectl, Helm or another tool. It opens the run's first write.
+  private func changeSetMarks(_ changes: [Change]) -> JSONValue {
+    let sets = ChangeSet.group(changes.filter { window.contains($0.event.timeMilliseconds) })
+    let parts = window.partition(sets, slots: Self.markSlots, time: \.timeMilliseconds)
+    return .array(
+      parts.compactMap { part in
+        guard let set = part.last, var mark = set.changes.first?.row else { return nil }
+        if set.changes.count > 1 { mark["summary"] = .string(set.summary) }
+        mark["others"] = JSONValue(part.count - 1)
+        return .object(mark)
+      })
+  }
+}
+
+extension Lane.Segment {
+  fileprivate var json: JSONValue {
+    [
+      "state": .string(health.state.rawValue), "reason": .string(health.reason),
+      "key": .string(key.description), "revision": .unsigned(revision), "time": .unsigned(time),
+    ]
+  }
+}

@@ -1,0 +1,50 @@
+import JSONDocument
+import Keyspace
+import LogHistory
+import LogTools
+
+extension PageQueries {
+  /// Returns the lanes from `since` to `until`. While `isPartial` is set, they begin at
+  /// `knownSince`, and another request reads further back.
+  func lanes(_ parameters: PageParameters, _ history: RemoteLogSource) async throws -> JSONValue {
+    let (filter, since) = (try parameters.filter(), try parameters.number("since"))
+    let until = try parameters.number("until")
+    guard since < until else { throw PageError(400, "until must be later than since") }
+    let report = LaneReport(
+      window: since..<until, revision: try parameters.number("at"),
+      search: SearchTerms(parameters["search"] ?? ""), labels: filter.labels,
+      state: parameters["status"].flatMap { Health.State(rawValue: $0.lowercased()) },
+      limit: Int(try parameters.number("limit", in: 1...2_000)))
+
+    let latest = try await history.moment(.latest)
+    let (retained, scope) = (latest.retained, filter.namespace ?? history.restrictedNamespace)
+    var index: HealthIndex
+    if let cached = try await indexes.value(for: scope)?.validated(
+      retained: retained, from: history)
+    {
+      index = cached
+    } else {
+      index = try await HealthIndex(namespace: scope, at: retained.upperBound, from: history)
+    }
+    // The change that broke a workload may precede the window.
+    let earliest = try await history.revision(at: since - min(since, Lane.suspectMilliseconds))
+    let first = min(max(earliest, retained.lowerBound), retained.upperBound)
+    let isComplete = try await index.extend(to: first...retained.upperBound, from: history)
+    indexes.store(index, for: scope)
+
+    var response = report.json(health: index.health, changes: index.changes)
+    let known = try await history.moment(
+      .revision(min(max(index.knownSince, retained.lowerBound), retained.upperBound)))
+    response["knownSince"] = .unsigned(known.timeMilliseconds ?? known.oldestMilliseconds ?? 0)
+    response["isPartial"] = .bool(!isComplete)
+    let withheld = index.withheld.filter(HealthIndex.resources.contains)
+    if !withheld.isEmpty {
+      response["notice"] = .string(
+        "Health is incomplete: you may not list \(withheld.joined(separator: ", ")).")
+    } else if index.isFull, index.knownSince > first {
+      response["notice"] =
+        "The lanes are at their size limit; choose a namespace to see further back."
+    }
+    return .object(response)
+  }
+}
