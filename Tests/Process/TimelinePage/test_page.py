@@ -6,6 +6,7 @@ With TAFFRAIL_SCREENSHOTS=DIRECTORY, each test leaves a screenshot there.
 """
 
 import contextlib
+import datetime
 import http.client
 import json
 import os
@@ -14,9 +15,11 @@ import signal
 import tempfile
 import unittest
 import urllib.parse
+import zoneinfo
 
 from browser import PATIENCE_SECONDS, Browser
 from cluster import Cluster, eventually
+from kubelet import Kubelet
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 WEB = "/apis/apps/v1/namespaces/shop/deployments/web"
@@ -101,7 +104,12 @@ class Queries(unittest.TestCase):
             ("api/v1/secrets", {}, 404),
             ("api/objects?tab=secrets&at=1", {}, 400),
             ("api/objects?tab=pods&at=1&namespace=../x", {}, 400),
+            ("api/objects?tab=resources&kind=nonsense&at=1", {}, 400),
+            ("api/lanes?since=2&until=1&at=1&limit=1", {}, 400),
             ("api/moment?revision=-1", {}, 400),
+            ("api/moment?when=soon", {}, 400),
+            ("api/moment?when=2999-01-01", {}, 400),
+            ("api/moment?when=2001-01-01", {}, 410),
             ("api/histogram?since=0&width=18446744073709551615&buckets=2", {}, 400),
         ]:
             with self.subTest(path=path, options=options):
@@ -132,7 +140,7 @@ class Queries(unittest.TestCase):
             self.assertEqual(sum(json.loads(fetch(query)[1])["counts"]), count)
 
 
-class Page(unittest.TestCase):
+class BrowserTest(unittest.TestCase):
     def tearDown(self):
         if directory := os.environ.get("TAFFRAIL_SCREENSHOTS"):
             browser.screenshot(f"{directory}/{self._testMethodName}.png")
@@ -141,6 +149,8 @@ class Page(unittest.TestCase):
         self.assertEqual([request for request in browser.requests
                           if not request.startswith(("http://127.0.0.1:", "about:"))], [])
 
+
+class Page(BrowserTest):
     def test_slider_rewinds(self):
         browser.open(url + "#tab=pods&namespace=shop")
         browser.until(NAMES, pods)
@@ -190,8 +200,13 @@ class Page(unittest.TestCase):
         for fragment, expected in [
             ("", ["ledger", "web"]),
             ("at=x&tab=__proto__&span=-1&theme=<>", ["ledger", "web"]),
+            ("tab=workloads", ["ledger", "web"]),
+            ("search=LEDG&status=Healthy", ["ledger"]),
+            ("tab=resources&kind=no&namespace=shop", ["worker-1", "worker-2"]),
             ("tab=pods&selector=app%3Dweb&status=Running", pods),
             ("tab=nodes&namespace=shop&status=Ready", ["worker-1", "worker-2"]),
+            ("tab=writes&namespace=shop&external=1&search=deployments",
+             ["deployments/shop/web"] * 2),
             (f"tab=writes&namespace=shop&user=admin&at={scaled}&search=deployments",
              ["deployments/shop/web"] * 2),
         ]:
@@ -203,7 +218,7 @@ class Page(unittest.TestCase):
     def test_diff_causes_and_effects(self):
         added = next(pod for pod in pods if pod != first_pod)
         browser.open(f"{url}#object=pods/shop/{added}")
-        browser.shows("#tree", "deployments/web", "spec.replicas 1→3", "replicasets/web-")
+        browser.shows("#tree", "deployments/web", "replicas 1→3", "replicasets/web-")
         browser.click("#tree button")
         browser.shows("#diff .removed", "replicas: 1")
         browser.shows("#diff .added", "replicas: 3")
@@ -228,6 +243,63 @@ class Page(unittest.TestCase):
         browser.shows("#diff", "<script>alert(2)</script>")
         browser.shows("#tree", MARKUP)
         self.assertEqual(browser.evaluate("texts('main :is(img, script, b)')"), [])
+
+    def test_custom_resource_with_events(self):
+        create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "ships.example.com", spec={
+            "group": "example.com", "scope": "Namespaced",
+            "names": {"plural": "ships", "kind": "Ship"},
+            "versions": [{
+                "name": "v1", "served": True, "storage": True,
+                "additionalPrinterColumns": [{"name": "Port", "type": "string", "jsonPath": ".port"}],
+                "schema": {"openAPIV3Schema": {
+                    "type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
+        ships = "/apis/example.com/v1/namespaces/shop/ships"
+        eventually(lambda: cluster.request("GET", ships)[0] == 200, "the CRD")
+        created = create(ships, "ark", apiVersion="example.com/v1", kind="Ship", port=MARKUP)
+        for kind, name, reason in [("Ship", "ark", "Leak"), ("Ship", "arka", "Other"),
+                                   ("Pod", "ark", "Other")]:
+            create("/api/v1/namespaces/shop/events", f"{kind}-{name}".lower(), type="Warning",
+                   reason=reason, message=MARKUP, count=3,
+                   involvedObject={"kind": kind, "name": name, "namespace": "shop"})
+        browser.open(url + "#tab=resources")
+        browser.shows("#kinds", "ships.example.com", "configmaps")
+        browser.click("#kind")
+        browser.press(*"Ship", "Enter")
+        browser.shows("#list", "Port", "ark", MARKUP)
+        browser.press("Enter")
+        browser.shows("#events", "Warning: Leak ×3", MARKUP)
+        self.assertNotIn("Other", browser.evaluate("text('#events')"))
+        self.assertEqual(browser.evaluate("texts('main img')"), [])
+        browser.press("g", *str(revision(created)), "Enter")
+        browser.shows("#events", "None")
+
+    def test_search_covers_whole_history(self):
+        # The first write of all lies beyond the 200 rows that the list loads.
+        oldest = json.loads(fetch(f"api/writes?until={scaled}&oldestFirst=1&limit=1")[1])["writes"][0]
+        browser.open(url + "#tab=writes")
+        browser.shows("#count", "Latest 2")
+        browser.press("/", *oldest["object"], "Enter")
+        browser.until(f"texts('#list .rows .row > :first-child').includes('{oldest['revision']}')")
+        browser.press("/", *"no such write", "Enter")
+        browser.shows("#list", "No write in the retained history")
+
+    def test_revision_field_takes_time(self):
+        zone = "Asia/Kolkata"
+        browser.call("Emulation.setTimezoneOverride", timezoneId=zone)
+        self.addCleanup(browser.call, "Emulation.setTimezoneOverride", timezoneId="")
+        time = json.loads(fetch(f"api/moment?revision={scaled}")[1])["time"]
+        expected = json.loads(fetch(f"api/moment?time={time}")[1])["revision"]
+        instant = datetime.datetime.fromtimestamp(time // 1000, zoneinfo.ZoneInfo(zone))
+        local = f"{instant:%Y-%m-%d %H:%M:%S}.{time % 1000:03}"
+        utc = f"{instant.astimezone(datetime.timezone.utc):%Y-%m-%d %H:%M:%S}.{time % 1000:03} UTC"
+        for typed in (local, utc):
+            browser.open(url)
+            browser.until(f"{REVISION} > 0")
+            browser.press("g", *typed, "Enter")
+            browser.until(REVISION, expected)
+            browser.shows("#time", local[:19])
+        browser.press("Escape", "g", *"soon", "Enter")
+        browser.shows("#moment-notice", "neither a revision nor a time")
 
     def test_reason_in_words(self):
         cluster.api("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "timed"}},
@@ -262,6 +334,9 @@ class Page(unittest.TestCase):
         browser.press("4")
         browser.shows("#list", "pods/shop/")
         self.assertNotIn("ledger", browser.evaluate("text('body')"))
+        browser.press("0")
+        browser.shows("#list-notice", "may not list", "deployments.apps")
+        self.assertEqual(browser.evaluate(NAMES), [])
         browser.press("3")
         browser.shows("#list-notice", "nodes")
 
@@ -296,6 +371,63 @@ class Page(unittest.TestCase):
         browser.shows("#list", "kube-system")
         cluster.processes[-1].terminate()
         browser.shows("#connection", "taffrail ui does not respond")
+
+
+class Rollout(BrowserTest):
+    """A rollout to an image that cannot be pulled, while the old pods serve."""
+
+    PATH = "/apis/apps/v1/namespaces/fleet/deployments"
+    STATE = "text('#list .rows .row:nth-child(2) .state')"
+
+    def set_image(self, image, user):
+        container = {"name": "app", "image": image}
+        return revision(cluster.api(
+            "PATCH", f"{self.PATH}/checkout",
+            {"spec": {"template": {"spec": {"containers": [container]}}}},
+            headers={"Impersonate-User": user, "Impersonate-Group": "system:masters"}))
+
+    def test_bad_rollout(self):
+        self.addCleanup(Kubelet(cluster, "edge").stop)
+        create("/api/v1/namespaces", "fleet")
+        for name in ("api", "checkout"):
+            create(self.PATH, name, spec={
+                "replicas": 2, "selector": {"matchLabels": {"app": name}},
+                "template": {"metadata": {"labels": {"app": name}}, "spec": {
+                    "nodeName": "edge", "containers": [{"name": "app", "image": "app:1"}]}}})
+        browser.open(url + "#namespace=fleet")
+        browser.shows("#statuses", "2 Healthy")
+        self.assertTrue(browser.evaluate("one('#incident').hidden"))
+
+        bad = self.set_image("app:broken", MARKUP)
+        browser.shows("#incident", "fleet/checkout is degraded since", "ImagePullBackOff", MARKUP,
+                      "app:1→app:broken")
+        browser.until(NAMES, ["checkout", "api"])
+        self.assertEqual(browser.evaluate("texts('main img')"), [])
+        self.assertEqual(cluster.api("GET", f"{self.PATH}/checkout")["status"]["readyReplicas"], 2)
+
+        # Another process reads the same history backward. Its span keeps the lane still.
+        end = json.loads(fetch("api/range")[1])["now"]
+        browser.open(f"{cluster.start_ui(cluster.kubeconfig(1))}#namespace=fleet&span=900&end={end}")
+        browser.shows("#incident", "is degraded since", "app:broken")
+        browser.click(".mark.suspect")
+        browser.shows("#diff .added", "app:broken")
+        browser.shows("#versions .selected", MARKUP, "app:1→app:broken")
+        browser.shows("#events", "ScalingReplicaSet")
+        browser.click("#incident [data-id='Rewind to before']")
+        browser.until(REVISION, bad - 1)
+        browser.until(self.STATE, "Healthy")
+        browser.press("Escape", "Home", "ArrowDown", "ArrowRight")
+        browser.until(REVISION, bad)
+        browser.shows("#announcement", "app:broken")
+        browser.press("ArrowRight")
+        browser.until(self.STATE, "Degraded: ImagePullBackOff")
+        browser.drag("#list .rows .row:nth-child(2) .lane", 0.01)
+        browser.until(self.STATE, "Absent")
+
+        self.set_image("app:1", "bob")
+        browser.open(url + "#namespace=fleet")
+        browser.shows("#incident", "fleet/checkout was degraded from", "app:broken")
+        browser.shows("#statuses", "2 Healthy")
 
 
 if __name__ == "__main__":

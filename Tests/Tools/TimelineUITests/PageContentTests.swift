@@ -11,6 +11,7 @@ struct PageContentTests {
     workloads | {"kind":"Deployment","spec":{"replicas":0}} | No replicas,idle,0/0,
     workloads | {"kind":"Deployment","spec":{"replicas":2},"status":{"readyReplicas":2,"updatedReplicas":1}} | Progressing,warn,2/2,
     workloads | {"kind":"Deployment","spec":{"replicas":2},"status":{"conditions":[{"reason":"ProgressDeadlineExceeded"}]}} | Stalled,bad,0/2,
+    workloads | {"kind":"Deployment","spec":{"replicas":1},"status":{"replicas":2,"readyReplicas":1,"updatedReplicas":1}} | Progressing,warn,1/1,
     workloads | {"kind":"StatefulSet","spec":{"replicas":1}} | Unavailable,bad,0/1,
     workloads | {"kind":"DaemonSet","status":{"desiredNumberScheduled":1,"numberReady":1,"updatedNumberScheduled":1}} | Ready,good,1/1,
     workloads | {"kind":"Job","status":{"conditions":[{"type":"Failed","status":"True"}]}} | Failed,bad,0/1,

@@ -39,8 +39,8 @@ extension Asset {
     .caption .change { min-width: 0; overflow: hidden; color: var(--muted); text-overflow: ellipsis; }
     .caption .state + *, .caption .everything + * { margin-left: auto; }
     .caption .person { font-weight: 500; }
+    @container (width < 1000px) { .caption :is(.kind, .why) { display: none; } }
     .lane { position: relative; height: 24px; isolation: isolate; forced-color-adjust: none; }
-    .everything ~ .change { padding-left: 24px; }
     .caption:has(.everything) + .lane {
       background: linear-gradient(var(--line) 0 0) center / 100% 1px no-repeat;
     }

@@ -99,10 +99,13 @@ extension Asset {
     }
 
     function laneCell(row) {
+      const { state, reason } = row.current ?? {};
       const title = row.key
         ? [
-          element("span.name", row.name), element("span.muted", `${row.kind} in ${row.namespace}`),
-          element(`span.state.${row.current.state}`, element("span.dot"), describe(row.current)),
+          element("span.name", row.name),
+          element("span.muted", element("span.kind", `${row.kind} in `), row.namespace),
+          element(`span.state.${state}`, element("span.dot"),
+            stateNames[state], reason && element("span.why", `: ${reason}`)),
         ]
         : [element("span.everything", "All changes by people and tools")];
       return element("div.workload", element("div.caption", ...title, ...story(row)), laneNode(row));

@@ -12,9 +12,10 @@ struct ExternalChanges: Sendable {
   /// Oldest first.
   var all: [Change] { earlier.reversed() + later }
 
-  /// Keeps `change` if it is external. It must be adjacent to the range.
+  /// Keeps `change` if it is external. It must be adjacent to the range. A status write reports a
+  /// failure instead of causing it, so it is left out whatever credential made it.
   mutating func add(_ change: Change, isOlder: Bool) {
-    guard change.event.isExternal else { return }
+    guard change.event.isExternal, change.event.provenance.subresource != "status" else { return }
     if isOlder { earlier.append(change) } else { later.append(change) }
     byKey[change.event.key, default: []].append(change)
   }

@@ -75,7 +75,8 @@ struct HealthHistory: Sendable {
 
   private mutating func relate(_ change: Change) {
     guard change.event.key.isPod, change.event.isExternal,
-      let pod = change.event.object ?? change.previous?.object,
+      let pod = change.previous?.object, !pod.meta.isBeingDeleted,
+      change.event.provenance.subresource != "status",
       let workload = CoreV1.Pod(pod).workload
     else { return }
     workloads[workload]?.related.insert(change.event.key)
