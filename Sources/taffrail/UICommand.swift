@@ -8,9 +8,9 @@ struct UICommand: AsyncParsableCommand {
     commandName: "ui",
     abstract: "Serve a timeline page of the cluster's history to a browser on this machine.",
     discussion: """
-      The page shows the replicas, writes over time, workloads, pods and nodes at any retained \
-      revision, and each object's diffs, causes and effects. It is read-only and has the \
-      permissions of your kubeconfig.
+      The page shows when each workload broke and who changed it before, objects of any kind at \
+      any retained revision, and each object's diffs, causes, effects and Events. It is read-only \
+      and has the permissions of your kubeconfig.
 
       It listens on 127.0.0.1 only. The printed address contains a token that is valid until you \
       press Ctrl-C; any user of this machine who has it can read the page.

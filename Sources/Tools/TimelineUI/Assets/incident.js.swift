@@ -27,7 +27,7 @@ extension Asset {
     }
 
     function cause({ key, incident: { start, suspect } }) {
-      if (!start.time) return element("p", "Choose a longer time span to see the start.");
+      if (!start.time) return element("p", "It was already broken at the oldest revision read.");
       if (!suspect) {
         return element("p", "No person or tool changed it or its configuration shortly before.");
       }
