@@ -34,7 +34,8 @@ struct LaneTests {
       LoggedEvent(
         revision: revision, kind: object == nil ? .delete : .put, key: Key(key),
         value: object?.serialized() ?? [], previousRevision: previous,
-        provenance: Provenance(user: user, verb: "update", subresource: subresource), timeMilliseconds: revision * 1_000)
+        provenance: Provenance(user: user, verb: "update", subresource: subresource),
+        timeMilliseconds: revision * 1_000)
     }
     return Change(
       event: event(revision, new, previous: old == nil ? 0 : 1),
@@ -92,7 +93,9 @@ struct LaneTests {
   }
 
   @Test func shortOutageSurvivesReduction() throws {
-    let flapping = (1..<5_000).map { "\($0) \($0 == 1_234 ? "down" : $0 % 2 == 0 ? "progressing" : "healthy")" }
+    let flapping = (1..<5_000).map {
+      "\($0) \($0 == 1_234 ? "down" : $0 % 2 == 0 ? "progressing" : "healthy")"
+    }
     let lane = try Self.lane((["0 healthy"] + flapping).joined(separator: ", "))
     let reduced = lane.segments(in: 1_000_000..<2_000_000, slots: 10)
     #expect(reduced.count <= 21)
@@ -140,7 +143,8 @@ struct LaneTests {
     for change in [
       Self.change(10, "statefulsets.apps/n/w3000", from: healthy, to: nil),
       Self.change(11, "statefulsets.apps/n/w3999", from: healthy, to: healthy, user: "bob"),
-      Self.change(12, "pods/n/p", to: Self.pod(of: "w3999", waiting: "Pull"), subresource: "status"),
+      Self.change(
+        12, "pods/n/p", to: Self.pod(of: "w3999", waiting: "Pull"), subresource: "status"),
     ] {
       history.apply(change)
       external.add(change, isOlder: false)
