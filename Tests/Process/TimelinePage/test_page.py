@@ -211,7 +211,8 @@ class Page(BrowserTest):
              ["deployments/shop/web"] * 2),
         ]:
             browser.open(f"{url}#{fragment}")
-            browser.until(NAMES, expected)
+            # Lanes are ordered by health, and a pod may have waited for the first node.
+            browser.until(NAMES + ".sort()", expected)
         browser.open(url + "#selector=a%3D(")
         browser.shows("#list-notice", "selector")
 

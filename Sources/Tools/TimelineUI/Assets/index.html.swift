@@ -33,7 +33,7 @@ extension Asset {
                 title="A revision, or a time such as 18:04, yesterday 9pm or 10m (g)"
                 aria-label="Revision or time" aria-describedby="moment-notice">
             </label>
-            <span id="time"></span>
+            <label id="time" for="revision" title="Go to a time (g)"></label>
             <span id="ago" class="muted grow"></span>
             <div class="bar">
               <div id="spans" class="segments" role="group" aria-label="Time span"></div>
@@ -60,9 +60,9 @@ extension Asset {
             <div class="filters">
               <input id="kind" placeholder="Kind" aria-label="Kind" list="kinds">
               <input id="search" placeholder="Search  /" aria-label="Search">
-              <input id="namespace" placeholder="All namespaces" aria-label="Namespace"
+              <input id="namespace" placeholder="Namespace" aria-label="Namespace"
                 list="namespaces">
-              <input id="selector" placeholder="Label selector" aria-label="Label selector">
+              <input id="selector" placeholder="Labels" aria-label="Label selector">
               <input id="user" placeholder="User" aria-label="User">
               <datalist id="namespaces"></datalist>
               <datalist id="kinds"></datalist>

@@ -42,7 +42,7 @@ extension Asset {
         width: "minmax(0, 1fr)",
         cell: (write) => element("div",
           element("span.line", element("span.grow", dom.author(write)),
-            element("span.muted", `${dom.shortTime(write.time, cluster.range.now)} · ${write.revision}`)),
+            element("span.muted", dom.shortTime(write.time, cluster.range.now), " · ", write.revision)),
           element("span.line", element("span.change", write.change))),
       },
     ]);

@@ -197,7 +197,7 @@ extension Asset {
       for (const field of fields) {
         if (document.activeElement !== byID(field)) byID(field).value = view[field];
       }
-      byID("namespace").placeholder = cluster.range.namespace || "All namespaces";
+      byID("namespace").placeholder = cluster.range.namespace || "Namespace";
       byID("list").ariaLabel = tabs[tab].title;
       byID("browser").dataset.tab = tab;
       byID("user").hidden = byID("switches").hidden = tab !== "writes";

@@ -112,7 +112,7 @@ extension Asset {
       border-color: transparent; background: var(--raised); text-align: center;
     }
     @supports not (field-sizing: content) { #revision { width: 12ch; } }
-    #revision:focus { min-width: 12ch; }
+    #time { cursor: text; }
     #moment-notice { margin-top: 8px; border-radius: 6px; }
     #revision, #time, #axis, #replicas, #count { font-variant-numeric: tabular-nums; }
     #ago { min-width: 8ch; white-space: nowrap; }

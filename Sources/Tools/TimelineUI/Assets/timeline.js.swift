@@ -269,6 +269,7 @@ extension Asset {
         // Text that was rejected stays for correction.
         if (!byID("moment-notice").textContent) target.value = revision();
       });
+      byID("revision").addEventListener("focus", ({ target }) => target.select());
       byID("revision").addEventListener("blur", () => setText(byID("moment-notice"), ""));
       byID("spans").append(...spans.map(([label, span]) => dom.button("button", () =>
         update({ span, end: view.at && cluster.time && centered(cluster.time, span) }), label)));
