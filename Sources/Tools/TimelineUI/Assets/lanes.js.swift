@@ -51,9 +51,10 @@ extension Asset {
       const segment = segments[index];
       const from = positionOf(area, Math.max(segment.time, area.knownSince));
       const to = positionOf(area, segments[index + 1]?.time ?? area.until);
-      const isLabelled = ["degraded", "down"].includes(segment.state) && to - from > 0.12;
-      const node = element(`div.segment.${segment.state}`,
-        isLabelled && element("span", segment.reason || stateNames[segment.state]));
+      const label = segment.reason || stateNames[segment.state];
+      const isLabelled = ["degraded", "down"].includes(segment.state) &&
+        (to - from) * dom.byID("slider").clientWidth > 40 + 7 * label.length;
+      const node = element(`div.segment.${segment.state}`, isLabelled && element("span", label));
       node.style.left = percent(from);
       node.style.width = percent(Math.max(0, to - from));
       node.dataset.segment = index;
