@@ -4,22 +4,22 @@ import UserText
 import YAMLDocument
 
 /// A manifest file that cannot be read, parsed or applied.
-struct ManifestError: Error, Hashable, CustomStringConvertible {
-  var description: String
+package struct ManifestError: Error, Hashable, CustomStringConvertible {
+  package var description: String
 
-  init(_ description: String) { self.description = description }
+  package init(_ description: String) { self.description = description }
 }
 
 /// One object of a manifest file. Pure.
-struct Manifest: Sendable, Hashable, CustomStringConvertible {
+package struct Manifest: Sendable, Hashable, CustomStringConvertible {
   var apiVersion: String
   var kind: String
-  var object: JSONValue
+  package var object: JSONValue
 
-  var description: String { "\(kind) \(GoFormat.quoted(object.meta.name))" }
+  package var description: String { "\(kind) \(GoFormat.quoted(object.meta.name))" }
 
   /// Parses a YAML stream or a JSON document. Lists are flattened and empty documents skipped.
-  static func parse(_ bytes: [UInt8]) throws(ManifestError) -> [Manifest] {
+  package static func parse(_ bytes: [UInt8]) throws(ManifestError) -> [Manifest] {
     guard let text = try? UserText.decode(bytes, name: "the file") else {
       throw ManifestError("the file is not UTF-8 or UTF-16 text")
     }

@@ -16,10 +16,12 @@ struct ManifestApplier {
   static let sourceAnnotation: String = "taffrail.dev/manifest"
 
   private let client: any KubernetesClient
-  /// The resources of each API version.
-  private var discovered: [String: [JSONValue]] = [:]
+  private var resolver: ManifestResolver
 
-  init(client: any KubernetesClient) { self.client = client }
+  init(client: any KubernetesClient) {
+    self.client = client
+    resolver = ManifestResolver(client: client)
+  }
 
   /// - Parameters:
   ///   - takesOver: Whether to apply even if a newer file holds the object.
@@ -27,7 +29,7 @@ struct ManifestApplier {
   mutating func apply(_ manifest: Manifest, stamp: String, takesOver: Bool, appliedVersion: String?)
     async throws -> Outcome
   {
-    let (resource, isNamespaced) = try await resource(of: manifest)
+    let (resource, isNamespaced) = try await resolver.resource(of: manifest)
     var object = manifest.object
     let requested = object.meta.namespace
     let namespace = isNamespaced ? (requested.isEmpty ? "default" : requested) : nil
@@ -50,30 +52,5 @@ struct ManifestApplier {
       manager: Self.fieldManager
     ).meta.resourceVersion
     return .applied(resourceVersion: version, didChange: version != liveVersion)
-  }
-
-  private mutating func resource(of manifest: Manifest) async throws
-    -> (resource: GroupVersionResource, isNamespaced: Bool)
-  {
-    let parts = manifest.apiVersion.split(separator: "/").map(String.init)
-    let (group, version) = (parts.count > 1 ? parts[0] : "", parts.last ?? "")
-    if discovered[manifest.apiVersion] == nil {
-      let path = (group.isEmpty ? "/api/" : "/apis/") + manifest.apiVersion
-      do {
-        discovered[manifest.apiVersion] = try await client.read(path: path)["resources"]?.arrayValue
-      } catch let status as APIStatus where status.code == 404 {
-        discovered[manifest.apiVersion] = []
-      }
-    }
-    for entry in discovered[manifest.apiVersion] ?? []
-    where entry["kind"]?.stringValue == manifest.kind {
-      guard let name = entry["name"]?.stringValue, !name.contains("/") else { continue }
-      return (
-        GroupVersionResource(group: group, version: version, resource: name),
-        entry["namespaced"]?.boolValue ?? false
-      )
-    }
-    throw ManifestError(
-      "\(manifest.apiVersion) does not serve this kind; check the spelling, or install its CRD")
   }
 }
