@@ -1,0 +1,79 @@
+import JSONDocument
+import KubernetesCore
+
+/// The pod counts of a built-in workload, the same for every kind.
+struct Workload {
+  static let resources: [GroupVersionResource] = [
+    .deployments, .statefulSets, .daemonSets, .replicaSets, .replicationControllers, .jobs,
+  ]
+
+  var desired: Int64
+  var existing: Int64
+  var ready: Int64
+  /// The pods of the current template; nil if template changes are not rolled out to all pods.
+  var updated: Int64?
+  var template: JSONValue
+  /// The message of a Job's Failed condition.
+  var failure: String?
+  /// Whether the status is that of the current spec. A Job does not say.
+  var isObserved: Bool = true
+
+  var shortfall: Int64 { max(0, desired - ready) }
+
+  var isRolledOut: Bool {
+    updated.map { $0 >= desired && existing <= $0 } ?? true
+  }
+
+  /// Returns nil for another kind of object, and for a workload that is being deleted.
+  init?(_ object: JSONValue?, as subject: Subject) {
+    guard let object, !object.meta.isBeingDeleted else { return nil }
+    switch Self.resources.first(where: { subject.isOne(of: $0) }) {
+    case .deployments?:
+      let (spec, status) = (AppsV1.Deployment(object).spec, AppsV1.Deployment(object).status)
+      self.init(spec.replicas, status.replicas, status.readyReplicas, spec.template)
+      if spec.paused != true { updated = status.updatedReplicas ?? 0 }
+    case .statefulSets?:
+      let (spec, status) = (AppsV1.StatefulSet(object).spec, AppsV1.StatefulSet(object).status)
+      self.init(spec.replicas, status.replicas, status.readyReplicas, spec.template)
+      let strategy = spec.updateStrategy
+      if strategy.type != "OnDelete", strategy.rollingUpdate.partition ?? 0 == 0 {
+        updated = status.updatedReplicas ?? 0
+      }
+    case .daemonSets?:
+      let (spec, status) = (AppsV1.DaemonSet(object).spec, AppsV1.DaemonSet(object).status)
+      self.init(
+        status.desiredNumberScheduled ?? 0, status.currentNumberScheduled, status.numberReady,
+        spec.template)
+      if spec.updateStrategy.type != "OnDelete" { updated = status.updatedNumberScheduled ?? 0 }
+    case .replicaSets?:
+      let (spec, status) = (AppsV1.ReplicaSet(object).spec, AppsV1.ReplicaSet(object).status)
+      self.init(spec.replicas, status.replicas, status.readyReplicas, spec.template)
+    case .replicationControllers?:
+      let controller = CoreV1.ReplicationController(object)
+      let (spec, status) = (controller.spec, controller.status)
+      self.init(spec.replicas, status.replicas, status.readyReplicas, spec.template)
+    case .jobs?:
+      // A Job needs one pod for as long as it is to run.
+      let job = BatchV1.Job(object)
+      let end = job.status.conditions.first {
+        $0.status == "True" && ["Complete", "Failed"].contains($0.type)
+      }
+      let isIdle = end != nil || job.spec.suspend == true || job.spec.parallelism == 0
+      self.init(isIdle ? 0 : 1, job.status.active, job.status.active, job.spec.template)
+      if let end, end.type == "Failed" { failure = end.message }
+    default: return nil
+    }
+    // The other kinds have the field in the same place.
+    let observed = AppsV1.ReplicaSet(object).status.observedGeneration ?? 0
+    isObserved = subject.isOne(of: .jobs) || observed >= object.meta.generation
+  }
+
+  private init(
+    _ desired: Int64?, _ existing: Int64?, _ ready: Int64?, _ template: CoreV1.PodTemplateSpec
+  ) {
+    self.desired = desired ?? 1
+    self.existing = existing ?? 0
+    self.ready = ready ?? 0
+    self.template = template.json
+  }
+}

@@ -1,0 +1,70 @@
+import JSONDocument
+import Keyspace
+import LogTools
+
+/// The result of `taffrail plan`: the consequences, and how the change ended.
+public struct PlanReport: Sendable {
+  public enum Ending: Sendable, Hashable {
+    case completed
+    /// The fork had settled, and the command only waited or repeated denied requests.
+    case stopped
+    /// The command failed, or an object could not be applied.
+    case failed(String)
+    case timedOut(String)
+  }
+
+  public let consequences: Consequences
+  public let ending: Ending
+  /// The revision of the cluster that was forked.
+  public let revision: Revision
+
+  public init(_ consequences: Consequences, ending: Ending, revision: Revision) {
+    self.consequences = consequences
+    self.ending = ending
+    self.revision = revision
+  }
+
+  /// Why the plan is incomplete. A failure that the harm explains, such as a denial, is no error.
+  public var error: String? {
+    switch ending {
+    case .completed, .stopped: return nil
+    case .timedOut(let message): return message
+    case .failed(let message):
+      let findings = consequences.findings
+      let isExplained = findings.contains { $0.severity == .harm && $0.blocksCompletion }
+      return isExplained && !findings.contains { $0.kind == .invalid } ? nil : message
+    }
+  }
+
+  /// A command that had to be stopped may have had more to do.
+  private var verdict: Consequences.Verdict {
+    ending == .stopped && !consequences.isHarmful ? .unknown : consequences.verdict
+  }
+
+  public var exitStatus: Int32 { error != nil ? 1 : verdict == .harmless ? 0 : 2 }
+
+  public var lines: [String] {
+    let stopped = "The command was stopped: it waited for something that does not happen."
+    let body = consequences.lines
+    return body + (body.isEmpty ? [] : [""]) + (ending == .stopped ? [stopped] : []) + [summary]
+  }
+
+  private var summary: String {
+    let counts = "\(counted(consequences.writes.count, "write")) on revision \(revision)"
+    if let error { return "Plan incomplete: \(TerminalText.escaped(error))" }
+    switch verdict {
+    case .harmless: return "Plan: harmless (\(counts))."
+    case .harmful: return "Plan: something would break or be lost (\(counts))."
+    case .unknown: return "Plan: harm cannot be ruled out (\(counts))."
+    }
+  }
+
+  public var json: JSONValue {
+    var json = consequences.json
+    json["verdict"] = .string(error == nil ? verdict.rawValue : "error")
+    json["revision"] = .int(Int64(clamping: revision))
+    json["commandStopped"] = .bool(ending == .stopped)
+    json["error"] = error.map(JSONValue.string)
+    return json
+  }
+}
