@@ -8,6 +8,12 @@ public typealias ObjectReference = LogHistory.ObjectReference
 extension ObjectReference {
   static let definitionResource: String = "customresourcedefinitions.apiextensions.k8s.io"
 
+  static func namespace(_ name: String) -> ObjectReference {
+    ObjectReference(resource: "namespaces", namespace: nil, name: name)
+  }
+
+  var isAutoscaler: Bool { resource == "horizontalpodautoscalers.autoscaling" }
+
   /// Whether deleting the object deletes the objects that it contains.
   var isContainer: Bool { resource == "namespaces" || resource == Self.definitionResource }
 

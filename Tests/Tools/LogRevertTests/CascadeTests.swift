@@ -18,9 +18,6 @@ struct CascadeTests {
       let name = subject.reference.name ?? ""
       subject.target?.meta.uid = name
       subject.current?.meta.uid = name
-      if ["persistentvolumes", "nodes"].contains(subject.reference.resource) {
-        subject.reference.namespace = nil
-      }
       subject.scope = scope
       return subject
     }
@@ -31,13 +28,19 @@ struct CascadeTests {
     /// The first one is reverted.
     let objects: [Object]
     let withheld: Set<String>
+    /// The paths of the objects that a fork's ReplicaSet controller deleted; nil if the fork failed.
+    let observed: [String]?
     /// The steps, the cascade and the lost data, each as object names.
     let expected: String
 
-    init(_ name: String, _ objects: Object..., withheld: Set<String> = [], gives expected: String) {
+    init(
+      _ name: String, _ objects: Object..., withheld: Set<String> = [], observed: [String]? = [],
+      gives expected: String
+    ) {
       testDescription = name
       self.objects = objects
       self.withheld = withheld
+      self.observed = observed
       self.expected = expected
     }
   }
@@ -132,14 +135,9 @@ struct CascadeTests {
       gives: "delete data-db-1; ; data-db-1"),
     Case(
       "unreadable claims", new(set), withheld: ["persistentvolumeclaims"], gives: "delete db; ; db"),
-    Case("a Service", new("services/s"), new("endpoints/s"), gives: "delete s; s; "),
     Case(
-      "a service account", new("serviceaccounts/a"),
-      new(
-        "secrets/t",
-        "'type':'kubernetes.io/service-account-token',"
-          + "'metadata':{'annotations':{'kubernetes.io/service-account.name':'a'}}"),
-      gives: "delete a; t; "),
+      "a deletion that only the fork shows", new("services/s"), new("endpoints/s"),
+      observed: ["endpoints/s"], gives: "delete s; s; "),
     Case("a node", new("nodes/n"), new("pods/p", onNode), new("pods/q"), gives: "delete n; p; "),
   ]
 
@@ -165,27 +163,38 @@ struct CascadeTests {
       "a scale-down takes ephemeral claims",
       edited("replicasets.apps/r", "'replicas':1", "'replicas':2"),
       new("pods/p", of("r")), new("pods/q", of("r")), new(claim, of("q", and: bound)), pv,
-      gives: "update r; p?, q?, data-db-1?, pv?; data-db-1"),
+      observed: ["pods/p"], gives: "update r; p?, q?, data-db-1?, pv?; data-db-1"),
     Case(
-      "a scale-up", edited("replicasets.apps/r", "'replicas':2", "'replicas':1"),
-      new("pods/p", of("r")), gives: "update r; ; "),
+      "a scale-down to zero leaves no choice",
+      edited("replicasets.apps/r", "'replicas':0", "'replicas':2"), new("pods/p", of("r")),
+      new("pods/q", of("r")), observed: ["pods/p", "pods/q"], gives: "update r; p, q; "),
     Case(
-      "a Deployment's rollout",
+      "a scale-up that the fork cannot complete",
+      edited("replicasets.apps/r", "'replicas':2", "'replicas':1"), new("pods/p", of("r")),
+      observed: nil, gives: "update r; ; "),
+    Case(
+      "a rollout that the fork cannot complete",
       edited("deployments.apps/d", "'template':{'spec':{}}", "'template':{'spec':{'a':1}}"),
       new("replicasets.apps/r", of("d", and: "'spec':{'selector':{},'template':{'spec':{'a':1}}}")),
-      new("pods/p", of("r")), gives: "update d; p; "),
+      new("pods/p", of("r")), new(claim, of("p", and: bound)), pv, observed: nil,
+      gives: "update d; p?, data-db-1?, pv?; data-db-1"),
     Case(
-      "a DaemonSet's rollout",
+      "an observed deletion reaches a volume of the target",
       edited("daemonsets.apps/d", "'template':{'spec':{}}", "'template':{'spec':{'a':1}}"),
-      new("pods/p", of("d")), gives: "update d; p; "),
+      new("pods/p", of("d")), new(claim, of("p", and: bound)),
+      old("persistentvolumes/pv", volume(of: "data-db-1")),
+      observed: ["pods/p", claim, "persistentvolumes/pv"],
+      gives: "update pv, update d; p, data-db-1; "),
     Case(
-      "a suspended Job", edited("jobs.batch/j", "'suspend':true", "'suspend':false"),
-      new("pods/p", of("j")), gives: "update j; p; "),
+      "an earlier deadline",
+      edited("jobs.batch/j", "'activeDeadlineSeconds':5", "'activeDeadlineSeconds':500"),
+      new("pods/p", of("j")), gives: "update j; p?; "),
     Case(
-      "a CronJob's history",
-      edited(
-        "cronjobs.batch/c", "'successfulJobsHistoryLimit':0", "'successfulJobsHistoryLimit':3"),
-      new("jobs.batch/j", of("c", and: done)), new("pods/p", of("j")), gives: "update c; j, p; "),
+      "a shorter time to live",
+      Object(
+        path: "jobs.batch/j", was: "'spec':{'ttlSecondsAfterFinished':5},\(done)",
+        now: "'spec':{'ttlSecondsAfterFinished':500},\(done)"), new("pods/p", of("j")),
+      gives: "update j; j, p; "),
     Case(
       "a NoExecute taint",
       edited("nodes/n", "'taints':[{'key':'k','effect':'NoExecute'}]", "'a':1"),
@@ -194,7 +203,9 @@ struct CascadeTests {
       gives: "update n; p; "),
   ]
 
-  private static func plan(_ objects: [Object], withheld: Set<String> = []) -> RevertPlan {
+  private static func plan(
+    _ objects: [Object], withheld: Set<String> = [], observed: [String]? = []
+  ) -> RevertPlan {
     var cluster = ClusterObjects(withheldResources: withheld)
     for subject in objects.map({ $0.subject(.allChanges) }) {
       cluster.present[subject.reference] = subject.current
@@ -203,13 +214,18 @@ struct CascadeTests {
     var first = objects[0].subject(.allChanges)
     first.scope = .write(first.current)
     var plan = RevertPlanner.plan(RevertInput(subjects: [first]))
-    plan.addCascade(in: cluster)
+    let deletions = (observed ?? []).map {
+      ObservedDeletions.Deletion(
+        reference: new($0).subject(.allChanges).reference, controller: "replicaset-controller")
+    }
+    plan.addCascade(
+      in: cluster, observed: ObservedDeletions(deletions: deletions, isComplete: observed != nil))
     return plan
   }
 
   @Test(arguments: collected + reconciled)
   func predicts(_ row: Case) {
-    let plan = Self.plan(row.objects, withheld: row.withheld)
+    let plan = Self.plan(row.objects, withheld: row.withheld, observed: row.observed)
     let steps = plan.steps.map {
       "\($0.orphansDependents ? "orphan" : $0.verb) \($0.reference.name ?? "")"
     }
@@ -231,7 +247,7 @@ struct CascadeTests {
     for object in objects { cluster.present[object.reference] = object.current }
     var plan = RevertPlanner.plan(RevertInput(subjects: objects))
     plan.addCascade(in: cluster)
-    #expect(plan.steps.map(\.orphansDependents) == [true, true])
+    #expect(plan.steps.filter { $0.verb == "delete" }.map(\.orphansDependents) == [true, true])
   }
 
   @Test func aLaterPlanWithMoreLossesIsNotCovered() {

@@ -17,13 +17,13 @@ func json(_ text: String) -> JSONValue {
 /// A version has the UID `old` unless its fields name another, and its own `resourceVersion`.
 func subject(
   _ path: String, was target: String?, wrote written: String?? = .none, now current: String?,
-  withheld: String? = nil
+  withheld: String? = nil, as role: RevertSubject.Role? = nil
 ) -> RevertSubject {
   let parts = path.split(separator: "/").map(String.init)
-  let isClusterScoped = ["namespaces", ObjectReference.definitionResource].contains(parts[0])
+  let builtIn = BuiltInResources.all.first { $0.groupResource == parts[0] }
+  let isClusterScoped = builtIn?.namespaced == false
   let reference = ObjectReference(
     resource: parts[0], namespace: isClusterScoped ? nil : "shop", name: parts[1])
-  let builtIn = BuiltInResources.all.first { $0.groupResource == parts[0] }
   func object(_ fields: String?, _ version: String) -> JSONValue? {
     var object: JSONValue = [
       "apiVersion": .string(builtIn?.apiVersion ?? "example.com/v1"),
@@ -35,7 +35,8 @@ func subject(
   }
   return RevertSubject(
     reference: reference, scope: written.map { .write(object($0, "2")) } ?? .allChanges,
-    target: object(target, "1"), current: object(current, "3"), withheldReason: withheld)
+    target: object(target, "1"), current: object(current, "3"), withheldReason: withheld,
+    role: role ?? (written == nil ? .member : .named))
 }
 
 extension RevertPlan {

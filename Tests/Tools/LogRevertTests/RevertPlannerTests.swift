@@ -26,7 +26,8 @@ struct RevertPlannerTests {
   private static let new: String = "'metadata':{'uid':'new'}"
   private static let terminating: String = "'metadata':{'deletionTimestamp':'2026-01-01T00:00:00Z'}"
   private static let owned: String =
-    "'metadata':{'ownerReferences':[{'kind':'ReplicaSet','name':'r','controller':true}]}"
+    "'metadata':{'ownerReferences':[{'apiVersion':'apps/v1','kind':'ReplicaSet','name':'r',"
+    + "'controller':true}]}"
   private static let a1: String = "'data':{'a':'1'}"
   private static let a2: String = "'data':{'a':'2'}"
   private static let bound: String = "'spec':{'volumeName':'pvc-1'}"
@@ -154,14 +155,16 @@ struct RevertPlannerTests {
       subject(
         "services/s", was: "'spec':{'clusterIP':'10.0.0.1','ports':[{'nodePort':30001}]}",
         now: "'spec':{'clusterIP':'10.0.0.2','ports':[{'nodePort':30002}]},\(new)"),
-      subject("configmaps/c", was: a1, now: nil), gives: "create configmaps/shop/c"),
+      subject("configmaps/c", was: a1, now: nil),
+      gives: "create configmaps/shop/c|services/shop/s: has cluster IP 10.0.0.2"),
     Case(
       "an autoscaler keeps its replicas",
       subject("deployments.apps/d", was: "'spec':{'replicas':2}", now: "'spec':{'replicas':7}"),
       subject(
         "horizontalpodautoscalers.autoscaling/h",
         was: "'spec':{'scaleTargetRef':{'kind':'Deployment','name':'d'}}",
-        now: "'spec':{'scaleTargetRef':{'kind':'Deployment','name':'d'}}"), gives: ""),
+        now: "'spec':{'scaleTargetRef':{'kind':'Deployment','name':'d'}}"),
+      gives: "deployments/shop/d: keeps the 7 replicas of its autoscaler"),
     Case(
       "a finished Job",
       subject(
@@ -218,7 +221,86 @@ struct RevertPlannerTests {
       gives: "persistentvolumeclaims/shop/data: keeps its present size"),
   ]
 
-  @Test(arguments: oneWrite + namespace + claims)
+  private static let widget: RevertSubject = subject(
+    "widgets.example.com/w", was: "'metadata':{'uid':'w'}", now: nil)
+  private static let generated: String =
+    "'metadata':{'ownerReferences':[{'apiVersion':'example.com/v1','kind':'Widget','name':'w',"
+    + "'uid':'w','controller':true}]}"
+  private static let complete: String =
+    "'status':{'conditions':[{'type':'Complete','status':'True'}]}"
+  private static let applied: String =
+    "\(a1),'metadata':{'managedFields':[{'manager':'helm','operation':'Apply',"
+    + "'fieldsV1':{'f:data':{}}}]}"
+
+  private static let recovery: [Case] = [
+    Case(
+      "generated data precedes its owner", widget, subject("secrets/s", was: generated, now: nil),
+      subject("deployments.apps/d", was: generated, now: nil),
+      gives: "create secrets/shop/s|create widgets/shop/w|update secrets/shop/s"
+        + "|metadata.ownerReferences: add Widget w|deployments/shop/d: is missing; it is left"),
+    Case(
+      "a second run adds the owner",
+      subject("widgets.example.com/w", was: "'metadata':{'uid':'w'}", now: new),
+      subject("secrets/s", was: generated, now: "'metadata':{'uid':'s2'}"),
+      gives: "update secrets/shop/s|metadata.ownerReferences: add Widget w"),
+    Case(
+      "a surviving dependent keeps its edits",
+      subject("configmaps/c", was: a1, now: a2, as: .dependent), gives: ""),
+    Case(
+      "a second run returns the fields",
+      subject(
+        "configmaps/c", was: applied,
+        now: "\(a1),'metadata':{'uid':'new','managedFields':[{'manager':'taffrail-revert',"
+          + "'fieldsV1':{'f:data':{}}}]}"), gives: "update configmaps/shop/c|metadata.managedFields"
+    ),
+    Case(
+      "a terminating claim is saved", subject(claim, was: bound, now: "\(bound),\(terminating)"),
+      gives: "update persistentvolumes/pvc-1|spec.persistentVolumeReclaimPolicy: Delete → Retain"
+        + "|create persistentvolumeclaims/shop/data, in place of|update persistentvolumes/pvc-1$"
+        + "|spec.claimRef.uid|update persistentvolumes/pvc-1, after its claim is bound"
+        + "|spec.persistentVolumeReclaimPolicy: Retain → Delete|persistentvolumeclaims"
+    ) { $0.volumes = volume("Delete") },
+    Case(
+      "a terminating claim with an unreadable volume is not touched",
+      subject(claim, was: bound, now: "\(bound),\(terminating)"),
+      gives: "persistentvolumeclaims/shop/data: it is terminating, and you may not get"
+    ) { $0.volumes = ["pvc-1": .null] },
+    Case(
+      "the deletion of a finished Job",
+      subject("jobs.batch/j", was: complete, wrote: .some(nil), now: nil),
+      gives: "jobs/shop/j: had finished"),
+    Case(
+      "a Job that finished after the target", subject("jobs.batch/j", was: "", now: nil),
+      gives: "jobs/shop/j: had finished"
+    ) { $0.subjects[0].lastVersion = json("{\(complete)}") },
+    Case(
+      "a finished Job is not replaced",
+      subject("jobs.batch/j", was: "\(a1),\(complete)", now: "\(a2),\(new)"),
+      gives: "jobs/shop/j: its former version had finished"
+    ) { $0.overwrites = true },
+    Case(
+      "an immutable field", subject("configmaps/c", was: a1, now: a2),
+      gives: "configmaps/shop/c: data cannot change; --overwrite"
+    ) { $0.immutableFields = [$0.subjects[0].reference: ["data"]] },
+    Case(
+      "an immutable field with --overwrite", subject("configmaps/c", was: a1, now: a2),
+      gives: "delete configmaps/shop/c|create configmaps/shop/c|configmaps/shop/c: is replaced"
+    ) { ($0.immutableFields, $0.overwrites) = ([$0.subjects[0].reference: ["data"]], true) },
+    Case(
+      "a claim is never replaced", subject(claim, was: a1, now: a2),
+      gives: "persistentvolumeclaims/shop/data: spec cannot change, and deleting"
+    ) { ($0.immutableFields, $0.overwrites) = ([$0.subjects[0].reference: ["spec"]], true) },
+    Case(
+      "a run that replaced the object",
+      subject("configmaps/c", was: a1, wrote: "\(a2),\(new)", now: "\(a2),\(new)"),
+      gives: "update configmaps/shop/c|data.a: 2 → 1"),
+    Case(
+      "a later object that is still terminating",
+      subject("configmaps/c", was: nil, now: terminating),
+      gives: "configmaps/shop/c: is still terminating"),
+  ]
+
+  @Test(arguments: oneWrite + namespace + claims + recovery)
   func plans(_ row: Case) {
     let summary = RevertPlanner.plan(row.input).summary
     let lines = summary.split(separator: "|").map { $0 + "$" }

@@ -11,10 +11,22 @@ public struct RevertExecutor: Sendable {
   public struct Outcome: Sendable {
     /// The number of steps that succeeded.
     public var applied: Int = 0
-    /// The steps that the API rejected.
-    public var failures: [RevertPlan.Remark] = []
     /// The change since the plan that stopped the revert.
     public var conflict: RevertPlan.Remark?
+    var rejected: [Rejection] = []
+
+    /// The steps that the API rejected.
+    public var failures: [RevertPlan.Remark] { rejected.map(\.remark) }
+  }
+
+  struct Rejection: Sendable {
+    var step: RevertPlan.Step
+    var status: APIStatus
+
+    var isTimeout: Bool { status.code == 504 }
+    var remark: RevertPlan.Remark {
+      RevertPlan.Remark(reference: step.reference, text: status.message)
+    }
   }
 
   private struct Conflict: Error {
@@ -24,25 +36,30 @@ public struct RevertExecutor: Sendable {
   /// The User-Agent that the client must send; it names the field manager of the writes.
   public static let userAgent: String = FieldOwnership.manager
 
-  private static let pollInterval: Duration = .milliseconds(200)
+  private static let claimProtection: String = "kubernetes.io/pvc-protection"
   /// The retries of a write that races with a controller's status updates.
   private static let maximumAttempts: Int = 10
   /// The time that a controller gets to establish a CRD, a quota or the default service account.
   private static let settleTime: Duration = .seconds(15)
 
   private let client: any KubernetesClient
-  private let deletionTimeout: Duration
-  private let report: @Sendable (String) -> Void
+  let waiting: Waiting
+  let report: @Sendable (String) -> Void
 
   /// - Parameters:
-  ///   - deletionTimeout: The longest wait for a terminating object that a later step depends on.
+  ///   - deletionTimeout: The longest wait for a terminating object or for the binding of a claim.
   ///   - report: Receives one line per step and per deviation from the plan.
   public init(
     client: any KubernetesClient, deletionTimeout: Duration,
     report: @escaping @Sendable (String) -> Void
   ) {
+    self.init(client: client, waiting: .polling(deletionTimeout), report: report)
+  }
+
+  init(client: any KubernetesClient, waiting: Waiting, report: @escaping @Sendable (String) -> Void)
+  {
     self.client = client
-    self.deletionTimeout = deletionTimeout
+    self.waiting = waiting
     self.report = report
   }
 
@@ -51,35 +68,77 @@ public struct RevertExecutor: Sendable {
   public func apply(_ plan: RevertPlan) async throws -> Outcome {
     precondition(plan.conflicts.isEmpty, "a plan with conflicts must not be applied")
     var outcome = Outcome()
+    var failed: Set<ObjectReference> = []
     for step in plan.steps {
+      guard failed.isDisjoint(with: [step.reference, step.prerequisite ?? step.reference]) else {
+        continue
+      }
       do {
         try await apply(step)
         outcome.applied += 1
         report("\(step.reference) \(step.verb)d")
       } catch let conflict as Conflict {
         outcome.conflict = RevertPlan.Remark(reference: step.reference, text: conflict.text)
-        break
+        return outcome
       } catch let error as APIStatus {
-        outcome.failures.append(RevertPlan.Remark(reference: step.reference, text: error.message))
-        if step.isSafeguard { break }
-        if error.code == 503 || step.reference.isContainer && step.verb == "create" { break }
+        outcome.rejected.append(Rejection(step: step, status: error))
+        failed.formUnion([step.reference, step.prerequisite ?? step.reference])
+        if step.isSafeguard || error.code == 503 { return outcome }
+        if step.reference.isContainer && step.verb == "create" { return outcome }
       }
     }
+    try await awaitCompletion(of: plan, except: failed)
     return outcome
   }
 
   private func apply(_ step: RevertPlan.Step) async throws {
     for (reference, object) in step.awaited { try await awaitDeletion(of: object, reference) }
+    if step.awaitsBinding, let claim = step.prerequisite { try await awaitBinding(of: claim) }
     switch step.action {
     case .create(let object):
-      try await create(step.reference, object)
+      try await create(step, object)
       try await restoreManagers(step, step.reference.apiResource(for: object))
     case .update(let uid, let old, let new):
-      try await update(step.reference, uid: uid, from: old, to: new)
+      if old != new { try await update(step.reference, uid: uid, from: old, to: new) }
       try await restoreManagers(step, step.reference.apiResource(for: new))
+    case .adopt(let resource, let owners):
+      try await adopt(step.reference, resource, by: owners)
+      try await restoreManagers(step, resource)
     case .delete(let planned):
+      if let object = step.replacement { try await checkCreation(of: object, step.reference) }
       try await delete(step, planned)
       if step.orphansDependents { try await awaitDeletion(of: planned, step.reference) }
+    }
+  }
+
+  /// Whether the API would accept the result of an update step as a new object.
+  func isValidAsNewObject(_ step: RevertPlan.Step) async throws -> Bool {
+    guard case .update(_, let old, let new) = step.action,
+      let present = try await get(step.reference, step.reference.apiResource(for: new))
+    else { return false }
+    let merged = ThreeWayMerge(base: old, target: new, current: present).result
+    do {
+      try await checkCreation(
+        of: Manifest.creation(of: merged, resource: step.reference.resource), step.reference)
+      return true
+    } catch is APIStatus {
+      return false
+    }
+  }
+
+  /// Throws unless only the object that has its name prevents the creation of `object`. The server
+  /// notices that last, after authorization, admission and validation.
+  private func checkCreation(of object: JSONValue, _ reference: ObjectReference) async throws {
+    do {
+      _ = try await client.create(
+        reference.apiResource(for: object), namespace: reference.namespace, object: object)
+    } catch let error as APIStatus {
+      // The old object also holds its addresses and its share of a quota.
+      guard
+        error.reason == "AlreadyExists" || error.message.contains("exceeded quota")
+          || reference.resource == "services"
+            && ServiceAddresses.releasing(object, after: error) != nil
+      else { throw error }
     }
   }
 
@@ -102,29 +161,59 @@ public struct RevertExecutor: Sendable {
     }
   }
 
-  private func create(_ reference: ObjectReference, _ object: JSONValue) async throws {
-    let resource = reference.apiResource(for: object)
+  private func create(_ step: RevertPlan.Step, _ object: JSONValue) async throws {
+    let (reference, resource) = (step.reference, step.reference.apiResource(for: object))
     let object = try await withPresentOwners(object, reference)
-    var settling = ContinuousClock.now + Self.settleTime
-    while true {
+    var rejection: APIStatus?
+    let isCreated = try await waiting.until(limit: Self.settleTime) {
       do {
         _ = try await releasingTakenAddresses(of: object, reference) {
           try await client.create(resource, namespace: reference.namespace, object: $0)
         }
-        return
-      } catch let error as APIStatus where error.reason == "AlreadyExists" {
-        if let existing = try await get(reference, resource) {
-          guard existing.meta.isBeingDeleted else {
-            return try await complete(existing, with: object, reference)
-          }
+        return true
+      } catch let error as APIStatus where error.reason == "AlreadyExists" || Self.isSettling(error)
+      {
+        rejection = error
+        guard error.reason == "AlreadyExists", let existing = try await get(reference, resource)
+        else { return false }
+        if existing.meta.isBeingDeleted {
+          if step.removesProtection { try await removeProtection(of: existing, reference) }
           try await awaitDeletion(of: existing, reference)
-          settling = ContinuousClock.now + Self.settleTime
-        } else if ContinuousClock.now > settling {
-          throw error
+          try await create(step, object)
+        } else {
+          try await complete(existing, with: object, reference)
         }
-      } catch let error as APIStatus where Self.isSettling(error) && .now < settling {
-        try await Task.sleep(for: Self.pollInterval)
+        return true
       }
+    }
+    if !isCreated, let rejection { throw rejection }
+  }
+
+  /// Lets a terminating claim disappear. Its pods keep their mounts, and its volume is retained.
+  private func removeProtection(of claim: JSONValue, _ reference: ObjectReference) async throws {
+    try await retryingStaleVersions {
+      guard var present = try await get(reference, .persistentVolumeClaims),
+        present.meta.uid == claim.meta.uid
+      else { return }
+      present.meta.finalizers.removeAll { $0 == Self.claimProtection }
+      _ = try await client.update(
+        .persistentVolumeClaims, namespace: reference.namespace, name: present.meta.name,
+        object: present)
+    }
+  }
+
+  private func adopt(
+    _ reference: ObjectReference, _ resource: GroupVersionResource, by owners: [OwnerReference]
+  ) async throws {
+    let owners = try await present(owners, of: reference)
+    try await retryingStaleVersions {
+      guard var object = try await get(reference, resource) else {
+        throw Conflict(text: "it was deleted after the plan was made")
+      }
+      object.meta.ownerReferences =
+        object.meta.ownerReferences.filter { !owners.contains(where: $0.hasName) } + owners
+      _ = try await client.update(
+        resource, namespace: reference.namespace, name: object.meta.name, object: object)
     }
   }
 
@@ -147,22 +236,6 @@ public struct RevertExecutor: Sendable {
       throw Conflict(text: "it was created with other content after the plan was made")
     }
     try await update(reference, uid: existing.meta.uid, from: present, to: replacement.desired)
-  }
-
-  private func awaitDeletion(of object: JSONValue, _ reference: ObjectReference) async throws {
-    report("\(reference) is terminating; waiting for its deletion")
-    let deadline = ContinuousClock.now + deletionTimeout
-    while let present = try await get(reference, reference.apiResource(for: object)),
-      present.meta.uid == object.meta.uid
-    {
-      guard ContinuousClock.now < deadline else {
-        throw APIStatus(
-          code: 504, reason: "Timeout",
-          message: "\(reference) is still terminating; `kubectl describe` shows its finalizers and "
-            + "conditions, and --timeout waits longer")
-      }
-      try await Task.sleep(for: Self.pollInterval)
-    }
   }
 
   private func update(
@@ -249,8 +322,16 @@ public struct RevertExecutor: Sendable {
   private func withPresentOwners(_ object: JSONValue, _ reference: ObjectReference) async throws
     -> JSONValue
   {
+    var object = object
+    object.meta.ownerReferences = try await present(object.meta.ownerReferences, of: reference)
+    return object
+  }
+
+  private func present(_ former: [OwnerReference], of reference: ObjectReference) async throws
+    -> [OwnerReference]
+  {
     var owners: [OwnerReference] = []
-    for var owner in object.meta.ownerReferences {
+    for var owner in former {
       let served = try await ServedResources(apiVersion: owner.apiVersion, client: client)
       if let kind = served.resources.first(where: { $0.kind == owner.kind }),
         let present = try await get(
@@ -265,12 +346,10 @@ public struct RevertExecutor: Sendable {
         report("\(reference): its owner \(owner.kind) \(owner.name) is gone; dropped the reference")
       }
     }
-    var object = object
-    object.meta.ownerReferences = owners
-    return object
+    return owners
   }
 
-  private func get(_ reference: ObjectReference, _ resource: GroupVersionResource) async throws
+  func get(_ reference: ObjectReference, _ resource: GroupVersionResource) async throws
     -> JSONValue?
   {
     do {

@@ -1,7 +1,7 @@
 import JSONDocument
 import KubernetesCore
 
-// The deletions of the built-in controllers, other than the garbage collector and the workloads'.
+// The reclamation of volumes, and the evictions that follow a change to a Node after a delay.
 extension Cascade {
   mutating func react(toDeletionOf reference: ObjectReference) {
     let name = reference.name ?? ""
@@ -15,16 +15,6 @@ extension Cascade {
         lostData[reference] = "its reclaim policy is \(facts.reclaimPolicy)"
       }
     case "nodes": delete(pods(on: name), because: cause, isUncertain: isUncertain)
-    case "services":
-      delete([reference.sibling("endpoints", name)], because: cause, isUncertain: isUncertain)
-    case "serviceaccounts":
-      let tokens = all("secrets").filter {
-        let secret = CoreV1.Secret(self[$0])
-        return $0.namespace == reference.namespace
-          && secret.type == "kubernetes.io/service-account-token"
-          && secret.metadata.annotation("kubernetes.io/service-account.name") == name
-      }
-      delete(tokens, because: cause, isUncertain: isUncertain)
     default: break
     }
   }
@@ -76,11 +66,11 @@ extension Cascade {
 
   // MARK: Nodes
 
-  private func pods(on node: String) -> [ObjectReference] {
+  func pods(on node: String) -> [ObjectReference] {
     all("pods").filter { CoreV1.Pod(self[$0]).spec.nodeName == node }
   }
 
-  /// Follows a new NoExecute taint, and labels that a DaemonSet no longer selects.
+  /// Follows a new NoExecute taint, which a pod may tolerate for longer than a fork runs.
   private mutating func evictPods(from reference: ObjectReference) {
     let (old, new) = (CoreV1.Node(before.present[reference] ?? .null), CoreV1.Node(self[reference]))
     let taints = new.spec.taints.filter {
@@ -92,22 +82,6 @@ extension Cascade {
       where !lasting.contains(where: { Toleration.tolerates($0.json, taint: taint.json) }) {
         delete([pod], because: "\(reference) gets the taint \(taint.key)", isUncertain: false)
       }
-      if let owner = controller(of: pod), owner.resource == "daemonsets.apps",
-        !Self.selects(AppsV1.DaemonSet(self[owner]).spec.template.spec, new)
-      {
-        delete([pod], because: "\(owner) no longer selects \(reference)", isUncertain: false)
-      }
     }
-  }
-
-  private static func selects(_ spec: CoreV1.PodSpec, _ node: CoreV1.Node) -> Bool {
-    let labels = node.metadata.labelObject ?? [:]
-    let terms = spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution
-      .nodeSelectorTerms
-    let matches = terms.contains {
-      NodeTerm($0.json).matches(name: node.metadata.name, labels: labels)
-    }
-    return spec.nodeSelector.object.allSatisfy { labels[$0.0] == $0.1 }
-      && (terms.isEmpty || matches)
   }
 }

@@ -1,8 +1,9 @@
 import JSONDocument
 import KubernetesCore
 
-/// Predicts the deletions that follow the writes of a plan. Pure.
+/// Follows the deletions of a plan, and those that a fork observed, to the data they destroy. Pure.
 ///
+/// It adds the deletions that a fork cannot show: those after a finalizer, a timer or an autoscaler.
 /// Where a controller chooses among objects, all candidates count as deleted. Where a safeguard can
 /// keep an object that existed at the target, the cascade records the safeguard and stops there.
 struct Cascade {
@@ -42,10 +43,15 @@ struct Cascade {
   /// By the UID of an owner.
   private var dependents: [String: [ObjectReference]] = [:]
 
-  init(steps: [RevertPlan.Step], cluster: ClusterObjects) {
+  /// - Parameter observed: Nil to choose the safeguards with which the plan runs in a fork.
+  init(steps: [RevertPlan.Step], cluster: ClusterObjects, observed: ObservedDeletions?) {
     before = cluster
     objects = cluster.present
-    for step in steps { apply(step) }
+    // The dependents of a replaced object refer to its present version.
+    let deleted = Set(steps.filter { $0.verb == "delete" }.map(\.reference))
+    for step in steps where step.verb == "delete" || !deleted.contains(step.reference) {
+      apply(step)
+    }
     for (reference, object) in objects.sorted(by: { $0.key.prefix < $1.key.prefix }) {
       byResource[reference.resource, default: []].append(reference)
       if object.meta.controller == nil {
@@ -63,6 +69,7 @@ struct Cascade {
     follow(&followed)
     for step in steps where step.verb != "delete" { react(toWriteOf: step.reference) }
     follow(&followed)
+    if let observed { add(observed, of: steps, followed: &followed) }
     orphanFromAncestors()
   }
 
@@ -118,11 +125,12 @@ struct Cascade {
         objects[step.reference].map { ThreeWayMerge(base: old, target: new, current: $0).result }
         ?? new
     case .delete(let object): objects[step.reference] = object
+    case .adopt: break
     }
   }
 
   /// Adds the consequences of the deletions from `order[index]` on, and theirs.
-  private mutating func follow(_ index: inout Int) {
+  mutating func follow(_ index: inout Int) {
     while index < order.count {
       let reference = order[index]
       index += 1

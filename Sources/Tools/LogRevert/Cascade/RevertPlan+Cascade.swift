@@ -3,9 +3,10 @@ import KubernetesCore
 
 extension RevertPlan {
   /// Adds the deletions that follow the steps, and the safeguards for the objects of the target.
-  mutating func addCascade(in cluster: ClusterObjects) {
-    let cascade = Cascade(steps: steps, cluster: cluster)
-    let retaining = cascade.retainedVolumes.map { Self.retaining($0, cascade[$0]) }
+  mutating func addCascade(in cluster: ClusterObjects, observed: ObservedDeletions? = nil) {
+    let cascade = Cascade(steps: steps, cluster: cluster, observed: observed)
+    let retaining =
+      steps.filter(\.isSafeguard) + cascade.retainedVolumes.map { Step.retaining(cascade[$0]) }
     // An owner is gone before its dependents are deleted, or its controller would replace them.
     let orphaning = cascade.order.compactMap { reference -> Step? in
       guard cascade.deletions[reference]?.owners.contains(where: cascade.orphaning.contains) == true
@@ -13,7 +14,7 @@ extension RevertPlan {
       return Step(reference: reference, action: .delete(cascade[reference]), isOrphan: true)
     }
     let (deletes, others) = (
-      steps.filter { $0.verb == "delete" }, steps.filter { $0.verb != "delete" }
+      steps.filter { $0.verb == "delete" }, steps.filter { $0.verb != "delete" && !$0.isSafeguard }
     )
     steps =
       retaining
@@ -36,7 +37,7 @@ extension RevertPlan {
       }
     }
     addUnknownLosses(cascade)
-    notes.removeAll { $0.isPromiseToKeep && cascade.deletions[$0.reference] != nil }
+    tolerated.removeAll { $0.isPromiseToKeep && cascade.deletions[$0.reference] != nil }
     notes += cascade.kept.filter { cascade.deletions[$0.key] == nil }
       .sorted { $0.key.prefix < $1.key.prefix }
       .map { Remark(reference: $0, text: "existed at the target and is kept: \($1)") }
@@ -64,15 +65,6 @@ extension RevertPlan {
     }
   }
 
-  private static func retaining(_ reference: ObjectReference, _ volume: JSONValue) -> Step {
-    let present = Manifest.content(of: volume, resource: reference.resource)
-    var retained = CoreV1.PersistentVolume(present)
-    retained.spec.persistentVolumeReclaimPolicy = "Retain"
-    return Step(
-      reference: reference, action: .update(uid: volume.meta.uid, from: present, to: retained.json),
-      isSafeguard: true)
-  }
-
   /// Splits the write of a StatefulSet: `whenScaled: Delete` returns after the surplus pods are gone.
   private static func retainingClaims(_ step: Step, _ cascade: Cascade) -> [Step] {
     guard let pods = cascade.retainingSets[step.reference] else { return [step] }
@@ -89,7 +81,7 @@ extension RevertPlan {
     case .update(let uid, let old, let new):
       first.action = .update(uid: uid, from: old, to: retained(new))
       second.action = .update(uid: uid, from: retained(new), to: new)
-    case .delete: return [step]
+    case .delete, .adopt: return [step]
     }
     first.isSafeguard = true
     second.awaited = pods.map { ($0, cascade[$0]) }

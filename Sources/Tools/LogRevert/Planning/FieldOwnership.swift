@@ -11,7 +11,7 @@ enum FieldOwnership {
 
   /// The entries to restore from `target`; empty unless it was applied server-side.
   static func entries(of target: JSONValue) -> [JSONValue] {
-    let entries = target.meta.managedFields
+    let entries = target.meta.managedFields.filter { $0.manager != manager }
     return entries.contains { $0.operation == "Apply" } ? entries.map(\.json) : []
   }
 

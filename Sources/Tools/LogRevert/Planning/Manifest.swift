@@ -59,6 +59,13 @@ enum Manifest {
     return volume
   }
 
+  /// Returns a PersistentVolume with the reclaim policy Retain.
+  static func retaining(_ volume: JSONValue) -> JSONValue {
+    var retained = CoreV1.PersistentVolume(volume)
+    retained.spec.persistentVolumeReclaimPolicy = "Retain"
+    return retained.json
+  }
+
   /// Whether only the control plane has written `object`, like the Endpoints of a Service.
   static func isFromControlPlane(_ object: JSONValue) -> Bool {
     let managers = object.meta.managedFields
@@ -91,6 +98,7 @@ enum Manifest {
           VolumeAnnotation.bindCompleted, VolumeAnnotation.boundByController,
           VolumeAnnotation.provisioner, VolumeAnnotation.betaProvisioner,
           VolumeAnnotation.selectedNode, "volume.kubernetes.io/storage-resizer")
+    case "persistentvolumes": return annotations(VolumeAnnotation.boundByController)
     case "secrets" where object["type"] == "kubernetes.io/service-account-token":
       return ["token", "ca.crt", "namespace"].map { ["data", $0] }
         + annotations("kubernetes.io/service-account.uid")

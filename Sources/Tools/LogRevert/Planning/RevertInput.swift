@@ -1,4 +1,5 @@
 import JSONDocument
+import Keyspace
 import KubernetesCore
 import LogHistory
 
@@ -11,6 +12,18 @@ struct RevertSubject: Sendable {
     case allChanges
   }
 
+  /// The reason why the object is a subject.
+  enum Role: Sendable {
+    /// The user asked for just this object.
+    case named
+    /// One of many selected objects.
+    case member
+    /// Restored only if it was deleted, such as an object that was collected with its owner.
+    case dependent
+    /// Never written; the plan names a difference.
+    case reported
+  }
+
   var reference: ObjectReference
   var scope: Scope
   /// Nil if the object did not exist.
@@ -21,6 +34,16 @@ struct RevertSubject: Sendable {
   var withheldReason: String?
   /// Whether a service account or a component made the write of `scope`, rather than a person.
   var isWrittenBySystem: Bool = false
+  var role: Role = .member
+  /// The last version of a deleted Job or pod before its deletion began.
+  var lastVersion: JSONValue?
+  /// The present version, if the planner counts it as absent because it is being deleted.
+  var terminating: JSONValue?
+
+  /// The present version, if it is the object of the target and is not being deleted.
+  var survivor: JSONValue? {
+    current.flatMap { $0.meta.uid == target?.meta.uid && !$0.meta.isBeingDeleted ? $0 : nil }
+  }
 
   func content(_ object: JSONValue) -> JSONValue {
     Manifest.content(of: object, resource: reference.resource)
@@ -40,4 +63,30 @@ struct RevertInput: Sendable {
   var services: [JSONValue] = []
   /// Whether the plan overwrites later changes instead of reporting conflicts.
   var overwrites: Bool = false
+  /// The revision to restore, or the first one that is undone.
+  var targetRevision: Revision = 0
+  /// The autoscalers of the namespace that are not subjects.
+  var autoscalers: [RevertSubject] = []
+  /// The fields that the API does not let an update change, by object.
+  var immutableFields: [ObjectReference: [String]] = [:]
+  /// The resources that the caller may not list.
+  var withheldResources: [String] = []
+
+  /// The names of the volumes to which the claims were bound at the target.
+  var volumeNames: Set<String> {
+    let claims = subjects.filter(\.reference.isClaim).compactMap(\.target)
+    return Set(claims.map { ClaimFacts($0).volumeName }).subtracting([""])
+  }
+
+  /// Returns the input with the objects of another present, such as that of a fork.
+  func replacingPresent(with object: (ObjectReference) -> JSONValue?) -> RevertInput {
+    var input = self
+    for index in subjects.indices where subjects[index].withheldReason == nil {
+      input.subjects[index].current = object(subjects[index].reference)
+    }
+    for name in volumeNames where volumes[name] != .null {
+      input.volumes[name] = object(.volume(name))
+    }
+    return input
+  }
 }

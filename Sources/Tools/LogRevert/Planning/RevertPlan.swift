@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 import LogHistory
 
 /// The writes of a revert in order, and everything that it will not or cannot do.
@@ -11,6 +12,8 @@ public struct RevertPlan: Sendable {
       case update(uid: String?, from: JSONValue, to: JSONValue)
       /// Deletes the object if it still has the UID and content of this version.
       case delete(JSONValue)
+      /// Adds references to the objects that have the names of these owners now.
+      case adopt(GroupVersionResource, owners: [OwnerReference])
     }
 
     public let reference: ObjectReference
@@ -25,12 +28,20 @@ public struct RevertPlan: Sendable {
     var isSafeguard: Bool = false
     /// The objects that must be gone before the step.
     var awaited: [(reference: ObjectReference, object: JSONValue)] = []
+    /// The object that a later step creates in place of the deleted one.
+    var replacement: JSONValue?
+    /// Whether the create lets a terminating claim disappear although pods use it.
+    var removesProtection: Bool = false
+    /// The object whose steps must have succeeded.
+    var prerequisite: ObjectReference?
+    /// Whether the step waits until `prerequisite`, a claim, is bound.
+    var awaitsBinding: Bool = false
 
     /// `create`, `update` or `delete`.
     public var verb: String {
       switch action {
       case .create: "create"
-      case .update: "update"
+      case .update, .adopt: "update"
       case .delete: "delete"
       }
     }
@@ -55,10 +66,16 @@ public struct RevertPlan: Sendable {
   public internal(set) var conflicts: [Remark] = []
   /// Objects that differ from the target and cannot be restored.
   public internal(set) var skipped: [Remark] = []
-  /// Limits of the revert, such as lost volume data.
+  /// Differences from the target that remain on purpose, such as a finished Job that stays deleted.
+  public internal(set) var tolerated: [Remark] = []
+  /// Side effects of the steps, such as a new token.
   public internal(set) var notes: [Remark] = []
   /// Objects that differ from the target and are left to their controllers.
   public internal(set) var controlled: [ObjectReference] = []
   /// Resources that the plan cannot cover, because the caller may not list them.
   public internal(set) var withheldResources: [String] = []
+  /// The claims that must become bound to their former volumes.
+  var bindings: [ObjectReference] = []
+  /// The result of applying the steps to a fork.
+  var forecast: Forecast = Forecast()
 }

@@ -9,103 +9,131 @@ import LogHistory
 struct RevertPlanner {
   let input: RevertInput
   var plan: RevertPlan = RevertPlan()
+  /// The subjects that get the owners of their target versions back, if they lack them.
+  var adoptable: [RevertSubject] = []
+  let subjectsByTargetUID: [String: RevertSubject]
+  /// The kind, namespace and name of each workload whose autoscaler exists now and at the target.
+  let autoscaled: Set<[String]>
+  /// The names of the deleted PersistentVolumes that the plan creates again.
+  let restoredVolumes: Set<String>
   /// The namespaces and CRDs that are being deleted. Their objects count as absent.
   private let terminating: [ObjectReference]
   /// The CRDs among the subjects, which the plan restores before their objects.
   private let restoredDefinitions: Set<String>
-  /// Whether the namespace was deleted and created again. Its new objects are not the revert's.
+  /// Whether the namespace was deleted since the target. Objects in a new one are not the revert's.
   private let isNamespaceReplaced: Bool
 
   static func plan(_ input: RevertInput) -> RevertPlan {
     var planner = RevertPlanner(input)
     for subject in input.subjects { planner.add(subject) }
+    planner.addAdoptions()
     planner.plan.steps = StepOrder.sorted(planner.plan.steps)
+    planner.plan.withheldResources = input.withheldResources
     return planner.plan
   }
 
   private init(_ input: RevertInput) {
     self.input = input
-    let containers = input.subjects.filter(\.reference.isContainer)
+    let written = input.subjects.filter { $0.role != .reported }
+    let containers = written.filter(\.reference.isContainer)
     terminating = containers.filter { $0.current?.meta.isBeingDeleted == true }.map(\.reference)
     restoredDefinitions = Set(
       containers.filter { $0.reference.resource != "namespaces" }.compactMap(\.reference.name))
-    isNamespaceReplaced = containers.contains { $0.target?.meta.uid != $0.current?.meta.uid }
+    isNamespaceReplaced = containers.contains {
+      $0.reference.resource == "namespaces" && $0.target != nil && $0.survivor == nil
+    }
+    restoredVolumes = Set(
+      written.filter {
+        $0.reference.resource == "persistentvolumes" && $0.target != nil
+          && $0.current?.meta.isBeingDeleted != false
+      }.compactMap(\.reference.name))
+    subjectsByTargetUID = Dictionary(
+      input.subjects.compactMap { subject in subject.target.map { ($0.meta.uid, subject) } }
+    ) { first, _ in first }
+    autoscaled = Set(
+      (input.subjects + input.autoscalers).compactMap { subject in
+        guard subject.reference.isAutoscaler, subject.current != nil, let target = subject.target
+        else { return nil }
+        let scaled = AutoscalingV2.HorizontalPodAutoscaler(target).spec.scaleTargetRef
+        return [scaled.kind, target.meta.namespace, scaled.name]
+      })
   }
 
-  private mutating func add(_ subject: RevertSubject) {
-    var subject = subject
-    let isTerminating = subject.current?.meta.isBeingDeleted == true
-    if isTerminating || terminating.contains(where: { $0.contains(subject.reference) }) {
-      subject.current = nil
+  func isInTerminatingContainer(_ subject: RevertSubject) -> Bool {
+    terminating.contains { $0.contains(subject.reference) }
+  }
+
+  /// The present version of a subject; nil if it is absent or about to be.
+  func presentVersion(of subject: RevertSubject) -> JSONValue? {
+    subject.current.flatMap {
+      $0.meta.isBeingDeleted || isInTerminatingContainer(subject) ? nil : $0
     }
-    if case .write(let written?) = subject.scope, let target = subject.target {
+  }
+
+  private mutating func add(_ original: RevertSubject) {
+    var subject = original
+    subject.current = presentVersion(of: original)
+    if subject.current == nil { subject.terminating = original.current }
+    if case .write(let written?) = subject.scope, let target = subject.target,
+      written.meta.uid == target.meta.uid
+    {
       return undoUpdate(subject, from: written, to: target)
     }
-    if subject.target?.meta.isBeingDeleted == true { subject.target = nil }
-    guard subject.target?.meta.resourceVersion != subject.current?.meta.resourceVersion,
-      !leaveToController(subject)
-    else { return }
+    if subject.target?.meta.isBeingDeleted == true {
+      subject.target = nil
+    } else if subject.target == nil, subject.current == nil {
+      return noteUnfinishedDeletion(original)
+    }
+    guard subject.target?.meta.resourceVersion != subject.current?.meta.resourceVersion else {
+      return
+    }
+    if subject.role == .reported { return report(subject) }
+    if subject.role == .dependent, subject.current != nil,
+      subject.survivor != nil || subject.reference.resource == "namespaces"
+    {
+      if !Regeneration.covers(subject) { adoptable.append(subject) }
+      return
+    }
+    guard !leaveToController(subject) else { return }
     switch (subject.target, subject.current) {
-    case (let target?, nil): create(subject, target, isTerminating: isTerminating)
+    case (let target?, nil): create(subject, target)
     case (let target?, let current?): restore(subject, target, over: current)
     case (nil, let current?): delete(subject, current)
     case (nil, nil): break
     }
   }
 
-  // MARK: Objects of controllers
-
-  /// Records a subject that a controller maintains. Returns false for any other.
-  private mutating func leaveToController(_ subject: RevertSubject) -> Bool {
-    guard Self.isControlled(subject) else { return false }
-    if let owner = (subject.target ?? subject.current)?.meta.controller,
-      subject.scope != .allChanges
-    {
-      skip(
-        subject,
-        "\(owner.kind) \(owner.name) controls it; revert the write to that object instead "
-          + "(`taffrail log why` finds it)")
-    } else if subject.reference.resource != "events" {
-      plan.controlled.append(subject.reference)
-    }
-    noteLostData(ofControlled: subject)
-    return true
-  }
-
-  private static func isControlled(_ subject: RevertSubject) -> Bool {
-    if [subject.target, subject.current].contains(where: { $0?.meta.controller != nil }) {
-      return true
-    }
-    guard subject.scope == .allChanges, let object = subject.target ?? subject.current else {
-      return false
-    }
-    switch subject.reference.resource {
-    case "events", "leases.coordination.k8s.io": return true
-    // The claims of a StatefulSet may have retained volumes.
-    case "persistentvolumeclaims": return false
-    case "serviceaccounts" where object.meta.name == "default":
-      let isPlain = { (account: JSONValue) in
-        let content = subject.content(account)
-        return content.objectValue?.count == 3 && content["metadata"]?.objectValue?.count == 2
-      }
-      return subject.target == nil || subject.current == nil && isPlain(object)
-    default: return Manifest.isFromControlPlane(object)
-    }
+  /// Names a difference outside the selection, with the command that restores it.
+  private mutating func report(_ subject: RevertSubject) {
+    guard subject.target.map(subject.content) != subject.current.map(subject.content),
+      !Regeneration.covers(subject)
+    else { return }
+    let state =
+      subject.current == nil
+      ? "was deleted" : subject.target == nil ? "was created later" : "has changed"
+    let object = "\(subject.reference.resource)/\(subject.reference.name ?? "")"
+    skip(
+      subject,
+      "\(state), and is cluster-scoped; run `taffrail log revert \(object) --to "
+        + "\(input.targetRevision)`")
   }
 
   // MARK: Creates
 
-  private mutating func create(_ subject: RevertSubject, _ target: JSONValue, isTerminating: Bool) {
+  private mutating func create(_ subject: RevertSubject, _ target: JSONValue) {
     let resource = subject.reference.resource
-    if subject.scope == .allChanges, Self.hasFinished(target, resource: resource) {
-      return note(subject, "had finished; it is not recreated, because it would run again")
+    if hasFinished(subject) {
+      return leaveFinished(subject, "had finished; it is not recreated, because it would run again")
     }
     guard canWrite(subject, target) else { return }
     var object = Manifest.creation(of: target, resource: resource)
-    if isTerminating { note(subject, "is terminating; it is created when its deletion completes") }
+    deferOwners(of: &object, subject)
+    if subject.reference.isClaim { return createClaim(object, subject, target) }
+    if subject.terminating?.meta.isBeingDeleted == true {
+      note(subject, "is terminating; it is created when its deletion completes")
+    }
     switch resource {
-    case "persistentvolumeclaims": bind(&object, subject, target)
-    case "persistentvolumes": note(subject, "volume data is not in the log and does not come back")
+    case "persistentvolumes": noteData(ofVolume: subject)
     case "jobs.batch", "pods": note(subject, "runs again from the start")
     case "serviceaccounts": note(subject, "tokens issued before its deletion stay invalid")
     case "secrets" where target["type"] == "kubernetes.io/service-account-token":
@@ -116,15 +144,19 @@ struct RevertPlanner {
     append(subject, .create(object))
   }
 
-  private static func hasFinished(_ object: JSONValue, resource: String) -> Bool {
-    switch resource {
-    case "pods": ["Succeeded", "Failed"].contains(CoreV1.Pod(object).status.phase)
-    case "jobs.batch":
-      BatchV1.Job(object).status.conditions.contains {
-        ["Complete", "Failed"].contains($0.type) && $0.status == "True"
-      }
-    default: false
-    }
+  /// Whether a Job or pod had finished at the target, or did so before its deletion.
+  func hasFinished(_ subject: RevertSubject) -> Bool {
+    let resource = subject.reference.resource
+    if FinishedWork.result(of: subject.target, resource: resource) != nil { return true }
+    let later = FinishedWork.result(
+      of: subject.lastVersion ?? subject.terminating, resource: resource)
+    // A Job can fail only because its namespace's deletion reaches its pods first.
+    return later == .succeeded || later == .failed && !isNamespaceReplaced
+  }
+
+  /// Records finished work. If the user asked for just that object, the revert has not restored it.
+  mutating func leaveFinished(_ subject: RevertSubject, _ text: String) {
+    if subject.role == .named { skip(subject, text) } else { tolerate(subject, text) }
   }
 
   private mutating func noteTakenAddresses(_ subject: RevertSubject, _ target: JSONValue) {
@@ -143,93 +175,24 @@ struct RevertPlanner {
     }
   }
 
-  // MARK: Updates
-
-  /// Reverses the fields that one write changed, and keeps later changes to other fields.
-  private mutating func undoUpdate(
-    _ subject: RevertSubject, from written: JSONValue, to target: JSONValue
-  ) {
-    guard canWrite(subject, target) else { return }
-    let fields = { Manifest.fields(of: $0, resource: subject.reference.resource) }
-    guard fields(written) != fields(target) else {
-      return note(subject, "the write changed only its status or fields of the control plane")
-    }
-    if subject.isWrittenBySystem, leaveToController(subject) { return }
-    guard let current = subject.current else {
-      return conflict(subject, "it was deleted later; revert the deletion first")
-    }
-    guard hasOneVersion(subject, [written, target, current]) else { return }
-    let merge = ThreeWayMerge(
-      base: fields(written), target: fields(target), current: fields(current))
-    guard merge.conflicts.isEmpty || input.overwrites else {
-      return conflict(subject, "a later write changed \(Self.list(merge.conflicts))")
-    }
-    update(subject, current, from: fields(current), to: merge.result)
-  }
-
-  /// Gives an existing object the content of `target`.
-  private mutating func restore(
-    _ subject: RevertSubject, _ target: JSONValue, over current: JSONValue
-  ) {
-    guard canWrite(subject, target), hasOneVersion(subject, [target, current]) else { return }
-    let present = subject.content(current)
-    var desired = subject.content(target)
-    if let replicas = current.at("spec", "replicas"), replicas != 0, isAutoscaled(current),
-      target.at("spec", "replicas") != 0
-    {
-      desired.set(replicas, at: "spec", "replicas")
-    }
-    if target.meta.uid != current.meta.uid {
-      let replacement = Replacement(of: desired, by: present, subject.reference)
-      guard replacement.overwritten.isEmpty || input.overwrites else {
-        return conflict(
-          subject,
-          "it was created again later and differs in \(Self.list(replacement.overwritten))")
-      }
-      desired = replacement.desired
-      if subject.reference.resource == "persistentvolumeclaims" {
-        resumeBinding(subject, target, current)
-      }
-    }
-    update(subject, current, from: present, to: desired)
-  }
-
-  private mutating func update(
-    _ subject: RevertSubject, _ current: JSONValue, from present: JSONValue, to desired: JSONValue
-  ) {
-    var desired = desired
-    if subject.reference.resource == "persistentvolumeclaims",
-      desired.at("spec", "resources") != present.at("spec", "resources")
-    {
-      note(subject, "keeps its present size, because a volume cannot shrink")
-      desired.set(present.at("spec", "resources"), at: "spec", "resources")
-    }
-    guard desired != present else { return }
-    append(subject, .update(uid: current.meta.uid, from: present, to: desired))
-  }
-
-  /// Whether an autoscaler that existed at the target sets the replicas of `workload`.
-  private func isAutoscaled(_ workload: JSONValue) -> Bool {
-    input.subjects.contains { subject in
-      guard subject.reference.resource == "horizontalpodautoscalers.autoscaling",
-        subject.current != nil, let scaled = subject.target?.at("spec", "scaleTargetRef")
-      else { return false }
-      return scaled["kind"] == workload["kind"] && scaled["name"] == .string(workload.meta.name)
-    }
-  }
-
   // MARK: Deletes
 
   private mutating func delete(_ subject: RevertSubject, _ current: JSONValue) {
-    let isClaim = subject.reference.resource == "persistentvolumeclaims"
     if case .write(let written?) = subject.scope {
       if let change = laterChange(subject, written, current), !input.overwrites {
         return conflict(subject, change)
       }
-    } else if isClaim {
+    } else if subject.reference.isClaim {
       return keep(subject, "was created later and is kept, because its data is not in the log")
     } else if isNamespaceReplaced {
       return keep(subject, "is kept, because it was created in a new namespace of the same name")
+    }
+    let contents = (subject.reference.isContainer ? input.contents : []).filter {
+      subject.reference.contains($0.reference) && !Regeneration.covers($0)
+    }
+    guard contents.isEmpty || input.overwrites else {
+      let names = Self.list(contents.map(\.reference.description))
+      return conflict(subject, "deleting it would also delete \(names)")
     }
     append(subject, .delete(current))
   }
@@ -243,18 +206,23 @@ struct RevertPlanner {
       return "a later write changed it"
     }
     let changes = ObjectDiff.changes(from: subject.content(written), to: subject.content(current))
-    if !changes.isEmpty { return "a later write changed \(Self.list(changes.map(\.path)))" }
-    let contents = input.contents.filter {
-      subject.reference.contains($0.reference) && !Self.isControlled($0)
-    }
-    if contents.isEmpty { return nil }
-    return "deleting it would also delete \(Self.list(contents.map(\.reference.description)))"
+    return changes.isEmpty ? nil : "a later write changed \(Self.list(changes.map(\.path)))"
+  }
+
+  /// Records an object that the target lacks and that a finalizer or grace period still keeps.
+  private mutating func noteUnfinishedDeletion(_ subject: RevertSubject) {
+    guard let object = subject.current, subject.role != .reported,
+      !isInTerminatingContainer(subject), !Regeneration.covers(subject),
+      subject.scope != .allChanges || !subject.reference.isClaim
+    else { return }
+    let finalizers = Self.list(object.meta.finalizers)
+    skip(subject, "is still terminating" + (finalizers.isEmpty ? "" : "; it has \(finalizers)"))
   }
 
   // MARK: Obstacles
 
   /// Whether `target` can be sent to the API. Records the reason if not.
-  private mutating func canWrite(_ subject: RevertSubject, _ target: JSONValue) -> Bool {
+  mutating func canWrite(_ subject: RevertSubject, _ target: JSONValue) -> Bool {
     let resource = subject.reference.apiResource(for: target)
     if let reason = subject.withheldReason {
       skip(subject, reason)
@@ -283,30 +251,19 @@ struct RevertPlanner {
     } || secret["unreadable"] != nil
   }
 
-  /// Fields of different API versions cannot be compared.
-  private mutating func hasOneVersion(_ subject: RevertSubject, _ objects: [JSONValue]) -> Bool {
-    let versions = Set(objects.compactMap { $0["apiVersion"]?.stringValue }).sorted()
-    guard versions.count > 1 else { return true }
-    let contents = objects.map { object in
-      var content = subject.content(object)
-      content["apiVersion"] = nil
-      return content
-    }
-    if Set(contents).count > 1 {
-      skip(
-        subject,
-        "it was stored as \(versions.joined(separator: " and ")); apply the output of "
-          + "`taffrail log at` instead")
-    }
-    return false
-  }
-
   // MARK: Recording
 
-  mutating func append(_ subject: RevertSubject, _ action: RevertPlan.Step.Action) {
+  func step(_ subject: RevertSubject, _ action: RevertPlan.Step.Action) -> RevertPlan.Step {
     let managers = subject.target.map(FieldOwnership.entries) ?? []
-    plan.steps.append(
-      RevertPlan.Step(reference: subject.reference, action: action, managers: managers))
+    return RevertPlan.Step(reference: subject.reference, action: action, managers: managers)
+  }
+
+  mutating func append(_ subject: RevertSubject, _ action: RevertPlan.Step.Action) {
+    plan.steps.append(step(subject, action))
+  }
+
+  mutating func tolerate(_ subject: RevertSubject, _ text: String) {
+    plan.tolerated.append(RevertPlan.Remark(reference: subject.reference, text: text))
   }
 
   mutating func note(_ subject: RevertSubject, _ text: String) {
@@ -314,15 +271,15 @@ struct RevertPlanner {
   }
 
   private mutating func keep(_ subject: RevertSubject, _ text: String) {
-    plan.notes.append(
+    plan.tolerated.append(
       RevertPlan.Remark(reference: subject.reference, text: text, isPromiseToKeep: true))
   }
 
-  private mutating func skip(_ subject: RevertSubject, _ text: String) {
+  mutating func skip(_ subject: RevertSubject, _ text: String) {
     plan.skipped.append(RevertPlan.Remark(reference: subject.reference, text: text))
   }
 
-  private mutating func conflict(_ subject: RevertSubject, _ text: String) {
+  mutating func conflict(_ subject: RevertSubject, _ text: String) {
     plan.conflicts.append(RevertPlan.Remark(reference: subject.reference, text: text))
   }
 

@@ -50,7 +50,7 @@ enum StepOrder {
       }
     }
     let names = steps.map(\.reference.description)
-    return steps.indices.sorted { (ranks[$0], names[$0]) < (ranks[$1], names[$1]) }
+    return steps.indices.sorted { (ranks[$0], names[$0], $0) < (ranks[$1], names[$1], $1) }
       .map { steps[$0] }
   }
 
@@ -60,6 +60,9 @@ enum StepOrder {
     let tier =
       tiers.firstIndex { $0.contains(resource) } ?? tiers.firstIndex { $0.contains(fallback) } ?? 0
     switch step.action {
+    case _ where step.isSafeguard: return .min
+    case _ where step.awaitsBinding: return .max
+    case .adopt: return .max
     case .delete: return -1 - tier
     // A quota that was lowered since would reject the creates.
     case .update where resource == "resourcequotas": return 0

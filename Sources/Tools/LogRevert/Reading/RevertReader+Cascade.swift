@@ -6,7 +6,7 @@ import LogHistory
 extension RevertReader {
   /// Leaves out the payload of ConfigMaps and Secrets, on which no deletion depends.
   private static let cascadeFields: [String] = [
-    "apiVersion", "kind", "metadata", "spec", "status", "type", "data.spec",
+    "apiVersion", "kind", "metadata", "spec", "status", "type",
   ]
 
   /// Reads the objects that `steps` can affect, as they are now and as they were at `target`.
@@ -37,13 +37,19 @@ extension RevertReader {
         }
       }
     }
-    // Which volumes matter shows only once the claims' fate is known.
-    for claim in Cascade(steps: steps, cluster: cluster).order where claim.isClaim {
-      let name = cluster.present[claim].map { ClaimFacts($0).volumeName } ?? ""
-      guard !name.isEmpty, cluster.present[.volume(name)] == nil else { continue }
+    return cluster
+  }
+
+  /// Reads the volumes of the claims that `steps` delete, which shows only once their fate is known.
+  func addVolumes(
+    to cluster: inout ClusterObjects, steps: [RevertPlan.Step], observed: ObservedDeletions?,
+    target: Revision
+  ) async throws {
+    let cascade = Cascade(steps: steps, cluster: cluster, observed: observed)
+    let claimed = cascade.order.filter(\.isClaim).map { ClaimFacts(cascade[$0]).volumeName }
+    for name in claimed where !name.isEmpty && cluster.present[.volume(name)] == nil {
       try await addVolume(name, target: target, to: &cluster)
     }
-    return cluster
   }
 
   private func addVolume(_ name: String, target: Revision, to cluster: inout ClusterObjects)
@@ -68,11 +74,12 @@ extension RevertReader {
   private static func affectsEveryNamespace(_ step: RevertPlan.Step) -> Bool {
     guard step.reference.namespace == nil else { return false }
     switch step.action {
-    case .create: return false
+    case .create, .adopt: return false
     case .delete: return true
     case .update(_, _, let new):
       return step.reference.resource == "nodes"
         || step.reference.resource == "persistentvolumes" && !VolumeFacts(new).claimUID.isEmpty
+          && VolumeFacts(new).reclaimPolicy != "Retain"
     }
   }
 }

@@ -1,0 +1,11 @@
+/// The outcome of a plan in a fork of the cluster, for the user.
+struct Forecast: Sendable {
+  /// Effects on workloads, such as pods that stay Pending.
+  var consequences: [String] = []
+  /// The steps that the fork's API server rejected.
+  var rejections: [RevertPlan.Remark] = []
+  /// The differences from the target that remained and that the plan does not announce.
+  var differences: [RevertPlan.Remark] = []
+  /// Sentences that say what the fork could not show.
+  var limits: [String] = []
+}
