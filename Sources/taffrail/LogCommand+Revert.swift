@@ -86,9 +86,7 @@ extension LogCommand {
     private func reverter(_ opened: OpenedLog, _ client: HTTPSClient) -> Reverter {
       var logger = Logger(label: "taffrail.log.revert")
       logger.logLevel = .critical
-      return Reverter(
-        source: opened.source, client: client, restrictedNamespace: opened.restrictedNamespace,
-        logger: logger)
+      return Reverter(source: opened.source, client: client, logger: logger)
     }
 
     private func approve(

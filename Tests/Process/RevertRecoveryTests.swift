@@ -113,6 +113,7 @@ struct RevertRecoveryTests {
         volumeClaimTemplates: [{metadata: {name: data}, spec: \(Self.claimSpec)}]
       EOF
       kubectl wait sts/db --for jsonpath={.status.readyReplicas}=1 --timeout 100s
+      kubectl wait pvc/data-db-0 --for 'jsonpath={.metadata.ownerReferences[0].kind}=StatefulSet'
       volume=$(get pvc/data-db-0 .spec.volumeName) pod=$(get pod/db-0 .metadata.uid)
       state() {
         test $(get pvc/data-db-0 .spec.volumeName) = $volume
@@ -123,7 +124,7 @@ struct RevertRecoveryTests {
       revert $(deletion pvc/data-db-0); state saved:
       test $(get pod/db-0 .metadata.uid) = $pod
       kubectl patch pv/$volume -p 'spec: {persistentVolumeReclaimPolicy: Retain}'
-      kubectl wait pvc/data-db-0 --for 'jsonpath={.metadata.ownerReferences[0].kind}=StatefulSet'
+      test $(get pvc/data-db-0 .metadata.ownerReferences[0].kind) = StatefulSet
       kubectl delete sts db; gone pvc/data-db-0
       revert $(deletion sts/db); state collected:
       """

@@ -5,18 +5,11 @@ import Logging
 /// Plans a revert, predicts its effects in a fork, and compares the cluster with its target.
 public struct Reverter: Sendable {
   private let reader: RevertReader
-  private let restrictedNamespace: String?
   private let logger: Logger
 
-  /// - Parameters:
-  ///   - source: Should be opened with Secret values. Secrets that stay redacted are skipped.
-  ///   - restrictedNamespace: The only namespace whose history the caller may query, if any.
-  public init(
-    source: any LogSource, client: any KubernetesClient, restrictedNamespace: String?,
-    logger: Logger
-  ) {
+  /// - Parameter source: Should be opened with Secret values. Secrets that stay redacted are skipped.
+  public init(source: any LogSource, client: any KubernetesClient, logger: Logger) {
     reader = RevertReader(source: source, client: client)
-    self.restrictedNamespace = restrictedNamespace
     self.logger = logger
   }
 
@@ -68,8 +61,7 @@ public struct Reverter: Sendable {
   private func rehearse(_ plan: RevertPlan, _ input: RevertInput) async throws -> Rehearsal {
     do {
       let revision = try await reader.source.moment(.latest).revision
-      let state = try await PastState(
-        reading: reader.source, at: revision, namespace: restrictedNamespace)
+      let state = try await PastState(reading: reader.source, at: revision, namespace: nil)
       return try await Rehearsal.run(plan, input, in: state, logger: logger)
     } catch {
       try Task.checkCancellation()

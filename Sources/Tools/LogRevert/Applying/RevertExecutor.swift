@@ -341,7 +341,7 @@ public struct RevertExecutor: Sendable {
           kind.resource), !present.meta.isBeingDeleted
       {
         owner.uid = present.meta.uid
-        owners.append(owner)
+        if Regeneration.mayOwn(present, reference) { owners.append(owner) }
       } else {
         report("\(reference): its owner \(owner.kind) \(owner.name) is gone; dropped the reference")
       }

@@ -37,6 +37,15 @@ enum Regeneration {
     }
   }
 
+  /// False for a claim and a StatefulSet whose retention policy says that its claims outlive it.
+  static func mayOwn(_ owner: JSONValue, _ dependent: ObjectReference) -> Bool {
+    guard dependent.isClaim, owner["apiVersion"] == "apps/v1", owner["kind"] == "StatefulSet" else {
+      return true
+    }
+    return AppsV1.StatefulSet(owner).spec.persistentVolumeClaimRetentionPolicy.whenDeleted
+      == "Delete"
+  }
+
   /// Whether the owner is a custom object, whose controller is not part of the control plane.
   static func isOperator(_ owner: OwnerReference) -> Bool {
     let type = GroupVersionResource(apiVersion: owner.apiVersion, "")

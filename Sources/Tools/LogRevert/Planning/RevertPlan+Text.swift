@@ -14,6 +14,7 @@ extension RevertPlan {
     section("Consequences in a fork:", forecast.consequences)
     section("Rejected in a fork:", forecast.rejections.map(\.description))
     section("Still different in a fork:", forecast.differences.map(\.description))
+    section("Not simulated in the fork:", forecast.notSimulated)
     let counts = Dictionary(grouping: controlled, by: \.shortResource).sorted { $0.key < $1.key }
     section(
       "Left to their controllers:",

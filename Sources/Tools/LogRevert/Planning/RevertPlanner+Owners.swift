@@ -28,7 +28,7 @@ extension RevertPlanner {
   /// first, or the controller would generate other content, such as a new password.
   mutating func deferOwners(of object: inout JSONValue, _ subject: RevertSubject) {
     guard let controller = object.meta.controller else { return }
-    if Self.isAttachedByController(controller, subject) {
+    if Self.condemns(controller, subject) {
       object.meta.ownerReferences.removeAll(where: \.isController)
     } else if let owner = subjectsByTargetUID[controller.uid], presentVersion(of: owner) == nil {
       object.meta.ownerReferences = []
@@ -43,7 +43,7 @@ extension RevertPlanner {
       guard let target = subject.target else { continue }
       let present = subject.current?.meta.ownerReferences ?? []
       let missing = target.meta.ownerReferences.filter { reference in
-        if Self.isAttachedByController(reference, subject) { return false }
+        if Self.condemns(reference, subject) { return false }
         if reference.isController,
           let other = subject.current?.meta.controller, !other.hasName(of: reference)
         {
@@ -52,20 +52,19 @@ extension RevertPlanner {
         // The executor looks up an owner that is not a subject.
         guard let owner = subjectsByTargetUID[reference.uid] else { return subject.current == nil }
         if created.contains(owner.reference) { return true }
-        guard let uid = presentVersion(of: owner)?.meta.uid else { return false }
-        return !present.contains { $0.uid == uid }
+        guard let object = presentVersion(of: owner),
+          Regeneration.mayOwn(object, subject.reference)
+        else { return false }
+        return !present.contains { $0.uid == object.meta.uid }
       }
       guard !missing.isEmpty else { continue }
       append(subject, .adopt(subject.reference.apiResource(for: target), owners: missing))
     }
   }
 
-  /// Whether the StatefulSet controller manages this reference by its retention policy.
-  private static func isAttachedByController(_ owner: OwnerReference, _ subject: RevertSubject)
-    -> Bool
-  {
-    subject.reference.isClaim && owner.isController && ["StatefulSet", "Pod"].contains(owner.kind)
-      && !Regeneration.isOperator(owner)
+  /// Whether a scale-down attached a claim to its pod, so that both are deleted.
+  private static func condemns(_ owner: OwnerReference, _ subject: RevertSubject) -> Bool {
+    subject.reference.isClaim && owner.isController && owner.kind == "Pod"
   }
 }
 

@@ -6,6 +6,8 @@ struct Forecast: Sendable {
   var rejections: [RevertPlan.Remark] = []
   /// The differences from the target that remained and that the plan does not announce.
   var differences: [RevertPlan.Remark] = []
-  /// Sentences that say what the fork could not show.
+  /// The parts of the cluster that the fork did not run, as phrases.
+  var notSimulated: [String] = []
+  /// Sentences that say why the fork did not reach the end of the plan.
   var limits: [String] = []
 }

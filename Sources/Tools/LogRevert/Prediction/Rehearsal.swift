@@ -74,7 +74,7 @@ extension Rehearsal {
     let findings = Consequences(outcome).findings
     forecast.consequences = findings.filter { !Self.restated.contains($0.kind) }
       .map { "\($0.subject): \($0.message)" }
-    forecast.limits = ["A fork does not simulate \(outcome.notSimulated.joined(separator: "; "))."]
+    forecast.notSimulated = outcome.notSimulated
     addDeletions(in: outcome, after: plan)
     let isApplied = applied.applied == plan.steps.count
     observed.isComplete =
