@@ -22,6 +22,7 @@ extension HTTPSClient {
     credential: IssuedCredential?
   ) async throws -> HTTPAnswer {
     let isRead = method == .GET || method == .HEAD
+    if !isRead { await WriteContext.resolve() }
     let head = head(
       method, path, contentType: body == nil ? nil : contentType,
       bodyBytes: isRead ? nil : body?.count ?? 0, credential: credential)
