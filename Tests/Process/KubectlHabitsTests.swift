@@ -50,7 +50,8 @@ struct KubectlHabitsTests {
 
     try await annotationsAreRedacted()
     try await run("taffrail log at now get secrets -nhello -oyaml").expect("name: db", status: 0)
-    try await run("taffrail log list -Aojson --since yesterday").expect(#""db""#, status: 0)
+    try await run("taffrail log list -Aojson --since yesterday").expect(
+      "secrets/hello/db", status: 0)
     try await run("taffrail log list --since '9pm CST'").expect("CST is ambiguous", status: 64)
     try await aPluginAuthenticates()
     try await impersonationAppliesToTheLocalCluster()
@@ -70,7 +71,8 @@ struct KubectlHabitsTests {
       """)
     end.expect("kapp.k14s.io/original", "release-name: shop", "(redacted old value)", status: 0)
     #expect(!end.output.contains("hunter2"))
-    try await run("taffrail log blame secret/db -n hello --show-secrets").expect("hunter2-new")
+    try await run("taffrail log blame secret/db -n hello --show-secrets").expect(
+      "hunter2-new", status: 0)
   }
 
   private func aPluginAuthenticates() async throws {
@@ -80,14 +82,15 @@ struct KubectlHabitsTests {
       kubectl create clusterrolebinding sso --clusterrole cluster-admin --serviceaccount default:sso
       version=client.authentication.k8s.io/v1
       token=$(kubectl create token sso)
-      cat > plugin <<END
+      mkdir bin
+      cat > bin/plugin <<END
       #!/bin/sh
       echo logging in >&2
       echo '{"kind": "ExecCredential", "apiVersion": "$version", "status": {"token": "$token"}}'
       END
-      chmod +x plugin
+      chmod +x bin/plugin
       cp $KUBECONFIG sso
-      kubectl --kubeconfig sso config set-credentials sso --exec-command $PWD/plugin \
+      kubectl --kubeconfig sso config set-credentials sso --exec-command $PWD/bin/plugin \
         --exec-api-version $version --exec-interactive-mode IfAvailable
       kubectl --kubeconfig sso config set-context --current --user sso
       until kubectl auth can-i '*' '*' --as system:serviceaccount:default:sso; do sleep 0.1; done

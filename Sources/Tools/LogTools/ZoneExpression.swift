@@ -80,7 +80,9 @@ enum ZoneExpression {
     // Foundation would guess the meaning of other abbreviations.
     let isName = name.contains("/") || (name.count > 4 && name.allSatisfy(\.isLetter))
     let identifier = TimeZone.knownTimeZoneIdentifiers.first { $0.lowercased() == key } ?? name
-    guard isName, let zone = TimeZone(identifier: identifier) else {
+    guard isName,
+      let zone = TimeZone(identifier: identifier) ?? TimeZone(identifier: name.capitalized)
+    else {
       throw TimeExpression.Invalid(
         reason: "\(name) is not a known time zone; write a name such as Europe/Berlin, or an "
           + "offset such as +02:00")

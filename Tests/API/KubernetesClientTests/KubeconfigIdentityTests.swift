@@ -234,6 +234,11 @@ struct KubeconfigIdentityTests {
     try await server.kill()
   }
 
+  @Test(arguments: [("k", "ca.crt"), ("/k", "/ca.crt"), ("a/b/k", "a/b/ca.crt")])
+  func pathsAreRelativeToTheFile(path: String, expected: String) throws {
+    #expect(try KubeconfigEntry(parsing: "", path: path).resolve("ca.crt") == expected)
+  }
+
   @Test func filesOfAListKeepTheirOwnDirectories() throws {
     _ = try load(user: "token: hidden")
     try FileManager.default.createDirectory(

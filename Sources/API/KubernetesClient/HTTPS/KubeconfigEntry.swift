@@ -41,8 +41,9 @@ struct KubeconfigEntry {
 
   /// Resolves a path against the directory of the kubeconfig.
   func resolve(_ file: String) -> String {
-    let directory = (path as NSString).deletingLastPathComponent
-    return file.hasPrefix("/") || directory.isEmpty ? file : "\(directory)/\(file)"
+    // NSString's `deletingLastPathComponent` traps on a path of one character.
+    guard !file.hasPrefix("/"), let slash = path.lastIndex(of: "/") else { return file }
+    return path[...slash] + file
   }
 
   func filePath(_ key: String) throws -> String? { try string(key).map(resolve) }

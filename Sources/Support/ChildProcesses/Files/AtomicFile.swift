@@ -34,7 +34,8 @@ public enum AtomicFile {
     }
     guard rename(temporary, path) == 0 else { throw failure(path, "cannot be replaced") }
     isPlaced = true
-    let folder = open((path as NSString).deletingLastPathComponent, O_RDONLY | O_CLOEXEC)
+    let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+    let folder = open(directory, O_RDONLY | O_CLOEXEC)
     if folder >= 0 {
       fsync(folder)
       close(folder)
