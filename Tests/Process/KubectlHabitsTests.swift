@@ -95,11 +95,11 @@ struct KubectlHabitsTests {
       kubectl --kubeconfig sso config set-context --current --user sso
       until kubectl auth can-i '*' '*' --as system:serviceaccount:default:sso; do sleep 0.1; done
       revision=$(kubectl create configmap undone -o 'jsonpath={.metadata.resourceVersion}')
-      taffrail log revert $revision --yes --kubeconfig sso
+      taffrail log revert $revision --yes --kubeconfig sso 2> errors
+      echo "logins: $(grep -c 'logging in' errors)"
       taffrail log list configmap undone --verb delete
       """)
-    end.expect("default:sso", status: 0)
-    #expect(end.output.components(separatedBy: "logging in").count == 2, "\(end)")
+    end.expect("default:sso", "logins: 1\n", status: 0)
   }
 
   private func impersonationAppliesToTheLocalCluster() async throws {
