@@ -12,9 +12,14 @@ struct TimelinePageTests {
       .appendingPathComponent("TimelinePage/test_page.py").path
     let network = PrivateNetwork.isAvailable ? try await PrivateNetwork() : nil
     defer { network?.close() }
-    try await ServerProcess(
-      command: (network?.launcher ?? []) + ["python3", "-B", script, "--failfast"],
+    let tests = try ServerProcess(
+      command: (network?.launcher ?? []) + ["python3", "-B", script, "--failfast", "-v"],
       environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()]
-    ).ended().expect("\nOK", status: 0)
+    )
+    // Each wait has its own time limit, which the whole script may exceed on a loaded machine.
+    for stage in ["test_leader_kill", "test_standalone_server", "test_bad_rollout"] {
+      try await tests.printed(stage)
+    }
+    try await tests.ended().expect("\nOK", status: 0)
   }
 }
