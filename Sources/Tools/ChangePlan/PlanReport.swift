@@ -8,9 +8,10 @@ public struct PlanReport: Sendable {
     case completed
     /// The fork had settled, and the command only waited or repeated denied requests.
     case stopped
-    /// The command failed, or an object could not be applied.
+    /// The command exited with an error, or the fork denied an object.
+    case rejected(String)
+    /// A timeout, or an object that cannot be applied at all.
     case failed(String)
-    case timedOut(String)
   }
 
   public let consequences: Consequences
@@ -28,8 +29,8 @@ public struct PlanReport: Sendable {
   public var error: String? {
     switch ending {
     case .completed, .stopped: return nil
-    case .timedOut(let message): return message
-    case .failed(let message):
+    case .failed(let message): return message
+    case .rejected(let message):
       let findings = consequences.findings
       let isExplained = findings.contains { $0.severity == .harm && $0.blocksCompletion }
       return isExplained && !findings.contains { $0.kind == .invalid } ? nil : message

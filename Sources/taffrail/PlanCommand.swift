@@ -1,0 +1,149 @@
+import ArgumentParser
+import ChangePlan
+import ClusterFork
+import Foundation
+import JSONDocument
+import KubernetesCore
+import LogTools
+import Logging
+
+/// `taffrail plan`.
+struct PlanCommand: AsyncParsableCommand {
+  enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
+
+  static let name: String = "plan"
+
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: name,
+    abstract: "Show what a change would break, by making it in a fork of the cluster.",
+    usage: """
+      taffrail plan [<options>] -f <file> ...
+      taffrail plan [<options>] -- <command> ...
+      """,
+    discussion: """
+      Applies files as `kubectl apply` does, or runs a command such as `kubectl drain` or `helm \
+      upgrade` with KUBECONFIG set to the fork. When the controllers and the scheduler have \
+      settled, it prints the consequences. The command's own output goes to standard error.
+
+      Exits with 0 if the change is harmless, with 2 if something would break or be lost or that \
+      cannot be ruled out, and with 1 on an error or a timeout.
+
+      The command is not sandboxed. Flags and variables that point kubectl or helm at another \
+      cluster are rejected or cleared, but a script that selects its own kubeconfig reaches the \
+      real cluster, and whatever else it does, such as writing files, is real.
+      """)
+
+  @OptionGroup var state: StateOptions
+  @Option(
+    name: [.customShort("f", allowingJoined: true), .customLong("filename")],
+    help: ArgumentHelp(
+      "A manifest file or directory to apply, or - for standard input. Repeatable.",
+      valueName: "file"))
+  var files: [String] = []
+  @Flag(name: [.customShort("R"), .long], help: "Also apply the subdirectories of -f.")
+  var recursive: Bool = false
+  @Option(
+    name: [.customShort("n", allowingJoined: true), .long],
+    help: "The default namespace of the files or the command (default: the context's).")
+  var namespace: String?
+  @Option(name: [.customShort("o", allowingJoined: true), .long], help: "Output format.")
+  var output: Format = .text
+  @Option(help: ArgumentHelp("Time limit for the change to settle.", valueName: "duration"))
+  var timeout: String = "5m"
+  @Argument(parsing: .postTerminator, help: "The command to run against the fork.")
+  var command: [String] = []
+
+  /// Runs the command line as `Taffrail.main` does, except that a usage error exits with 1.
+  static func main(commandLine arguments: [String]) async {
+    do {
+      var parsed = try Taffrail.parseAsRoot(arguments)
+      if let plan = parsed as? PlanCommand { try await plan.run() } else { try parsed.run() }
+    } catch {
+      guard Taffrail.exitCode(for: error) == .validationFailure else {
+        Taffrail.exit(withError: error)
+      }
+      let message = Taffrail.fullMessage(for: error)
+      if !message.isEmpty { LogOutput.note(message) }
+      Taffrail.exit(withError: ExitCode.failure)
+    }
+  }
+
+  func validate() throws {
+    guard files.isEmpty != command.isEmpty else {
+      throw ValidationError("name the change either with -f FILE or with -- COMMAND")
+    }
+    guard !recursive || !files.isEmpty else { throw ValidationError("--recursive needs -f") }
+    if let namespace { try LogCommand.validate(namespace: namespace) }
+    _ = try timeLimit()
+    guard !command.isEmpty else { return }
+    do {
+      try CommandIsolation.check(command, environment: ProcessInfo.processInfo.environment)
+    } catch {
+      throw ValidationError(TerminalText.escaped(error.description))
+    }
+  }
+
+  func run() async throws {
+    let manifests = try PlanManifests(paths: files, isRecursive: recursive)
+    // Helm keeps its releases in Secrets. Values that the caller may not read stay redacted.
+    let (past, contextNamespace) = try await state.load(
+      namespace: nil, showsSecrets: true, scope: namespace)
+    for note in past.notes { LogOutput.note(TerminalText.escaped(note)) }
+
+    let stop = ServingOptions.stopSignal()
+    let planning = Task { try await plan(manifests, on: past, namespace: contextNamespace) }
+    Task.detached {
+      await stop.value
+      planning.cancel()
+    }
+    let report: PlanReport
+    do { report = try await planning.value } catch {
+      throw planning.isCancelled ? LogToolError("the plan was interrupted") : error
+    }
+    switch output {
+    case .text: print(report.lines.joined(separator: "\n"))
+    case .json:
+      let text = TerminalText.escaped(report.json.text)
+      let indented = String(decoding: JSONIndenter.lines(of: text.utf8), as: UTF8.self)
+      print(indented.trimmingCharacters(in: .newlines))
+      if let error = report.error { LogOutput.note("Error: \(TerminalText.escaped(error))") }
+    }
+    let lacksSecrets =
+      !past.redactedNamespaces.isEmpty || past.withheldResources.contains("secrets")
+    if lacksSecrets, report.exitStatus != 0, command.contains(where: { $0.contains("helm") }) {
+      LogOutput.note(
+        "Helm stores releases in Secrets, and you may not read all of their values. Ask for the "
+          + "ClusterRole taffrail:history-secret-reader, and for permission to get and list Secrets."
+      )
+    }
+    if report.exitStatus != 0 { throw ExitCode(report.exitStatus) }
+  }
+
+  private func plan(_ manifests: PlanManifests, on past: PastState, namespace fallback: String)
+    async throws -> PlanReport
+  {
+    var logger = Logger(label: "taffrail.plan") { StreamLogHandler.standardError(label: $0) }
+    logger.logLevel = .critical
+    let fork = try await Fork.start(
+      past, options: ForkOptions(namespace: namespace ?? fallback), logger: logger)
+    do {
+      let run = try PlanRun(fork, timeLimit: timeLimit(), timeLimitText: timeout)
+      let (outcome, ending) =
+        command.isEmpty
+        ? try await run.apply(manifests, namespace: namespace) : try await run.execute(command)
+      try Task.checkCancellation()
+      await fork.stop()
+      return PlanReport(Consequences(outcome), ending: ending, revision: past.revision)
+    } catch {
+      await fork.stop()
+      throw error
+    }
+  }
+
+  private func timeLimit() throws -> Duration {
+    guard let nanoseconds = GoDuration(parsing: timeout)?.nanoseconds, nanoseconds > 0 else {
+      throw ValidationError("--timeout takes a positive duration, such as 90s or 5m")
+    }
+    return .nanoseconds(nanoseconds)
+  }
+}

@@ -1,0 +1,116 @@
+import ChangePlan
+import ChildProcesses
+import ClusterFork
+import Foundation
+import KubernetesClient
+import LogTools
+
+/// Makes one change in a fork and waits for it to settle, within a time limit.
+struct PlanRun {
+  typealias Result = (outcome: ForkOutcome, ending: PlanReport.Ending)
+
+  private static let observationInterval: Duration = .milliseconds(200)
+  private static let terminationGraceMilliseconds: Int32 = 2_000
+
+  private let fork: Fork
+  private let deadline: ContinuousClock.Instant
+  private let timeLimitText: String
+
+  init(_ fork: Fork, timeLimit: Duration, timeLimitText: String) {
+    self.fork = fork
+    self.timeLimitText = timeLimitText
+    deadline = .now + timeLimit
+  }
+
+  func apply(_ manifests: PlanManifests, namespace: String?) async throws -> Result {
+    let client = try HTTPSClient(
+      configuration: fork.configuration, options: .init(userAgent: "taffrail-plan"))
+    defer { client.shutDown() }
+    let failures = try await manifests.apply(with: client, namespace: namespace) {
+      _ = await fork.settle(timeout: deadline - .now)
+    }
+    guard let first = failures.first(where: { !$0.isDenial }) ?? failures.first else {
+      return await finish(.completed)
+    }
+    for failure in failures { LogOutput.note(TerminalText.escaped(failure.message)) }
+    let message = first.message + (failures.count > 1 ? " (1 of \(failures.count) errors)" : "")
+    return await finish(first.isDenial ? .rejected(message) : .failed(message))
+  }
+
+  func execute(_ command: [String]) async throws -> Result {
+    // Next to the kubeconfig, so that stopping the fork removes it.
+    let cache = URL(fileURLWithPath: fork.kubeconfig).deletingLastPathComponent().path + "/cache"
+    let environment = CommandIsolation.overrides(
+      of: ProcessInfo.processInfo.environment, kubeconfig: fork.kubeconfig, cacheDirectory: cache)
+    let process = try ChildProcess.start(
+      command,
+      .init(
+        input: .inherited, output: .descriptor(STDERR_FILENO), environment: environment,
+        hasOwnSession: true))
+    do {
+      let result = try await wait(for: process, named: command[0])
+      await stop(process)
+      return result
+    } catch {
+      await stop(process)
+      throw error
+    }
+  }
+
+  /// The outcome is taken before the command is stopped, because helm writes when it is signalled.
+  private func wait(for process: ChildProcess, named name: String) async throws -> Result {
+    var detector = StallDetector()
+    var observed = ContinuousClock.now
+    while process.isRunning {
+      try await Task.sleep(for: .milliseconds(10))
+      guard .now < deadline else {
+        return (
+          fork.outcome(),
+          .failed("\(name) did not finish within \(timeLimitText); raise --timeout")
+        )
+      }
+      guard .now - observed >= Self.observationInterval else { continue }
+      if await fork.settle(timeout: Self.observationInterval) {
+        // A pause of this process is no evidence that the command waited.
+        let elapsed = min(.now - observed, Self.observationInterval * 5)
+        let outcome = fork.outcome()
+        if detector.isStalled(outcome, connected: isClientConnected ? elapsed : .zero),
+          process.isRunning
+        {
+          return (outcome, .stopped)
+        }
+      }
+      observed = .now
+    }
+    let exit = process.wait()
+    return await finish(exit == .exited(0) ? .completed : .rejected("\(name) \(exit)"))
+  }
+
+  private func finish(_ ending: PlanReport.Ending) async -> Result {
+    guard await fork.settle(timeout: deadline - .now) else {
+      return (
+        fork.outcome(),
+        .failed("the change did not settle within \(timeLimitText); raise --timeout")
+      )
+    }
+    return (fork.outcome(), ending)
+  }
+
+  /// Ends the command and whatever it started in its process group.
+  private func stop(_ process: ChildProcess) async {
+    guard kill(-process.pid, SIGTERM) == 0 else { return }
+    await OwnThread.value {
+      _ = process.wait(timeoutMilliseconds: Self.terminationGraceMilliseconds)
+      kill(-process.pid, SIGKILL)
+      process.wait()
+    }
+  }
+
+  /// Whether a TCP connection to the fork is established; true if the kernel does not say.
+  private var isClientConnected: Bool {
+    let table = KernelFile.text("/proc/net/tcp")
+    // The remote address and the state, in hexadecimal; 01 is ESTABLISHED.
+    return table.isEmpty
+      || table.contains(String(format: " 0100007F:%04X 01 ", fork.configuration.port))
+  }
+}
