@@ -19,7 +19,7 @@ struct Taffrail: AsyncParsableCommand {
     subcommands: [
       InitCommand.self, TokenCommand.self, JoinCommand.self, RunCommand.self, ResetCommand.self,
       UpCommand.self, DownCommand.self, ClusterCommand.self, LogCommand.self, UICommand.self,
-      ForkCommand.self,
+      ForkCommand.self, PlanCommand.self,
       BackupCommand.self,
       SecretsCommand.self, ServerCommand.self, KubeletCommand.self, EndpointCommand.self,
       SuperviseCommand.self,
@@ -37,6 +37,9 @@ struct Taffrail: AsyncParsableCommand {
   static func main() async {
     MemoryAllocator.tune(CommandLine.arguments)
     OpenFileLimit.raise()
+    if CommandLine.arguments.dropFirst().first == PlanCommand.name {
+      return await PlanCommand.main(commandLine: Array(CommandLine.arguments.dropFirst()))
+    }
     // Building the parser for all subcommands would take a tenth of envtest's start time.
     if CommandLine.arguments.dropFirst().first == RunTestAssetCommand.name {
       return await RunTestAssetCommand.main(Array(CommandLine.arguments.dropFirst(2)))
