@@ -15,7 +15,8 @@ struct BenchCommand: AsyncParsableCommand {
       "Benchmark the store, the API and failover on temporary servers.",
     subcommands: [
       Run.self, BenchClusterCommand.self, BenchServiceProxyCommand.self, BenchTakeoverCommand.self,
-      BenchGrowthCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self, StoreReplica.self,
+      BenchGrowthCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self,
+      BenchPlanCommand.self, StoreReplica.self,
     ], defaultSubcommand: Run.self)
 
   enum Part: String, ExpressibleByArgument, CaseIterable { case store, api, all }
