@@ -49,5 +49,11 @@ final class HeldPort: Sendable {
     port = wanted
   }
 
+  /// Whether a client has connected. Connections are never accepted.
+  var hasPendingConnection: Bool {
+    var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+    return Glibc.poll(&request, 1, 0) > 0
+  }
+
   deinit { close(descriptor) }
 }
