@@ -124,8 +124,9 @@ let cTargets: [Target] = [
 
 // A group imports only from itself and the groups above it, which `tools/check-imports` enforces.
 let modules: [Target] = [
-  module("Support/ChildProcesses", ["CProcess"]),
-  module("Support/ConnectionSupport", [logging, nio, nioPosix, nioSSL]),
+  module("Support/ChildProcesses", ["CProcess", "UserText"]),
+  module("Support/UserText"),
+  module("Support/ConnectionSupport", ["UserText", logging, nio, nioPosix, nioSSL]),
   module("Support/HTTPRelay", [nio, nioHTTP1, nioPosix, nioSSL, nioTLS]),
   module(
     "Support/HTTPServing",
@@ -135,7 +136,8 @@ let modules: [Target] = [
     ]),
   module("Support/JSONDocument"),
   module("Support/MetricFamilies", ["ChildProcesses"]),
-  module("Support/S3Client", ["HTTPRelay", crypto, nio, nioHTTP1, nioPosix, nioSSL]),
+  module(
+    "Support/S3Client", ["ConnectionSupport", "HTTPRelay", crypto, nio, nioHTTP1, nioPosix, nioSSL]),
 
   module("Store/Keyspace"),
   module("Store/EventLog", ["CChecksum", "CLZ4", "Keyspace"]),
@@ -143,7 +145,8 @@ let modules: [Target] = [
     "Store/EtcdStore",
     [
       "ChildProcesses", "ConnectionSupport", "EventLog", "JSONDocument", "Keyspace",
-      "MetricFamilies", grpc, grpcProtobuf, grpcTransport, logging, nio, nioPosix, nioSSL, protobuf,
+      "MetricFamilies", "UserText", grpc, grpcProtobuf, grpcTransport, logging, nio, nioPosix,
+      nioSSL, protobuf,
     ]),
   module("Store/Raft"),
   module(
@@ -154,7 +157,7 @@ let modules: [Target] = [
     ]),
   module(
     "Store/SecretEncryption",
-    ["ChildProcesses", "JSONDocument", "Keyspace", crypto, cryptoExtras, logging]),
+    ["ChildProcesses", "JSONDocument", "Keyspace", "UserText", crypto, cryptoExtras, logging]),
 
   module("API/KubernetesCore", ["JSONDocument"]),
   module("API/YAMLDocument", ["JSONDocument", "KubernetesCore", yams]),
@@ -162,12 +165,12 @@ let modules: [Target] = [
   module("API/CEL", ["JSONDocument", "KubernetesCore", "KubernetesSchema"]),
   module(
     "API/ClusterConfiguration",
-    ["ChildProcesses", "KubernetesCore", asn1, crypto, cryptoExtras, x509, yams]),
+    ["ChildProcesses", "KubernetesCore", "UserText", asn1, crypto, cryptoExtras, x509, yams]),
   module(
     "API/KubernetesClient",
     [
-      "ConnectionSupport", "JSONDocument", "KubernetesCore", "MetricFamilies", heap, logging, nio,
-      nioHTTP1, nioLocks, nioPosix, nioSSL, nioTLS, yams,
+      "ChildProcesses", "ConnectionSupport", "JSONDocument", "KubernetesCore", "MetricFamilies",
+      "UserText", "YAMLDocument", heap, logging, nio, nioHTTP1, nioLocks, nioPosix, nioSSL, nioTLS,
     ]),
   module(
     "API/ClusterMessages",
@@ -196,16 +199,15 @@ let modules: [Target] = [
     "Server/APIServer",
     [
       "APIRegistry", "Admission", "CEL", "CZlib", "ClusterConfiguration", "ConnectionSupport",
-      "HTTPRelay", "HTTPServing",
-      "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
-      "LogHistory", "MetricFamilies", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio,
-      nioHTTP1, nioPosix, nioSSL, nioWebSocket, x509, yams,
+      "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules",
+      "KubernetesSchema", "LogHistory", "MetricFamilies", "UserText", "YAMLDocument", asn1, crypto,
+      cryptoExtras, logging, nio, nioHTTP1, nioPosix, nioSSL, nioWebSocket, x509, yams,
     ]),
   module(
     "Server/ClusterBackups",
     [
       "ChildProcesses", "ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace",
-      "KubernetesCore", "S3Client", "SecretEncryption", crypto, logging,
+      "KubernetesCore", "S3Client", "SecretEncryption", "UserText", crypto, logging,
     ]),
   module(
     "Server/ControllerManager",
@@ -226,10 +228,10 @@ let modules: [Target] = [
       "ConnectionSupport", "ControllerManager", "EtcdStore", "EventStore", "HostEnrollment",
       "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules",
       "LogHistory", "MetricFamilies", "Raft", "Scheduler", "SecretEncryption", "StoreHistory",
-      "YAMLDocument", logging,
+      "UserText", "YAMLDocument", logging,
     ]),
 
-  module("Node/PodNetwork", ["ChildProcesses", "JSONDocument", "KubernetesCore"]),
+  module("Node/PodNetwork", ["ChildProcesses", "JSONDocument", "KubernetesCore", "UserText"]),
   module(
     "Node/ClusterDNS",
     [
@@ -239,8 +241,8 @@ let modules: [Target] = [
   module(
     "Node/ContainerRuntime",
     [
-      "ChildProcesses", "ConnectionSupport", "PodNetwork", grpc, grpcProtobuf, grpcTransport, nio,
-      protobuf, toml,
+      "ChildProcesses", "ConnectionSupport", "PodNetwork", "UserText", grpc, grpcProtobuf,
+      grpcTransport, nio, protobuf, toml,
     ]),
   module(
     "Node/ServiceProxy",
@@ -254,7 +256,7 @@ let modules: [Target] = [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionSupport",
       "ContainerRuntime", "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore",
       "KubernetesRules", "KubernetesSchema", "MetricFamilies", "PodNetwork", "ServiceProxy",
-      "YAMLDocument", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
+      "UserText", "YAMLDocument", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
     ]),
 
   module(
@@ -285,6 +287,19 @@ let modules: [Target] = [
       "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
       "KubernetesCore", "SecretEncryption", asn1, crypto, logging, x509,
     ]),
+  module(
+    "Tools/ChangePlan",
+    [
+      "ClusterFork", "JSONDocument", "Keyspace", "Kubelet", "KubernetesCore", "KubernetesSchema",
+      "LogHistory", "LogTools",
+    ]),
+  module(
+    "Tools/ClusterFork",
+    [
+      "APIRegistry", "APIServer", "ClusterConfiguration", "ControlPlane", "ControllerManager",
+      "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", "LogHistory", "LogTools", "Scheduler", logging,
+    ]),
   module("Tools/Linearizability"),
   module(
     "Tools/TestAssets",
@@ -303,7 +318,10 @@ let modules: [Target] = [
     ]),
   module(
     "Tools/LogRevert",
-    ["JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory"]),
+    [
+      "ChangePlan", "ClusterFork", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "LogHistory", "LogTools", logging,
+    ]),
   module(
     "Tools/LogTools",
     [
@@ -322,12 +340,13 @@ let modules: [Target] = [
   executable(
     "taffrail",
     [
-      "CBuildCommit", "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
-      "ClusterTools", "ConnectionSupport", "ContainerRuntime", "ControlPlane", "DevelopmentTools",
-      "EtcdStore", "EventStore", "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace",
-      "Kubelet", "KubernetesClient", "KubernetesCore", "LocalCluster", "LogRevert", "LogTools",
-      "PodNetwork", "Raft", "S3Client", "SecretEncryption", "StoreSimulation", "Supervision",
-      "TestAssets", "TimelineUI", argumentParser, logging,
+      "CBuildCommit", "ChangePlan", "ChildProcesses", "ClusterBackups", "ClusterConfiguration",
+      "ClusterFork", "ClusterMessages", "ClusterTools", "ConnectionSupport", "ContainerRuntime",
+      "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore", "HostAgent", "HostEnrollment",
+      "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore",
+      "KubernetesSchema", "LocalCluster", "LogRevert", "LogTools", "PodNetwork", "Raft", "S3Client",
+      "SecretEncryption", "StoreSimulation", "Supervision", "TestAssets", "TimelineUI", "UserText",
+      argumentParser, logging,
     ]),
 ]
 
@@ -337,6 +356,7 @@ let testTargets: [Target] = [
   tests("Support/ChildProcessesTests", ["ChildProcesses"]),
   tests("Support/ConnectionSupportTests", ["ConnectionSupport"]),
   tests("Support/HTTPRelayTests", ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
+  tests("Support/UserTextTests", ["TestSupport", "UserText"]),
   tests("Support/JSONDocumentTests", ["JSONDocument"]),
   tests("Support/MetricFamiliesTests", ["MetricFamilies"]),
 
@@ -374,8 +394,8 @@ let testTargets: [Target] = [
   tests(
     "API/KubernetesClientTests",
     [
-      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", asn1, crypto, nio,
-      nioHTTP1, nioLocks, nioPosix, nioSSL, x509,
+      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "TestSupport", asn1,
+      crypto, nio, nioHTTP1, nioLocks, nioPosix, nioSSL, x509,
     ]),
 
   tests(
@@ -457,17 +477,29 @@ let testTargets: [Target] = [
       "ClusterConfiguration", "ClusterMessages", "ClusterTools", "EventStore", "JSONDocument",
       "Keyspace", "KubernetesClient", "TestSupport", logging,
     ]),
+  tests(
+    "Tools/ChangePlanTests",
+    ["ChangePlan", "ClusterFork", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesSchema"]),
+  tests(
+    "Tools/ClusterForkTests",
+    [
+      "ClusterFork", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory",
+      "LogTools", logging,
+    ]),
   tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "TestSupport", nio]),
   tests("Tools/LinearizabilityTests", ["Linearizability"]),
   tests("Tools/LogRevertTests", ["JSONDocument", "KubernetesCore", "LogHistory", "LogRevert"]),
   tests(
     "Tools/LogToolsTests",
     [
-      "EventStore", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools", logging,
+      "EventStore", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools",
+      "TestSupport", logging,
     ]),
   tests("Tools/StoreSimulationTests", ["EventLog", "StoreSimulation"]),
   tests("Tools/TestAssetsTests", ["APIServer", "ClusterConfiguration", "TestAssets"]),
-  tests("Tools/TimelineUITests", ["JSONDocument", "Keyspace", "LogHistory", "TimelineUI"]),
+  tests(
+    "Tools/TimelineUITests",
+    ["JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "TimelineUI"]),
 
   tests("Documentation", ["ChildProcesses", "TestSupport"]),
   // These two run the built executable. A dependency on its target would give the test bundle the
@@ -475,10 +507,10 @@ let testTargets: [Target] = [
   tests(
     "Process",
     [
-      "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
-      "ConnectionSupport", "EtcdStore", "EventStore", "JSONDocument", "Keyspace",
-      "KubernetesClient", "KubernetesCore", "KubernetesSchema", "S3Client", "SecretEncryption",
-      "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
+      "ChangePlan", "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterFork",
+      "ClusterMessages", "ConnectionSupport", "EtcdStore", "EventStore", "JSONDocument", "Keyspace",
+      "KubernetesClient", "KubernetesCore", "KubernetesSchema", "LogTools", "S3Client",
+      "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
     ], exclude: ["KubectlTour", "Monitoring", "Releases", "TimelinePage"]),
   tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Guest", "Host", "Registry"]),
 ]
