@@ -19,7 +19,7 @@ struct KubeconfigIdentityTests {
     directory = try TemporaryDirectory()
     certificates = try TestCertificates()
     for (name, bytes) in [
-      ("ca.crt", try TestCertificates().authority + [0x0A] + certificates.authority),
+      ("ca.crt", try TestCertificates().client + [0x0A] + certificates.authority),
       ("client.crt", certificates.client), ("client.key", certificates.clientKey),
     ] {
       try write(String(decoding: bytes, as: UTF8.self), to: name, encoding: .utf16)
