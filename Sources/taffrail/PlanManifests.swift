@@ -72,7 +72,8 @@ struct PlanManifests: Sendable {
       } catch let status as APIStatus {
         failures.append(
           Failure(
-            message: "\(manifest): \(status.message)", isDenial: [403, 422].contains(status.code)))
+            message: "\(manifest): \(RejectionText.withoutPatch(status.message))",
+            isDenial: [403, 422].contains(status.code)))
       } catch let error as ManifestError {
         failures.append(Failure(message: "\(manifest): \(error)", isDenial: false))
       }

@@ -109,6 +109,14 @@ struct PlanTests {
       .expect(removal, "rolled", status: 0)
     try await cluster.run("sed s/image:/imag:/ files/b.yml | taffrail plan -n files -f -")
       .expect("unknown field", "Plan incomplete", status: 1)
+    let typo = try await cluster.run(
+      """
+      kubectl -n files create secret generic key
+      echo '{apiVersion: v1, kind: Secret, metadata: {name: key}, date: {a: c2VjcmV0}}' |
+        taffrail plan -n files -f -
+      """)
+    typo.expect(#"invalid patch: strict decoding error: unknown field "date""#, status: 1)
+    #expect(!typo.output.contains("c2VjcmV0"))
   }
 
   @Test(.enabled(if: Command.exists("helm"), "needs helm"))

@@ -64,15 +64,17 @@ struct ChangedObjects {
 }
 
 extension Keyspace.Event {
-  private static let events: Key = Key("\(GroupVersionResource.events)/")
+  private static let bookkeeping: [Key] = [Key("events/"), Key("ipaddresses.networking.k8s.io/")]
 
   /// Whether a client of the fork made the write, and not a controller or the API server.
   var isFromClient: Bool {
     provenance.agent != Fork.componentAgent && provenance.user != "system:apiserver"
   }
 
-  /// Whether the key is internal, or that of an Event, which each failed retry may write.
-  var isBookkeeping: Bool { key.hasPrefix(Self.events) || LoggedEvent.isInternal(key) }
+  /// Whether the key is internal, an Event or the allocation of a Service's address.
+  var isBookkeeping: Bool {
+    Self.bookkeeping.contains(where: key.hasPrefix) || LoggedEvent.isInternal(key)
+  }
 }
 
 extension ForkDenial {
@@ -91,6 +93,7 @@ extension ForkDenial {
 
   /// The message without its `pods "NAME" is forbidden: ` prefix, which differs for each attempt.
   var reason: String {
-    message.firstRange(of: " is forbidden: ").map { String(message[$0.upperBound...]) } ?? message
+    let text = RejectionText.withoutPatch(message)
+    return text.firstRange(of: " is forbidden: ").map { String(text[$0.upperBound...]) } ?? text
   }
 }

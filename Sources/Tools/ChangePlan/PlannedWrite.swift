@@ -17,6 +17,7 @@ public struct PlannedWrite: Sendable, Hashable {
   public var summary: String
 
   var line: String {
+    if action == .deletePods { return "- \(summary) of \(subject)" }
     let sign =
       switch action {
       case .create: "+"

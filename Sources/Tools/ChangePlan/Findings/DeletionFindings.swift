@@ -8,8 +8,7 @@ extension ChangedObjects {
   private static let judgedElsewhere: Set<String> = Set(
     (Workload.resources + [
       .pods, .services, .endpoints, .endpointSlices, .controllerRevisions, .persistentVolumes,
-      .persistentVolumeClaims, .events, .leases,
-      GroupVersionResource(group: "networking.k8s.io", resource: "ipaddresses"),
+      .persistentVolumeClaims, .leases,
     ]).map(\.description))
 
   /// The objects that go with a deleted owner, namespace or CRD, and deletions that do not finish.

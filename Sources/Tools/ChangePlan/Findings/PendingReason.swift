@@ -8,9 +8,11 @@ extension ChangedObjects {
     guard pod.isActive, pod.status.phase == "Pending" else { return nil }
     if let scheduled = pod.condition("PodScheduled"), scheduled.status == "False" {
       let message = scheduled.message.isEmpty ? scheduled.reason : scheduled.message
-      // The scheduler appends why preemption does not help, which names no new cause.
-      return message.firstRange(of: " preemption: ").map { String(message[..<$0.lowerBound]) }
-        ?? message
+      // The scheduler appends why making room does not help, which names no new cause.
+      let ends = [" no new claims to deallocate", " preemption: "].compactMap {
+        message.firstRange(of: $0)?.lowerBound
+      }
+      return String(message[..<(ends.min() ?? message.endIndex)])
     }
     guard !pod.spec.nodeName.isEmpty else {
       return "the scheduler \(pod.spec.schedulerName) has not placed it"

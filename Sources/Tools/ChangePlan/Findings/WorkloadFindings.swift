@@ -73,7 +73,9 @@ struct WorkloadFindings {
     }
     let isWorse = after.shortfall > before?.shortfall ?? 0
     let isRolled = before.map { $0.template != after.template } ?? false
-    let isStuck = !after.isRolledOut && (isRolled || before?.isRolledOut == true)
+    // Resuming a paused rollout changes no template.
+    let isResumed = before?.isRolledOut == true && after.updated ?? .max < after.existing
+    let isStuck = !after.isRolledOut && (isRolled || isResumed)
     let first = findings.count
 
     for (reason, count) in pods.pending {
