@@ -1,3 +1,4 @@
+import ChildProcesses
 import ClusterConfiguration
 import ContainerRuntime
 import Foundation
@@ -119,7 +120,7 @@ public struct ClusterPlan: Sendable {
     plan.kubelet.podRange = node.podRange.description
     plan.kubelet.network?.fixedPodRange = node.podRange
     plan.kubelet.network?.kernelSettingsFile = "\(runtime.runDirectory)/kernel-settings"
-    let directory = (configurationPath as NSString).deletingLastPathComponent
+    let directory = configurationPath.parentDirectory
     let file = node.kubeletConfig.map { $0.hasPrefix("/") ? $0 : "\(directory)/\($0)" }
     try plan.configure(file: file, labels: node.labels, taints: node.taints)
     return plan

@@ -1,3 +1,4 @@
+import ChildProcesses
 import ClusterConfiguration
 import Foundation
 import JSONDocument
@@ -75,7 +76,7 @@ extension KubeletConfigurationFile {
     let text = try field.string()
     guard !text.utf8.contains(0) else { throw field.invalid("a path") }
     if text.isEmpty { return nil }
-    let directory = (path as NSString).deletingLastPathComponent
+    let directory = path.parentDirectory
     return URL(fileURLWithPath: text.hasPrefix("/") ? text : "\(directory)/\(text)").standardized
       .path
   }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 import Keyspace
 
@@ -196,10 +197,8 @@ public enum Backup {
     var chain = [file]
     var header = try BackupHeader.read(file)
     guard header.isIncremental else { return chain }
-    let folder = (file as NSString).deletingLastPathComponent
-    let names =
-      (try? FileManager.default.contentsOfDirectory(
-        atPath: folder.isEmpty ? "." : folder)) ?? []
+    let folder = file.parentDirectory
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
     var known: [UInt64: String] = [:]
     for name in names.sorted() {
       let path = (folder as NSString).appendingPathComponent(name)

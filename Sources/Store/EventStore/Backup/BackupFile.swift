@@ -1,3 +1,4 @@
+import ChildProcesses
 import EventLog
 import Foundation
 
@@ -62,9 +63,7 @@ enum BackupFile {
     guard rename(temporary, file) == 0 else {
       throw BackupError("\(temporary) cannot be renamed to \(file): \(errnoText())")
     }
-    let folder = Glibc.open(
-      (file as NSString).deletingLastPathComponent.isEmpty
-        ? "." : (file as NSString).deletingLastPathComponent, O_RDONLY | O_CLOEXEC)
+    let folder = Glibc.open(file.parentDirectory, O_RDONLY | O_CLOEXEC)
     if folder >= 0 {
       _ = fsync(folder)
       close(folder)

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// What a folder has in it survives a loss of power only once the folder itself is synced.
@@ -8,9 +9,9 @@ enum FolderSync {
     var folders: [String] = []
     var folder = (path as NSString).standardizingPath
     repeat {
-      folder = (folder as NSString).deletingLastPathComponent
-      folders.append(folder.isEmpty ? "." : folder)
-    } while !folder.isEmpty && folder != "/" && access(folder, F_OK) != 0
+      folder = folder.parentDirectory
+      folders.append(folder)
+    } while folder != "." && folder != "/" && access(folder, F_OK) != 0
     return folders
   }
 

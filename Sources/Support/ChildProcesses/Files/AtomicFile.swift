@@ -34,8 +34,7 @@ public enum AtomicFile {
     }
     guard rename(temporary, path) == 0 else { throw failure(path, "cannot be replaced") }
     isPlaced = true
-    let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-    let folder = open(directory, O_RDONLY | O_CLOEXEC)
+    let folder = open(path.parentDirectory, O_RDONLY | O_CLOEXEC)
     if folder >= 0 {
       fsync(folder)
       close(folder)
