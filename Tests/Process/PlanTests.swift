@@ -35,7 +35,7 @@ struct PlanTests {
         "image app:1→app:2", "deployments/shop/web: rolled, 2 pods started", "Not simulated:",
         "Plan: harmless", status: 0)
     try await plan("kubectl set resources deploy/web --requests cpu=99").expect(
-      "deployments/shop/web: 1 pod stays Pending: 0/3 nodes are available: 3 Insufficient cpu",
+      "deployments/shop/web: 1 pod stays Pending: 0/3 nodes are available: 3 Insufficient cpu.\n",
       "the rollout does not complete", status: 2)
     try await plan("kubectl scale deploy/web --replicas 0").expect(
       "services/shop/web: left without endpoints", "scaled from 2 to 0 pods", status: 2)
