@@ -35,7 +35,7 @@ struct PlanCommand: AsyncParsableCommand {
 
   @OptionGroup var state: StateOptions
   @Option(
-    name: [.customShort("f", allowingJoined: true), .customLong("filename")],
+    name: [.customShort("f"), .customLong("filename")],
     help: ArgumentHelp(
       "A manifest file or directory to apply, or - for standard input. Repeatable.",
       valueName: "file"))
@@ -43,10 +43,10 @@ struct PlanCommand: AsyncParsableCommand {
   @Flag(name: [.customShort("R"), .long], help: "Also apply the subdirectories of -f.")
   var recursive: Bool = false
   @Option(
-    name: [.customShort("n", allowingJoined: true), .long],
+    name: [.customShort("n"), .long],
     help: "The default namespace of the files or the command (default: the context's).")
   var namespace: String?
-  @Option(name: [.customShort("o", allowingJoined: true), .long], help: "Output format.")
+  @Option(name: [.customShort("o"), .long], help: "Output format.")
   var output: Format = .text
   @Option(help: ArgumentHelp("Time limit for the change to settle.", valueName: "duration"))
   var timeout: String = "5m"

@@ -38,7 +38,8 @@ struct Taffrail: AsyncParsableCommand {
     MemoryAllocator.tune(CommandLine.arguments)
     OpenFileLimit.raise()
     if CommandLine.arguments.dropFirst().first == PlanCommand.name {
-      return await PlanCommand.main(commandLine: Array(CommandLine.arguments.dropFirst()))
+      return await PlanCommand.main(
+        commandLine: separatingShortOptions(Array(CommandLine.arguments.dropFirst())))
     }
     // Building the parser for all subcommands would take a tenth of envtest's start time.
     if CommandLine.arguments.dropFirst().first == RunTestAssetCommand.name {

@@ -41,7 +41,6 @@ struct KubeconfigEntry {
 
   /// Resolves a path against the directory of the kubeconfig.
   func resolve(_ file: String) -> String {
-    // NSString's `deletingLastPathComponent` traps on a path of one character.
     guard !file.hasPrefix("/"), let slash = path.lastIndex(of: "/") else { return file }
     return path[...slash] + file
   }

@@ -4,8 +4,11 @@ extension String {
   /// NSString's `deletingLastPathComponent` traps on a path of one character.
   public var parentDirectory: String {
     let slash = UInt8(ascii: "/")
-    let parent = utf8.reversed().drop { $0 == slash }.drop { $0 != slash }.drop { $0 == slash }
-    guard parent.isEmpty else { return String(decoding: parent.reversed(), as: UTF8.self) }
+    var parent = Array(utf8)
+    while parent.last == slash { parent.removeLast() }
+    while let last = parent.last, last != slash { parent.removeLast() }
+    while parent.last == slash { parent.removeLast() }
+    guard parent.isEmpty else { return String(decoding: parent, as: UTF8.self) }
     return utf8.first == slash ? "/" : "."
   }
 }
