@@ -65,7 +65,11 @@ public struct RemoteLogSource: LogSource {
   }
 
   public func objects(_ query: ObjectQuery) async throws -> ObjectPage {
-    ObjectPage(json: try await get(path("objects", in: query.namespace, query.parameters)))
+    let path = path("objects", in: query.namespace, query.parameters)
+    let response = try await client.raw(method: "GET", path: path)
+    if response.status == 200, let page = try? ObjectPage(serialized: response.body) { return page }
+    // Reports the error, unless it has passed.
+    return ObjectPage(json: try await get(path))
   }
 
   public func causes(of revision: Revision, key: Key?) async throws -> CausalTrace {

@@ -47,7 +47,7 @@ final class HistoryHandler: Sendable {
     let call = Call(attributes: attributes, parameters: .init(request.query.pairs))
     if endpoint == .follow { return try await follow(call) }
     let body = try await run(call) { [self] queries, access in
-      try await document(endpoint, call, queries, access).serialized()
+      try await document(endpoint, call, queries, access)
     }
     return HTTPResponse(bytes: body)
   }
@@ -75,7 +75,7 @@ final class HistoryHandler: Sendable {
   private func document(
     _ endpoint: HistoryEndpoint, _ call: Call, _ queries: HistoryQueries,
     _ access: AuthorizedHistory
-  ) async throws -> JSONValue {
+  ) async throws -> [UInt8] {
     let parameters = call.parameters
     let key = parameters.text("key").map { Key($0) }
     func revision() async throws -> Revision {
@@ -85,12 +85,12 @@ final class HistoryHandler: Sendable {
     }
     switch endpoint {
     case .changes, .follow:
-      return try await queries.changes(ChangeQuery(parameters, namespace: call.namespace)).json
+      return try await queries.changes(ChangeQuery(parameters, namespace: call.namespace)).json.serialized()
     case .transaction:
       let revision = try await revision()
-      return ChangePage(changes: try await queries.changes(at: revision), revision: revision).json
-    case .causes: return try await queries.causes(of: revision(), key: key).json
-    case .effects: return try await queries.effects(of: revision()).json
+      return ChangePage(changes: try await queries.changes(at: revision), revision: revision).json.serialized()
+    case .causes: return try await queries.causes(of: revision(), key: key).json.serialized()
+    case .effects: return try await queries.effects(of: revision()).json.serialized()
     case .objects:
       let query = try ObjectQuery(parameters, namespace: call.namespace)
       var page = try await queries.objects(query)
@@ -99,23 +99,23 @@ final class HistoryHandler: Sendable {
           !access.mayList($0)
         }
       }
-      return page.json
+      return page.serialized
     case .object:
       guard let key else { throw LogToolError("the parameter key is required", kind: .invalid) }
       let revision = try await revision()
       let change = try await queries.lastChange(of: key, notAfter: revision)
-      return ChangePage(changes: change.map { [$0] } ?? [], revision: revision).json
-    case .moment: return try await queries.moment(LogPosition(name: call.attributes.name)).json
+      return ChangePage(changes: change.map { [$0] } ?? [], revision: revision).json.serialized()
+    case .moment: return try await queries.moment(LogPosition(name: call.attributes.name)).json.serialized()
     case .counts:
       guard call.attributes.name == "changes" else { throw APIStatus.unknownResource }
       return try await queries.counts(
         ChangeQuery(parameters, namespace: call.namespace),
         bucketMilliseconds: parameters.number("bucketMilliseconds") ?? 0
-      ).json
+      ).json.serialized()
     case .definitions:
       return try await queries.definitions(
         at: parameters.number("revision") ?? .max, after: parameters.text("continue")
-      ).json
+      ).json.serialized()
     }
   }
 
