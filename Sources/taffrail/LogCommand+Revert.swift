@@ -70,17 +70,22 @@ extension LogCommand {
           if !plan.dataLoss.isEmpty { Self.say("This plan needs --allow-data-loss.") }
           Self.say("Dry run: nothing was written.")
         } else {
-          try await approve(plan, resolved.request, client, server: kubeconfig.server)
-          try await apply(plan, resolved, client)
+          try await approve(plan, resolved.request, opened, client, server: kubeconfig.server)
+          try await apply(plan, resolved, opened, client)
         }
       } catch let status as APIStatus {
         throw LogToolError("\(kubeconfig.server): \(TerminalText.escaped(status.message))")
       }
     }
 
-    /// Each call sees the writes that were committed before it, also in a data directory.
     private func open() async throws -> OpenedLog {
       try await log.open(showsSecrets: true, namespace: target.namedNamespace)
+    }
+
+    /// Returns a history with every write so far. A data directory shows the time at which it was
+    /// opened; an API client is kept, so that a credential plugin runs only once.
+    private func refreshed(_ opened: OpenedLog) async throws -> OpenedLog {
+      opened.directory == nil ? opened : try await open()
     }
 
     private func reverter(_ opened: OpenedLog, _ client: HTTPSClient) -> Reverter {
@@ -90,7 +95,8 @@ extension LogCommand {
     }
 
     private func approve(
-      _ plan: RevertPlan, _ request: RevertRequest, _ client: HTTPSClient, server: String
+      _ plan: RevertPlan, _ request: RevertRequest, _ opened: OpenedLog, _ client: HTTPSClient,
+      server: String
     ) async throws {
       guard plan.dataLoss.isEmpty || allowDataLoss else {
         throw LogToolError(
@@ -100,7 +106,7 @@ extension LogCommand {
       guard !yes else { return }
       try confirm(plan, server: server)
       // The prompt may have been open for long.
-      let later = try await reverter(open(), client).plan(request, overwrites: overwrite)
+      let later = try await reverter(refreshed(opened), client).plan(request, overwrites: overwrite)
       guard plan.covers(lossesOf: later) else {
         throw LogToolError(
           "the cluster changed, and the plan would now destroy more than it showed, so nothing "
@@ -121,7 +127,8 @@ extension LogCommand {
     }
 
     private func apply(
-      _ plan: RevertPlan, _ resolved: RevertTargetOptions.Resolved, _ client: HTTPSClient
+      _ plan: RevertPlan, _ resolved: RevertTargetOptions.Resolved, _ opened: OpenedLog,
+      _ client: HTTPSClient
     ) async throws {
       let executor = RevertExecutor(
         client: client,
@@ -132,7 +139,7 @@ extension LogCommand {
       }
       for failure in outcome.failures { Self.say("failed: \(failure)") }
       if let conflict = outcome.conflict { Self.say("conflict: \(conflict)") }
-      let comparison = try await reverter(open(), client).compare(resolved.request)
+      let comparison = try await reverter(refreshed(opened), client).compare(resolved.request)
       for line in comparison.comparisonLines { Self.say(line) }
       guard outcome.applied == plan.steps.count else {
         throw LogToolError(
