@@ -103,7 +103,7 @@ struct PlanTests {
       """)
     try await cluster.run("cat created.txt same.txt").expect(
       "+ namespaces/files", "deployments/files/api: 1 pod started", "harmless (0 writes", status: 0)
-    let removal = "~ deployments/files/api: -spec.template.spec.containers[app].env[DROPPED]\n"
+    let removal = "~ deployments/files/api: -containers[app].env[DROPPED]\n"
     try await plan("-n files -- kubectl apply -f files").expect(removal, status: 0)
     try await cluster.run("iconv -t UTF-16 files/b.yml | taffrail plan -n files -f -")
       .expect(removal, "rolled", status: 0)
@@ -212,6 +212,27 @@ struct PlanTests {
     try await process.stop().expect("interrupted", status: 1)
     #expect(!FileManager.default.fileExists(atPath: "/proc/\(line[1])"))
     #expect(!FileManager.default.fileExists(atPath: String(line[2])))
+  }
+
+  @Test func aForkServesAWritablePastState() async throws {
+    try await cluster.createShop("past", replicas: 2, minAvailable: 1)
+    let revision = try await cluster.history.moment(.latest).revision
+    try await cluster.prepare("kubectl -n past delete deploy/web")
+    let fork = try cluster.start("exec taffrail fork --at \(revision) -n past")
+    try await fork.printed("/kubeconfig\n")
+    let export = try #require(fork.output.split(separator: "\n").last)
+    try await cluster.run(
+      """
+      \(export)
+      kubectl get --raw /api/v1/namespaces/past/services
+      kubectl scale deploy/web --replicas 3
+      kubectl wait deploy/web --for jsonpath={.status.readyReplicas}=3 --timeout 100s
+      ! kubectl logs db-0
+      """
+    ).expect(#""metadata":{"resourceVersion":"\#(revision)"}"#, "needs a running node", status: 0)
+    try await fork.stop().expect("Not simulated:", status: 0)
+    #expect(!FileManager.default.fileExists(atPath: String(export.drop { $0 != "/" })))
+    try await cluster.run("kubectl -n past get deploy/web").expect("NotFound", status: 1)
   }
 
   @Test func theBenchmarkReportsItsRatios() async throws {
