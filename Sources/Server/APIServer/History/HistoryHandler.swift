@@ -85,10 +85,12 @@ final class HistoryHandler: Sendable {
     }
     switch endpoint {
     case .changes, .follow:
-      return try await queries.changes(ChangeQuery(parameters, namespace: call.namespace)).json.serialized()
+      return try await queries.changes(ChangeQuery(parameters, namespace: call.namespace)).json
+        .serialized()
     case .transaction:
       let revision = try await revision()
-      return ChangePage(changes: try await queries.changes(at: revision), revision: revision).json.serialized()
+      return ChangePage(changes: try await queries.changes(at: revision), revision: revision).json
+        .serialized()
     case .causes: return try await queries.causes(of: revision(), key: key).json.serialized()
     case .effects: return try await queries.effects(of: revision()).json.serialized()
     case .objects:
@@ -105,7 +107,8 @@ final class HistoryHandler: Sendable {
       let revision = try await revision()
       let change = try await queries.lastChange(of: key, notAfter: revision)
       return ChangePage(changes: change.map { [$0] } ?? [], revision: revision).json.serialized()
-    case .moment: return try await queries.moment(LogPosition(name: call.attributes.name)).json.serialized()
+    case .moment:
+      return try await queries.moment(LogPosition(name: call.attributes.name)).json.serialized()
     case .counts:
       guard call.attributes.name == "changes" else { throw APIStatus.unknownResource }
       return try await queries.counts(
