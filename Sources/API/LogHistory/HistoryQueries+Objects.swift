@@ -3,6 +3,9 @@ import Keyspace
 
 extension HistoryQueries {
   private static let keyBatch: Int = 2_000
+  /// The objects read at once while they are small. Neighbours often share a compressed block.
+  private static let largeChunk: Int = 64
+  private static let smallObjectBytes: Int = 16 << 10
   private static let definitionPrefix: Key = Key("customresourcedefinitions.apiextensions.k8s.io//")
 
   public func objects(_ query: ObjectQuery) async throws -> ObjectPage {
@@ -13,6 +16,7 @@ extension HistoryQueries {
     let prefix = Self.prefix(of: query)
     var start = max(prefix, query.after?.successor ?? prefix)
     var (bytes, examined) = (0, 0)
+    var chunkSize = Self.chunkSize
     while examined < limits.scannedKeys {
       try Task.checkCancellation()
       let batch = try await session.versions(
@@ -22,9 +26,12 @@ extension HistoryQueries {
           && access.permits(version.key, at: version.revision)
       }[...]
       while !wanted.isEmpty {
-        let chunk = Array(wanted.prefix(min(Self.chunkSize, limit - page.objects.count)))
+        let chunk = Array(wanted.prefix(min(chunkSize, limit - page.objects.count)))
         wanted = wanted.dropFirst(chunk.count)
-        for case let event? in try await session.events(of: chunk) {
+        let events = try await session.events(of: chunk).compactMap { $0 }
+        let areSmall = events.allSatisfy { $0.storedBytes <= Self.smallObjectBytes }
+        chunkSize = areSmall ? Self.largeChunk : Self.chunkSize
+        for event in events {
           bytes += event.storedBytes
           if let object = Self.selected(presented(event), by: query) { page.objects.append(object) }
           guard page.objects.count < limit, bytes < limits.pageBytes else {
