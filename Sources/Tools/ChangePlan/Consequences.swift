@@ -2,7 +2,7 @@ import ClusterFork
 import JSONDocument
 import LogTools
 
-/// What a change did in a fork: its writes, and what breaks, is lost or rolls because of them.
+/// The writes of a change in a fork, and the findings that follow from them.
 ///
 /// A fault that the cluster had before the change is no consequence of it.
 public struct Consequences: Sendable {

@@ -5,7 +5,7 @@ import Keyspace
 import KubernetesCore
 import LogTools
 
-/// The keys and settings with which a fork starts. Pure.
+/// The store and settings with which a fork starts.
 struct ForkSeed: Sendable {
   /// They act on time alone or need a private key. `SimulatedNodes` does the work of `podgc`.
   private static let omittedControllers: Set<String> = [
