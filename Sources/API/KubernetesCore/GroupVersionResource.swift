@@ -35,6 +35,10 @@ extension GroupVersionResource {
   public static let persistentVolumeClaims = Self(resource: "persistentvolumeclaims")
   public static let persistentVolumes = Self(resource: "persistentvolumes")
   public static let storageClasses = Self(group: "storage.k8s.io", resource: "storageclasses")
+  public static let csiDrivers: Self = Self(group: "storage.k8s.io", resource: "csidrivers")
+  public static let csiNodes: Self = Self(group: "storage.k8s.io", resource: "csinodes")
+  public static let volumeAttachments: Self = Self(
+    group: "storage.k8s.io", resource: "volumeattachments")
   public static let jobs = Self(group: "batch", resource: "jobs")
   public static let cronJobs = Self(group: "batch", resource: "cronjobs")
   public static let horizontalPodAutoscalers = Self(

@@ -39,8 +39,6 @@ extension Scheduler {
 }
 
 extension GroupVersionResource {
-  fileprivate static let csiNodes = Self(group: "storage.k8s.io", resource: "csinodes")
-  fileprivate static let csiDrivers = Self(group: "storage.k8s.io", resource: "csidrivers")
   fileprivate static let csiStorageCapacities = Self(
     group: "storage.k8s.io", resource: "csistoragecapacities")
 }

@@ -12,6 +12,10 @@ package enum VolumeAnnotation {
   /// On a claim whose class waits for a consumer: the node of that.
   package static let selectedNode = "volume.kubernetes.io/selected-node"
   package static let betaClass = "volume.beta.kubernetes.io/storage-class"
+  /// On a VolumeAttachment: the volume's name in a Node's `status.volumesAttached`.
+  package static let attachedVolume: String = "taffrail.dev/volume"
+  /// On a VolumeAttachment, as `true`: the API server allows one such attachment per volume.
+  package static let exclusive: String = "taffrail.dev/exclusive"
 }
 
 package enum VolumeProvisioner {

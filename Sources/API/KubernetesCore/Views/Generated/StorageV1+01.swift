@@ -82,10 +82,31 @@ extension StorageV1 {
     @_alwaysEmitIntoClient public var expirationSeconds: Int64? { get { json[optional: "expirationSeconds"] } set { json[optional: "expirationSeconds"] = newValue } }
   }
 
-  /// A view of `storage.v1.VolumeNodeResources`.
-  public struct VolumeNodeResources: JSONView {
+  /// A view of `storage.v1.VolumeAttachment`.
+  public struct VolumeAttachment: JSONView {
     public var json: JSONValue
     public init(_ json: JSONValue) { self.json = json }
-    @_alwaysEmitIntoClient public var count: Int64? { get { json[optional: "count"] } set { json[optional: "count"] = newValue } }
+    @_alwaysEmitIntoClient public var apiVersion: String { get { json[string: "apiVersion"] } set { json[string: "apiVersion"] = newValue } }
+    @_alwaysEmitIntoClient public var kind: String { get { json[string: "kind"] } set { json[string: "kind"] = newValue } }
+    @_alwaysEmitIntoClient public var metadata: MetaV1.ObjectMeta { get { MetaV1.ObjectMeta(json[member: "metadata"]) } set { json[member: "metadata"] = newValue.json } }
+    @_alwaysEmitIntoClient public var spec: StorageV1.VolumeAttachmentSpec { get { StorageV1.VolumeAttachmentSpec(json[member: "spec"]) } set { json[member: "spec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var status: StorageV1.VolumeAttachmentStatus { get { StorageV1.VolumeAttachmentStatus(json[member: "status"]) } set { json[member: "status"] = newValue.json } }
+  }
+
+  /// A view of `storage.v1.VolumeAttachmentSource`.
+  public struct VolumeAttachmentSource: JSONView {
+    public var json: JSONValue
+    public init(_ json: JSONValue) { self.json = json }
+    @_alwaysEmitIntoClient public var inlineVolumeSpec: CoreV1.PersistentVolumeSpec { get { CoreV1.PersistentVolumeSpec(json[member: "inlineVolumeSpec"]) } set { json[member: "inlineVolumeSpec"] = newValue.json } }
+    @_alwaysEmitIntoClient public var persistentVolumeName: String { get { json[string: "persistentVolumeName"] } set { json[string: "persistentVolumeName"] = newValue } }
+  }
+
+  /// A view of `storage.v1.VolumeAttachmentSpec`.
+  public struct VolumeAttachmentSpec: JSONView {
+    public var json: JSONValue
+    public init(_ json: JSONValue) { self.json = json }
+    @_alwaysEmitIntoClient public var attacher: String { get { json[string: "attacher"] } set { json[string: "attacher"] = newValue } }
+    @_alwaysEmitIntoClient public var nodeName: String { get { json[string: "nodeName"] } set { json[string: "nodeName"] = newValue } }
+    @_alwaysEmitIntoClient public var source: StorageV1.VolumeAttachmentSource { get { StorageV1.VolumeAttachmentSource(json[member: "source"]) } set { json[member: "source"] = newValue.json } }
   }
 }
