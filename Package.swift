@@ -60,7 +60,7 @@ func name(of path: String) -> String { String(path.split(separator: "/").last ??
 /// about a third of the time. `tools/build/swift-frontend` has the same list for dependencies.
 let unoptimizedModules: Set<String> = [
   "ClusterConfiguration", "ClusterMessages", "ClusterTools", "ContainerRuntime", "HostAgent",
-  "HostEnrollment", "LocalCluster", "TestAssets", "TimelineUI", "taffrail",
+  "HostEnrollment", "LocalCluster", "PluginProtocols", "TestAssets", "TimelineUI", "taffrail",
 ]
 
 func settings(of name: String) -> [SwiftSetting] {
@@ -244,6 +244,7 @@ let modules: [Target] = [
       "ChildProcesses", "ConnectionSupport", "PodNetwork", "UserText", grpc, grpcProtobuf,
       grpcTransport, nio, protobuf, toml,
     ]),
+  module("Node/PluginProtocols", [grpc, grpcProtobuf, grpcTransport, protobuf]),
   module(
     "Node/ServiceProxy",
     [
@@ -255,8 +256,9 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionSupport",
       "ContainerRuntime", "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "MetricFamilies", "PodNetwork", "ServiceProxy",
-      "UserText", "YAMLDocument", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, x509,
+      "KubernetesRules", "KubernetesSchema", "MetricFamilies", "PluginProtocols", "PodNetwork",
+      "ServiceProxy", "UserText", "YAMLDocument", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL,
+      protobuf, x509,
     ]),
 
   module(
@@ -440,8 +442,8 @@ let testTargets: [Target] = [
     [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ContainerRuntime", "JSONDocument",
       "Kubelet", "KubernetesClient", "KubernetesCore", "KubernetesSchema", "MetricFamilies",
-      "PodNetwork", "TestSupport", "YAMLDocument", asn1, logging, nio, nioHTTP1, nioPosix, nioSSL,
-      x509,
+      "PluginProtocols", "PodNetwork", "TestSupport", "YAMLDocument", asn1, logging, nio, nioHTTP1,
+      nioPosix, nioSSL, x509,
     ]),
   tests(
     "Node/PodNetworkTests", ["ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork"]),

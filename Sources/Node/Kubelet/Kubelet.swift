@@ -50,6 +50,7 @@ public final class Kubelet: Sendable {
     try FileManager.default.createDirectory(
       atPath: configuration.rootDirectory, withIntermediateDirectories: true)
     let facts = MachineFacts.read(storagePath: configuration.rootDirectory)
+    try configuration.paths.createDirectories()
     try NodeAllocatable(facts: facts, configuration: configuration).validate()
     let services = await NodeServices(
       configuration, client: client, runtime: runtime, informers: informers, logger: logger)
@@ -63,6 +64,9 @@ public final class Kubelet: Sendable {
       configuration: configuration, cgroups: cgroups, allocatable: node.allocatable)
     let images = ImageCollector(runtime: runtime, configuration: configuration, logger: logger)
     let eviction = EvictionManager(node: node, monitor: pressure, pods: manager, images: images)
+    let plugins = PluginWatcher(
+      paths: configuration.paths,
+      handlers: node.storage.pluginHandlers + node.devices.pluginHandlers, logger: logger)
     let server = try await startServer(PodAccess(node: node, pods: manager), services)
     let reporter = NodeReporter(
       configuration: services.configuration, client: heartbeatClient, runtime: runtime,
@@ -78,6 +82,9 @@ public final class Kubelet: Sendable {
       group.addTask { await eviction.run() }
       group.addTask { await self.informers.run() }
       group.addTask { await folders.run() }
+      group.addTask { await node.storage.run() }
+      group.addTask { await node.devices.run() }
+      group.addTask { await plugins.run() }
       for service in services.enabled { group.addTask { await service.run() } }
       group.addTask {
         await reporter.register()
@@ -150,17 +157,24 @@ public final class Kubelet: Sendable {
     let events = PodEvents(
       recorder: EventRecorder(client: client, component: "kubelet", host: configuration.nodeName))
     let objects = ReferencedObjects(client: client)
+    let storage = NodeStorage(
+      configuration: configuration, client: client, informers: informers, objects: objects,
+      events: events, metrics: metrics, logger: logger)
+    let devices = NodeDevices(
+      configuration: configuration, client: client, runtime: runtime, informers: informers,
+      events: events, logger: logger)
     let operations = VolumeOperations(
       plugins: VolumePlugins.all(
         configuration: configuration, client: client, objects: objects,
-        allocatable: allocatable.resources),
+        allocatable: allocatable.resources) + storage.volumePlugins,
       claims: ClaimResolver(client: client), configuration: configuration, metrics: metrics)
     return NodeContext(
       configuration: configuration, facts: facts, allocatable: allocatable, client: client,
       runtime: runtime, events: events, metrics: metrics, logger: logger, cgroups: cgroups,
       allocations: allocations,
       puller: ImagePuller(runtime: runtime, folder: configuration.rootDirectory), objects: objects,
-      volumes: VolumeManager(operations: operations, events: events), services: services.enabled,
+      volumes: VolumeManager(operations: operations, events: events), storage: storage,
+      devices: devices, services: services.enabled,
       serviceObjects: { [informers] in informers.services.list() })
   }
 

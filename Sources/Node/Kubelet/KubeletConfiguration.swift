@@ -11,6 +11,8 @@ public struct KubeletConfiguration: Sendable {
   public var kubeconfig: String
   /// Holds volumes and hosts files; absolute.
   public var rootDirectory: String
+  /// The path under which pods and plugins know `rootDirectory`; nil if it is the same.
+  public var advertisedRoot: String?
   /// `unix:///…`
   public var runtimeEndpoint: String
   /// The node's pods.
@@ -84,6 +86,10 @@ public struct KubeletConfiguration: Sendable {
     self.cgroupRoot = cgroupRoot
     self.maximumPods = maximumPods
     self.resolverPath = resolverPath ?? HostResolver().path
+  }
+
+  var paths: KubeletPaths {
+    KubeletPaths(root: rootDirectory, advertisedRoot: advertisedRoot ?? rootDirectory)
   }
 
   /// Holds the folders that are persistent volumes.
