@@ -73,7 +73,7 @@ public final class Kubelet: Sendable {
       facts: facts,
       sandboxCheck: SandboxCheck(
         runtime: runtime, cgroups: cgroups, remedy: configuration.runtimeRemedy),
-      pressure: pressure, knownNode: informers.ownNode,
+      pressure: pressure, devices: node.devices.plugins, knownNode: informers.ownNode,
       isShuttingDown: { self.isShuttingDown.load(ordering: .acquiring) }, logger: logger)
     await withTaskGroup(of: Void.self) { group in
       group.addTask { [runtime] in try? await runtime.run() }
@@ -83,7 +83,7 @@ public final class Kubelet: Sendable {
       group.addTask { await self.informers.run() }
       group.addTask { await folders.run() }
       group.addTask { await node.storage.run() }
-      group.addTask { await node.devices.run() }
+      group.addTask { await node.devices.run(pods: node.allocations) }
       group.addTask { await plugins.run() }
       for service in services.enabled { group.addTask { await service.run() } }
       group.addTask {
@@ -144,8 +144,13 @@ public final class Kubelet: Sendable {
     let admission = PodAdmission(allowedUnsafeSysctls: configuration.allowedUnsafeSysctls) {
       self.configuration.shutdown.failsPods && self.isShuttingDown.load(ordering: .acquiring)
     }
+    let events = PodEvents(
+      recorder: EventRecorder(client: client, component: "kubelet", host: configuration.nodeName))
+    let devices = NodeDevices(
+      configuration: configuration, client: client, runtime: runtime, informers: informers,
+      events: events, logger: logger)
     let allocations = PodAllocations(
-      configuration: configuration, admission: admission,
+      configuration: configuration, admission: admission, devices: devices,
       knownNode: { [configuration, informers] in
         // A Node that was just created has no status yet.
         informers.ownNode().flatMap { CoreV1.Node($0).status.allocatable.isEmpty ? nil : $0 }
@@ -154,15 +159,10 @@ public final class Kubelet: Sendable {
       presentNode: { [client, configuration] in
         try await client.get(.nodes, namespace: nil, name: configuration.nodeName)
       }, logger: logger)
-    let events = PodEvents(
-      recorder: EventRecorder(client: client, component: "kubelet", host: configuration.nodeName))
     let objects = ReferencedObjects(client: client)
     let storage = NodeStorage(
       configuration: configuration, client: client, informers: informers, objects: objects,
       events: events, metrics: metrics, logger: logger)
-    let devices = NodeDevices(
-      configuration: configuration, client: client, runtime: runtime, informers: informers,
-      events: events, logger: logger)
     let operations = VolumeOperations(
       plugins: VolumePlugins.all(
         configuration: configuration, client: client, objects: objects,

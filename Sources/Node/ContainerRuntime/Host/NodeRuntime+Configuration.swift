@@ -11,7 +11,8 @@ extension NodeRuntime {
   ///
   /// containerd 1.6, 1.7 and 2.x all read version 2. Three settings are for 2.x, which otherwise
   /// imports the host's drop-in files, takes over the host's NRI socket, and pulls through the
-  /// transfer service, which does not accept a list of registry directories.
+  /// transfer service, which does not accept a list of registry directories. `enable_cdi` is for 1.7;
+  /// 1.6 ignores it.
   public var containerdConfiguration: String {
     let cri = "plugins.\"io.containerd.grpc.v1.cri\""
     let runc = "\(cri).containerd.runtimes.runc"
@@ -47,6 +48,7 @@ extension NodeRuntime {
         netns_mounts_under_state_dir = true
         enable_unprivileged_ports = true
         enable_unprivileged_icmp = true
+        enable_cdi = true
 
       [\(cri).registry]
         config_path = \(ConfigurationFile.quoted(registryFolders.joined(separator: ":")))

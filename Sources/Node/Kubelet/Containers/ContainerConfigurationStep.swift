@@ -12,6 +12,7 @@ enum ContainerConfigurationSteps {
   static let ordered: [any ContainerConfigurationStep] = [
     EnvironmentStep(),
     VolumeStep(),
+    DeviceStep(),
     HostsFileStep(),
     TerminationMessageStep(),
     MountPointStep(),

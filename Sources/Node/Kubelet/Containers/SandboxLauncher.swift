@@ -27,6 +27,7 @@ struct SandboxLauncher: Sendable {
         "can't set `spec.hostUsers: false`, runtime does not support user namespaces")
     }
     try PodHostname(pod.view, configuration: node.configuration).check()
+    try await node.devices.prepareSandbox(of: pod)
     var config = ContainerSettings.sandbox(pod, attempt: attempt, configuration: node.configuration)
     var resolver = PodResolver.configuration(
       pod.view, node.configuration, host: .read(path: node.configuration.resolverPath))

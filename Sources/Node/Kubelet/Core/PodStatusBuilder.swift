@@ -15,6 +15,8 @@ struct PodStatusBuilder: Sendable {
   var resize = ResizeStatus()
   /// What the pod's cgroup is held to; nil: not known.
   var bounds: ContainerResources?
+  /// `allocatedResourcesStatus` by container name.
+  var deviceHealth: [String: [CoreV1.ResourceStatus]] = [:]
   var hostAddress: String
   var now: Timestamp
 
@@ -100,6 +102,9 @@ struct PodStatusBuilder: Sendable {
     let instances = observed.instances(of: container.name).filter { $0.state != .created }
     let old = pod.status(of: container.name)
     var status: JSONValue = ["name": .string(container.name)]
+    // The last health stays after the devices are released, since it may explain a failure.
+    status["allocatedResourcesStatus"] =
+      deviceHealth[container.name]?.jsonField ?? old?["allocatedResourcesStatus"]
     let latest = instances.first
     let waiting = waiting[container.name]
     var isReady = false

@@ -17,6 +17,10 @@ struct MachineFacts: Sendable, Hashable {
   /// The number of preallocated huge pages, by page size in bytes.
   var hugePages: [Int64: Int64] = [:]
 
+  static var currentBootID: String {
+    KernelFile.text("/proc/sys/kernel/random/boot_id").filter { !$0.isWhitespace }
+  }
+
   static func read(storagePath: String) -> MachineFacts {
     func text(_ path: String) -> String {
       KernelFile.text(path).trimmingCharacters(in: .whitespacesAndNewlines)
@@ -35,7 +39,7 @@ struct MachineFacts: Sendable, Hashable {
       operatingSystem: release.map {
         $0.dropFirst(12).trimmingCharacters(in: CharacterSet(charactersIn: "\""))
       } ?? "Linux",
-      machineID: text("/etc/machine-id"), bootID: text("/proc/sys/kernel/random/boot_id"),
+      machineID: text("/etc/machine-id"), bootID: currentBootID,
       hugePages: hugePages(in: "/sys/kernel/mm/hugepages"))
   }
 
@@ -79,6 +83,7 @@ struct NodeObject: Sendable {
   var problem: String?
   var images: JSONValue = []
   var pressure: Set<PressureCondition> = []
+  var devices: DeviceCapacity = DeviceCapacity()
   var now: Timestamp
 
   static var architecture: String {
@@ -107,6 +112,7 @@ struct NodeObject: Sendable {
     [
       NodeAnnotation.servesDNS: configuration.servesDNS ? "true" : .null,
       LocalPath.directoryAnnotation: .string(configuration.volumesDirectory),
+      "volumes.kubernetes.io/controller-managed-attach-detach": "true",
     ]
   }
 
@@ -160,7 +166,13 @@ struct NodeObject: Sendable {
     for (key, amount) in NodeAllocatable(facts: facts, configuration: configuration).resources {
       allocatable[key] = .string(amount.description)
     }
-    for (key, value) in ExtendedResources.changes(of: old) { allocatable[key] = value }
+    for (key, value) in ExtendedResources.changes(of: old, except: devices) {
+      allocatable[key] = value
+    }
+    for (key, count) in devices.counts.sorted(by: { $0.key < $1.key }) {
+      resources[key] = .string(Quantity(Int64(count.capacity)).description)
+      allocatable[key] = .string(Quantity(Int64(count.allocatable)).description)
+    }
     let conditions = conditions(old)
     let own = Set(conditions.map { $0["type"] })
     let others = (old?["conditions"]?.arrayValue ?? []).filter { !own.contains($0["type"]) }
@@ -181,6 +193,19 @@ struct NodeObject: Sendable {
       ],
       "declaredFeatures": Self.features, "conditions": .array(others + conditions),
     ]
+  }
+
+  /// Returns the strategic merge patch for the status subresource. It leaves out the fields that
+  /// others write, such as `volumesInUse` and `volumesAttached`.
+  func statusPatch(for stored: JSONValue) -> JSONValue {
+    let old = stored["status"]
+    var patch: JSONValue = ["status": StatusPatch.make(from: old, to: status(old: old))]
+    let resources = devices.annotationValue
+    if CoreV1.Node(stored).metadata.annotations[DeviceCapacity.annotation] != resources {
+      let value = resources.map(JSONValue.string) ?? .null
+      patch["metadata"] = ["annotations": [DeviceCapacity.annotation: value]]
+    }
+    return patch
   }
 
   /// What this agent can do that not every node can (KEP-5328), by name. Changes of pods that need

@@ -12,6 +12,7 @@ struct NodeReporter: Sendable {
   var facts: MachineFacts
   var sandboxCheck: SandboxCheck
   var pressure: PressureMonitor
+  var devices: DevicePluginManager
   /// The Node as it was last seen; nil before that.
   var knownNode: @Sendable () -> JSONValue? = { nil }
   var isShuttingDown: @Sendable () -> Bool = { false }
@@ -38,6 +39,7 @@ struct NodeReporter: Sendable {
     }
     if isShuttingDown() { node.problem = "node is shutting down" }
     node.pressure = pressure.observe().conditions
+    node.devices = devices.state.capacity
     // The calls above can take seconds.
     node.now = .now
     return node
@@ -76,10 +78,12 @@ struct NodeReporter: Sendable {
   }
 
   private func writeStatus(_ node: NodeObject) async throws {
-    let old = try await client.get(.nodes, namespace: nil, name: configuration.nodeName)["status"]
+    let stored = try await client.get(.nodes, namespace: nil, name: configuration.nodeName)
+    devices.adopt(CoreV1.Node(stored))
+    var node = node
+    node.devices = devices.state.capacity
     _ = try await client.patch(
-      .nodes, namespace: nil, name: configuration.nodeName,
-      patch: ["status": StatusPatch.make(from: old, to: node.status(old: old))],
+      .nodes, namespace: nil, name: configuration.nodeName, patch: node.statusPatch(for: stored),
       type: .strategicMerge, subresource: "status")
   }
 
@@ -125,6 +129,7 @@ struct NodeReporter: Sendable {
     guard let old else { return "the kubelet started" }
     if old.problem != node.problem { return node.problem ?? "the container runtime recovered" }
     if old.pressure != node.pressure { return "the node's resource pressure changed" }
+    if old.devices != node.devices { return "the node's devices changed" }
     return old.images != node.images ? "the node's images changed" : "periodic status report"
   }
 
@@ -136,7 +141,9 @@ struct NodeReporter: Sendable {
       let node = await node()
       if let written, written.node.problem == node.problem, written.node.images == node.images,
         written.node.pressure == node.pressure, !isMarkedUnreachable,
-        ExtendedResources.changes(of: knownNode()?["status"]).isEmpty,
+        written.node.devices == node.devices,
+        knownNode().map({ node.devices.isReported(by: CoreV1.Node($0)) }) ?? true,
+        ExtendedResources.changes(of: knownNode()?["status"], except: node.devices).isEmpty,
         ContinuousClock.now - written.time < .seconds(Self.statusSeconds)
       {
         continue

@@ -19,7 +19,10 @@ struct EnvironmentStep: ContainerConfigurationStep {
         environment.configMaps[reference.key.name] = object
       }
     }
-    let variables = try environment.variables(of: container.json)
+    let own = try environment.variables(of: container.json)
+    var ofDevices = try await node.devices.environment(for: container.name, of: context.pod)
+    for variable in own { ofDevices[variable.name] = nil }
+    let variables = ofDevices.sorted { $0.key < $1.key }.map { (name: $0, value: $1) } + own
     let values = Dictionary(variables.map { ($0.name, $0.value) }) { $1 }
     config.command = try VariableExpansion.expand(container.command, values)
     config.args = try VariableExpansion.expand(container.args, values)
