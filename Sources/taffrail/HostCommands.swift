@@ -159,7 +159,11 @@ struct ResetCommand: AsyncParsableCommand {
   @Flag(
     help: "Reset a server even if its cluster would lose quorum. Without --yes, keeps its replica.")
   var force: Bool = false
-  @Flag(help: "Also delete the local-path volumes on this host, with all application data in them.")
+  @Flag(
+    help: """
+      Also delete the local-path volumes on this host, with all application data in them, and the \
+      files that drivers keep in the kubelet's plugins directory.
+      """)
   var deleteVolumes: Bool = false
 
   func run() async throws {

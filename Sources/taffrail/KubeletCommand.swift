@@ -20,6 +20,8 @@ struct KubeletCommand: AsyncParsableCommand {
   var address: String = "127.0.0.1"
   @Option(help: "Kubeconfig for connecting to the API server.") var kubeconfig: String
   @Option(help: "Directory for pod volumes.") var root: String?
+  @Option(help: "Path under which pods and plugins know --root. Defaults to --root.")
+  var advertisedRoot: String?
   @Option(help: "CRI socket of the container runtime: unix:///PATH.") var runtime: String?
   @Option(name: .customLong("pod-cidr"), help: "CIDR range for this node's pods.")
   var podRange: String?
@@ -87,6 +89,9 @@ struct KubeletCommand: AsyncParsableCommand {
     guard (0...65535).contains(port) else { throw ValidationError("--port must be 0 to 65535") }
     if let resolvConf, !FileManager.default.isReadableFile(atPath: resolvConf) {
       throw ValidationError("--resolv-conf: cannot read \(resolvConf); check the path")
+    }
+    if let advertisedRoot, !advertisedRoot.hasPrefix("/") || advertisedRoot.allSatisfy({ $0 == "/" }) {
+      throw ValidationError("--advertised-root must be an absolute path, such as /var/lib/kubelet")
     }
     guard maxPods ?? 0 >= 0 else { throw ValidationError("--max-pods must not be negative") }
     _ = try labels()
@@ -160,6 +165,9 @@ struct KubeletCommand: AsyncParsableCommand {
         servingCertificate: servingCert, servingKey: servingKey, clientAuthority: clientCa,
         port: port, labels: try labels(), clusterDNS: clusterDNS, clusterDomain: clusterDomain,
         servesDNS: serveDNS, cgroupRoot: cgroupRoot)
+    if let advertisedRoot {
+      configuration.advertisedRoot = URL(fileURLWithPath: advertisedRoot).standardized.path
+    }
     try applySettings(to: &configuration)
     configuration.network = try network.settings(
       address: address, clusterRange: clusterPodRange, podRange: podRange)

@@ -1,5 +1,6 @@
 import ChildProcesses
 import ClusterConfiguration
+import ContainerRuntime
 import Foundation
 
 /// The parts of a host's data directory that cannot be recreated: replicas and volumes.
@@ -17,6 +18,9 @@ struct HostData: Sendable {
     Self.entries(home.volumesFolder).filter { !$0.hasPrefix(".") && $0 != "lost+found" }.sorted()
       .map { "\(home.volumesFolder)/\($0)" }
   }
+
+  /// The paths of the files and directories that drivers keep in the kubelet's `plugins`.
+  var driverData: [String] { DriverData.paths(kubeletDirectory: "\(home.path)/node/kubelet") }
 
   /// Returns whether the directory of server `id` has a projection or a log.
   func hasReplica(_ id: Int) -> Bool {

@@ -126,7 +126,9 @@ struct HostDirectory {
     unlink(home.hostFile)
     try removeOwnEntries()
     // These go only if no volume is left.
-    for name in ["node/kubelet/volumes", "node/kubelet", "node"] { rmdir(path(name)) }
+    for name in ["node/kubelet/volumes", "node/kubelet/plugins", "node/kubelet", "node"] {
+      rmdir(path(name))
+    }
     let wasCreated = unlink(path(Self.createdMarker)) == 0
     unlink(path(Self.marker))
     unlink(path(Self.lockName))

@@ -25,7 +25,8 @@ public struct HostReset: Sendable {
   /// - Parameter confirm: Asks the user a question; throws unless the user agrees.
   public func run(_ policy: ResetPolicy, confirm: (String) throws -> Void) async throws {
     let data = HostData(home: home)
-    guard HostDirectory.isUsed(home) || policy.deletesVolumes && !data.volumes.isEmpty else {
+    let deletesData = policy.deletesVolumes && !(data.volumes + data.driverData).isEmpty
+    guard HostDirectory.isUsed(home) || deletesData else {
       guard access(home.path, R_OK | X_OK) == 0 || errno == ENOENT else {
         throw HomeError(path: home.path, message: "is not readable; run this command as root")
       }
@@ -132,13 +133,18 @@ public struct HostReset: Sendable {
     }
     for path in volumes {
       progress.note("Deleting the volume \(path).")
-      do { try FileManager.default.removeItem(atPath: path) } catch {
-        throw HomeError(path: path, message: "cannot be removed: \(error.localizedDescription)")
-      }
+      try DirectoryTree.remove(path)
+    }
+    for path in HostData(home: home).driverData {
+      progress.note("Deleting the driver data \(path).")
+      try DirectoryTree.remove(path)
     }
   }
 
   private func noteVolumes() {
+    for path in HostData(home: home).driverData {
+      progress.note("Kept the driver data \(path); `taffrail reset --delete-volumes` deletes it.")
+    }
     let count = HostData(home: home).volumes.count
     guard count > 0 else { return }
     progress.note(

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ContainerRuntime
 import Supervision
 
 /// The checks that `init` and `join` run before they change anything.
@@ -10,6 +11,11 @@ enum Preflight {
     try HostDirectory.checkAvailable(home)
     var errors = portConflicts(host, isServer: isServer)
     if let error = missingPrerequisites(host) { errors.append(error) }
+    if host.runsNode,
+      let other = NodeRuntime.host(node: host.name, home: home.path).advertisedRoot?.otherKubelet()
+    {
+      errors.append("\(other). To run no pods on this host, use --no-node")
+    }
     do { try await host.externalRuntime()?.checkAvailable() } catch { errors.append("\(error)") }
     if starts, let error = SystemService(home: home).unavailability { errors.append(error) }
     guard errors.isEmpty else { throw OperationError(errors.joined(separator: "\n")) }

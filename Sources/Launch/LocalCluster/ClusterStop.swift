@@ -1,5 +1,6 @@
 import ChildProcesses
 import ClusterConfiguration
+import ContainerRuntime
 import Foundation
 import PodNetwork
 import Supervision
@@ -58,19 +59,19 @@ public struct ClusterStop: Sendable {
       return ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
         .filter { !$0.hasPrefix(".") }
     }
+    let drivers = configuration.nodes.flatMap { node in
+      DriverData.paths(kubeletDirectory: "\(home.nodeFolder(node.name))/kubelet")
+    }
     return "all replicas, keys and backups in \(home.path)"
       + (volumes.isEmpty ? "" : ", and the volumes \(volumes.sorted().joined(separator: ", "))")
+      + (drivers.isEmpty ? "" : ", and the driver data \(drivers.joined(separator: ", "))")
   }
 
   /// Removing a folder reaches through mounts in it, into files that are not the cluster's.
   private func refuseMounts() throws {
-    let table = KernelFile.read("/proc/self/mounts") ?? []
-    let prefix = home.path + "/"
-    for line in String(decoding: table, as: UTF8.self).split(separator: "\n") {
-      let fields = line.split(separator: " ")
-      if fields.count >= 2, fields[1].hasPrefix(prefix) {
-        throw OperationError("\(fields[1]) is still mounted; unmount it and try again")
-      }
+    guard let point = MountTable.mountPoints(below: home.path).first else {
+      return
     }
+    throw OperationError("\(point) is still mounted; unmount it and try again")
   }
 }

@@ -13,6 +13,7 @@ extension KubeletConfiguration {
       ("--port", String(port)),
       ("--kubeconfig", kubeconfig),
       ("--root", rootDirectory),
+      ("--advertised-root", advertisedRoot),
       ("--runtime", runtimeEndpoint),
       ("--cgroup-root", cgroupRoot),
       ("--serving-cert", servingCertificate),

@@ -87,7 +87,7 @@ private func network(_ text: String) throws -> IPRange { try #require(IPRange(ip
       42 22 0:32 / /x/node/run/a\\040b/c rw - overlay overlay rw
       """
     #expect(
-      MountTable.mountPoints(below: ["/x/node"], mountInfo: info) == [
+      MountTable.mountPoints(below: ["/x/node"], in: MountEntry.parse(info)) == [
         "/x/node/run/a b/c", "/x/node/run/a b",
       ])
   }

@@ -75,6 +75,7 @@ public struct HostRunner: Sendable {
       if let message = try await runtime.repairState() { log(message) }
       for warning in try runtime.prepare() { log(warning) }
     }
+    await publishKubeletDirectory(runtime)
     await exemptPodsFromShutdown(runtime)
     guard !Task.isCancelled else { return }
     if let external = runtime.external {
@@ -92,6 +93,16 @@ public struct HostRunner: Sendable {
       runtime: runtime, directory: home.imagesFolder, includesBuiltIn: node.generatesBuiltInImages,
       log: log)
     await images.run { supervisor.add(node.kubeletProcess(executable: executable)) }
+  }
+
+  /// A failure does not stop the node: its pods and their hostPath volumes use its own directory.
+  private func publishKubeletDirectory(_ runtime: NodeRuntime) async {
+    guard let root = runtime.advertisedRoot, !Task.isCancelled else { return }
+    do { try await OwnThread.value { try root.publish() } } catch {
+      log(
+        "warning: drivers that use the host's \(root.path) directly will not work: \(error), then "
+          + "restart the service")
+    }
   }
 
   private func exemptPodsFromShutdown(_ runtime: NodeRuntime) async {

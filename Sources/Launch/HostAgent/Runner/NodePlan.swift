@@ -40,6 +40,7 @@ public struct NodePlan: Sendable {
       servingKey: serving.key, clientAuthority: authority,
       clusterDNS: cluster.dnsServiceAddress.description, clusterDomain: domain, servesDNS: true,
       cgroupRoot: runtime.cgroupParent, resolverPath: ResolverConfiguration.path)
+    kubelet.advertisedRoot = AdvertisedRoot.standardPath
     kubelet.network = NodeNetworkSettings(
       address: address, clusterRange: cluster.podRange, serviceRange: cluster.serviceRange,
       cniDirectory: runtime.cniDirectory, cniNetwork: runtime.networkName,

@@ -13,28 +13,66 @@ public enum MountTable {
     let folders = Set(folders + folders.map(realPath))
     // A mount may lie upon another, and unmounting one may uncover the next.
     for _ in 0..<10 {
+      let entries = MountEntry.current()
       // It is never empty: there is always a root.
-      guard let data = KernelFile.read("/proc/self/mountinfo"), !data.isEmpty else { return false }
-      let points = mountPoints(
-        below: folders, mountInfo: String(decoding: data, as: UTF8.self))
+      guard !entries.isEmpty else { return false }
+      // An unmount does not propagate to a copy that has mounts below it.
+      let views = folders.union(folders.flatMap(entries.aliases))
+      let points = mountPoints(below: views, in: entries)
       if points.isEmpty { return true }
-      // Mounts of most machines are shared: what lies in a bound folder would go at its origin, too.
-      for point in points { mount(nil, point, nil, UInt(MS_PRIVATE), nil) }
-      for point in points { umount2(point, Int32(MNT_DETACH | UMOUNT_NOFOLLOW)) }
+      // Only the outermost, because a path through an NFS mount waits for its server.
+      let all = Set(points)
+      for point in points where !hasAncestor(point, in: all) {
+        // Mounts of most machines are shared: what lies in a bound folder would go at its origin, too.
+        mount(nil, point, nil, UInt(MS_PRIVATE | MS_REC), nil)
+        detach(point)
+      }
     }
     return false
   }
 
   /// Whether something is mounted just there.
   public static func isMounted(_ path: String) -> Bool {
-    guard let data = KernelFile.read("/proc/self/mountinfo") else { return false }
     let real = realPath(path)
-    return mountPoints(below: [real], mountInfo: String(decoding: data, as: UTF8.self))
-      .contains(real)
+    return MountEntry.current().contains { $0.point == real }
   }
 
-  private static func realPath(_ path: String) -> String {
-    URL(fileURLWithPath: path).resolvingSymlinksInPath().path
+  /// Returns the real paths of the mount points inside `directory`.
+  public static func mountPoints(below directory: String) -> [String] {
+    let real = realPath(directory)
+    return mountPoints(below: [real], in: MountEntry.current()).filter { $0 != real }
+  }
+
+  /// Resolves symbolic links without accessing a file system that is mounted at `path`.
+  static func realPath(_ path: String) -> String {
+    func resolved(_ path: String) -> String? {
+      guard let real = realpath(path, nil) else { return nil }
+      defer { free(real) }
+      return String(cString: real)
+    }
+    var byte: CChar = 0
+    let name = (path as NSString).lastPathComponent
+    guard readlink(path, &byte, 1) < 0, !["/", ".", ".."].contains(name),
+      let parent = resolved((path as NSString).deletingLastPathComponent)
+    else { return resolved(path) ?? path }
+    return (parent == "/" ? "" : parent) + "/" + name
+  }
+
+  /// Unmounts lazily. The mount leaves the table at once, but the call then releases the file
+  /// system, which waits for an NFS server that is down.
+  private static func detach(_ point: String) {
+    let done = DispatchSemaphore(value: 0)
+    OwnThread.run {
+      umount2(point, Int32(MNT_DETACH | UMOUNT_NOFOLLOW))
+      done.signal()
+    }
+    _ = done.wait(timeout: .now() + .seconds(5))
+  }
+
+  private static func hasAncestor(_ path: String, in paths: Set<String>) -> Bool {
+    path.utf8.indices.contains {
+      path.utf8[$0] == UInt8(ascii: "/") && paths.contains(String(Substring(path.utf8[..<$0])))
+    }
   }
 
   /// Lets mounts pass between this machine and its containers, as they do where systemd runs it.
@@ -52,19 +90,14 @@ public enum MountTable {
   }
 
   /// Mount points at or below one of the folders, the ones mounted last first.
-  static func mountPoints(below folders: Set<String>, mountInfo: String) -> [String] {
-    var found: [String] = []
-    for line in mountInfo.split(separator: "\n") {
-      let fields = line.split(separator: " ", maxSplits: 5)
-      guard fields.count > 4 else { continue }
-      let path = unescape(fields[4])
-      if folders.contains(where: { path == $0 || path.hasPrefix($0 + "/") }) { found.append(path) }
-    }
-    return found.reversed()
+  static func mountPoints(below folders: Set<String>, in entries: [MountEntry]) -> [String] {
+    entries.map(\.point).filter { point in folders.contains { point.relative(to: $0) != nil } }
+      .reversed()
   }
 
   /// The kernel writes space, tab, newline and backslash as a backslash and three octal digits.
   static func unescape(_ text: Substring) -> String {
+    guard text.utf8.contains(UInt8(ascii: "\\")) else { return String(text) }
     var bytes: [UInt8] = []
     let source = Array(text.utf8)
     var index = 0

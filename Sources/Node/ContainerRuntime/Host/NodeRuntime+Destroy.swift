@@ -13,7 +13,7 @@ extension NodeRuntime {
   ///
   /// - Parameter removingState: whether the folder goes as well, with the logs of the node's pods;
   ///   otherwise images, logs and volumes stay, and a new `prepare()` starts from them. A host
-  ///   always keeps its volumes.
+  ///   always keeps its volumes and the data of drivers.
   public func destroy(removingState: Bool) async throws {
     try await OwnThread.value { try destroyBlocking(removingState: removingState) }
   }
@@ -25,6 +25,7 @@ extension NodeRuntime {
     end(processes(withArguments: ["-address", ownSocketPath]))
     removeShimSockets()
     try unmount()
+    try advertisedRoot?.withdraw()
     removeSlices()
     removeCgroups()
     removeNetworkRecords()
@@ -36,7 +37,8 @@ extension NodeRuntime {
     // records of containers and snapshots would point to nothing that runs.
     if removingState {
       PodLogs().remove(pods: podUIDs)
-      for path in statePaths { try remove(path) }
+      for path in statePaths where path != pluginsDirectory { try remove(path) }
+      try removePluginState()
     } else {
       try remove(ipamDirectory)
     }
@@ -57,10 +59,19 @@ extension NodeRuntime {
     }
   }
 
-  private func remove(_ path: String) throws {
-    guard FileManager.default.fileExists(atPath: path) else { return }
-    try FileManager.default.removeItem(atPath: path)
+  private var pluginsDirectory: String { "\(kubeletDirectory)/plugins" }
+
+  /// Deletes everything in `plugins` except the data of drivers.
+  private func removePluginState() throws {
+    let kept = DriverData.paths(kubeletDirectory: kubeletDirectory)
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: pluginsDirectory)) ?? []
+    for path in names.map({ "\(pluginsDirectory)/\($0)" }) where !kept.contains(path) {
+      try remove(path)
+    }
+    rmdir(pluginsDirectory)
   }
+
+  private func remove(_ path: String) throws { try DirectoryTree.remove(path) }
 
   /// Ids of processes whose command line holds the two arguments in a row.
   private func processes(withArguments pair: [String]) -> [pid_t] {

@@ -79,6 +79,10 @@ public struct NodeRuntime: Sendable, Hashable {
   public var cniDirectory: String { external?.cniDirectory ?? "\(directory)/cni" }
   public var ipamDirectory: String { "\(directory)/ipam" }
   public var kubeletDirectory: String { "\(directory)/kubelet" }
+  /// Nil unless the node is the host, because the nodes of one machine cannot share the path.
+  public var advertisedRoot: AdvertisedRoot? {
+    placement == .host ? AdvertisedRoot(kubeletDirectory: kubeletDirectory) : nil
+  }
 
   /// A Unix socket's path holds at most 107 bytes, also with the `.ttrpc` that containerd adds, so
   /// that the socket of a deep folder lives in /run. So does a host's, whose state must not outlast

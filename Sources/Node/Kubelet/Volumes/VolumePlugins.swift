@@ -12,7 +12,8 @@ enum VolumePlugins {
       allocatable: allocatable)
     return [
       EmptyDirPlugin(allocatableMemoryBytes: allocatable["memory"]?.value),
-      HostPathPlugin(),
+      HostPathPlugin(paths: configuration.paths),
+      NFSPlugin(configuration: configuration),
       LocalVolumePlugin(client: client, configuration: configuration),
       ImageVolumePlugin(configuration: configuration),
       ContentPlugin(name: "kubernetes.io/configmap", contents: contents) { $0.configMap.isPresent },

@@ -12,6 +12,8 @@ struct HostPathPlugin: VolumePlugin {
   ]
 
   let name: String = "kubernetes.io/host-path"
+  /// Maps a path at or below the advertised root to this node's directory.
+  var paths: KubeletPaths
 
   func supports(_ request: VolumeRequest) -> Bool { source(request).isPresent }
 
@@ -19,7 +21,7 @@ struct HostPathPlugin: VolumePlugin {
     guard request.persistentVolume.spec.volumeMode != "Block" else {
       throw PodError("FailedMount", "hostPath does not support volumeMode Block")
     }
-    let (path, type) = (source(request).path, source(request).type)
+    let (path, type) = (paths.local(source(request).path), source(request).type)
     var status = stat()
     if stat(path, &status) != 0, type == "DirectoryOrCreate" {
       try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
