@@ -19,7 +19,8 @@ enum DeviceSample {
     var (initial, main): ([JSONValue], [JSONValue]) = ([], [])
     for (index, word) in containers.split(separator: " ").enumerated() {
       var container: JSONValue = ["name": .string("c\(index)")]
-      container.set(.string(String(word.dropFirst())), at: "resources", "limits", resource)
+      let amount: JSONValue = [resource: .string(String(word.dropFirst()))]
+      container["resources"] = ["limits": amount, "requests": amount]
       if word.first == "s" { container["restartPolicy"] = "Always" }
       if word.first == "a" { main.append(container) } else { initial.append(container) }
     }
