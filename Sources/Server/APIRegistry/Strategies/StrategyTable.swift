@@ -79,9 +79,7 @@ enum StrategyTable {
       .requiresResourceVersion, nullableLists: [["spec", "drivers"]]),
     "csistoragecapacities.storage.k8s.io": BasicStrategy(.requiresResourceVersion),
     "storageclasses.storage.k8s.io": StorageClassStrategy(),
-    "volumeattachments.storage.k8s.io": BasicStrategy(
-      .requiresResourceVersion,
-      subresources: ["status": .status(preserving: Subresource.userMetadataAndDeletion)]),
+    "volumeattachments.storage.k8s.io": VolumeAttachmentStrategy(),
 
     "deviceclasses.resource.k8s.io": BasicStrategy(.tracksGeneration),
     "resourceclaims.resource.k8s.io": ResourceClaimStrategy(),
