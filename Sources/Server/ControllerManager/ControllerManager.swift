@@ -121,6 +121,7 @@ public struct ControllerManager: Sendable {
       ("storageprotection", "pvc-protection-controller", StorageProtectionController.make),
       ("podgroupprotection", "podgroup-protection-controller", PodGroupProtectionController.make),
       ("persistentvolume-binder", "persistent-volume-binder", PersistentVolumeController.make),
+      ("attachdetach", "attachdetach-controller", AttachDetachController.make),
       ("volume-expand", "expand-controller", VolumeExpansionController.make),
       ("local-path", "persistent-volume-binder", LocalPathController.make),
       ("ephemeral-volume", "ephemeral-volume-controller", EphemeralVolumeController.make),

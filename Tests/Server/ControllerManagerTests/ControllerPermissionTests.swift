@@ -89,6 +89,9 @@ import Testing
       "get,update persistentvolumes", "update persistentvolumes/status",
       "get,update persistentvolumeclaims", "update persistentvolumeclaims/status", events,
     ],
+    "attachdetach": [
+      "get nodes", "patch nodes/status", "create,delete volumeattachments.storage.k8s.io", events,
+    ],
     "volume-expand": [
       "get,update persistentvolumes", "update persistentvolumeclaims/status", events,
     ],
@@ -133,7 +136,7 @@ import Testing
     ]
       + [
         "podgroups.scheduling.k8s.io", "csidrivers.storage.k8s.io",
-        "csistoragecapacities.storage.k8s.io",
+        "csistoragecapacities.storage.k8s.io", "volumeattachments.storage.k8s.io",
         "pods", "nodes", "namespaces", "services", "poddisruptionbudgets.policy",
         "persistentvolumeclaims", "persistentvolumes", "storageclasses.storage.k8s.io",
         "csinodes.storage.k8s.io", claims, "deviceclasses.resource.k8s.io",

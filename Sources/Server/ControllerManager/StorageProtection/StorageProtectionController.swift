@@ -27,8 +27,6 @@ struct StorageProtectionController: Sendable {
   static let classes = GroupVersionResource(
     group: "storage.k8s.io", resource: "volumeattributesclasses")
 
-  private static let claimIndex: String = "claims"
-
   private let context: ControllerContext
   private let pods: Informer
   private let queue = WorkQueue<Item>()
@@ -41,11 +39,7 @@ struct StorageProtectionController: Sendable {
   private init(_ context: ControllerContext) {
     self.context = context
     pods = context.informers.informer(.pods)
-    pods.addIndex(Self.claimIndex) { pod in
-      StorageProtection.claims(of: pod).map {
-        ObjectKey(namespace: pod.meta.namespace, name: $0).description
-      }
-    }
+    pods.addIndex(SharedIndex.claim, SharedIndex.claims)
     let queue = queue
     for (kind, resource) in [
       (Kind.claim, Self.claims), (.volume, Self.volumes), (.attributesClass, Self.classes),
@@ -111,7 +105,7 @@ struct StorageProtectionController: Sendable {
         options: ListOptions(fieldSelector: "metadata.name=\(claim.name)"))
       if let revision = UInt64(probe.resourceVersion) {
         try await pods.wait(for: revision)
-        return pods.list(index: Self.claimIndex, value: claim.description)
+        return pods.list(index: SharedIndex.claim, value: claim.description)
       }
     }
     return try await context.client.list(.pods, namespace: claim.namespace, options: ListOptions())

@@ -8,6 +8,14 @@ enum SharedIndex {
   static let orphans = "orphans"
   static let namespace = "namespace"
   static let node: String = "node"
+  static let claim: String = "claims"
+
+  /// Pods by the PersistentVolumeClaims that they name.
+  static let claims: IndexFunction = { pod in
+    StorageProtection.claims(of: pod).map {
+      ObjectKey(namespace: pod.meta.namespace, name: $0).description
+    }
+  }
 
   /// Objects without a controller, by `LabelIndex.values`.
   static let withoutController: IndexFunction = { object in
