@@ -30,6 +30,9 @@ extension Scheduler {
     follow(.persistentVolumes) { $0.volumeChanged($1.key.name, $1.new, revision: $1.revision) }
     follow(.storageClasses) { $0.classChanged($1.key.name, $1.new, revision: $1.revision) }
     follow(.csiNodes) { $0.volumeLimitsChanged($1.key.name, $1.new, revision: $1.revision) }
+    if options.countsVolumeAttachments {
+      follow(.volumeAttachments) { $0.attachmentChanged($1.old, $1.new, revision: $1.revision) }
+    }
     follow(.csiDrivers) { $0.driverChanged($1.key.name, $1.new, revision: $1.revision) }
     follow(.csiStorageCapacities) { $0.capacityChanged($1.key, $1.new, revision: $1.revision) }
     follow(.resourceClaims) { $0.deviceClaimChanged($1.key, $1.new, revision: $1.revision) }

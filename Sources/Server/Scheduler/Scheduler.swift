@@ -14,6 +14,8 @@ public struct Scheduler: Sendable {
     public var maximumBindings: Int
     /// Distinguishes schedulers in their events.
     public var identity: String
+    /// Whether VolumeAttachments count toward a node's volume limit. False where nothing detaches.
+    public var countsVolumeAttachments: Bool = true
 
     public init(maximumBindings: Int = 64, identity: String = "") {
       precondition(maximumBindings > 0)
@@ -24,7 +26,7 @@ public struct Scheduler: Sendable {
 
   let client: any KubernetesClient
   let recorder: EventRecorder
-  private let options: Options
+  let options: Options
   private let metrics: SchedulerMetrics
   let logger = Logger(label: "taffrail.scheduler")
 

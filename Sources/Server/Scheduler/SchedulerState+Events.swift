@@ -140,6 +140,11 @@ extension SchedulerState {
     changed(.room, on: node, revision: revision)
   }
 
+  mutating func attachmentChanged(_ old: JSONValue?, _ new: JSONValue?, revision: UInt64 = 0) {
+    guard let node = cluster.storage.setAttachment(old, new) else { return }
+    changed(.volumes, on: node, revision: revision)
+  }
+
   mutating func driverChanged(_ name: String, _ driver: JSONValue?, revision: UInt64 = 0) {
     cluster.storage.capacities.setDriver(name, driver)
     queue.clusterChanged(revision: revision)

@@ -12,7 +12,7 @@ struct VolumeFilter {
     var candidates: [JSONValue]
     var storageClass: JSONValue
     /// The nodes with space to provision it; nil if its driver publishes no capacity.
-    var nodesWithSpace: [LabelSelector]?
+    var nodesWithSpace: NodeSelectorSet?
   }
 
   private struct Shortage: Error {
@@ -66,6 +66,8 @@ struct VolumeFilter {
       }
       waiting.append(Self.waiting(facts, storageClass, storage))
     }
+    // The smallest claim chooses first, as in upstream's binder.
+    waiting.sort { $0.claim.size < $1.claim.size }
     problem = lostVolume.map { "persistentvolume \"\($0)\" not found" }
   }
 
@@ -97,12 +99,7 @@ struct VolumeFilter {
       // What was decided needs no choice any more.
       case .node: []
       case .volume(let name): storage.volumes[name].map { [$0] } ?? []
-      case nil:
-        storage.volumes.values.filter { volume in
-          let facts = VolumeFacts(volume)
-          return facts.className == claim.className && !storage.isAssumed(volume: volume.meta.name)
-            && (facts.claimReference == nil || facts.isKept(for: claim.claim))
-        }
+      case nil: storage.candidates(for: claim)
       }
     return Waiting(
       claim: claim, target: target, candidates: candidates, storageClass: storageClass,
@@ -195,7 +192,7 @@ struct VolumeFilter {
           taken.insert(volume.meta.name)
           targets.append(.volume(volume.meta.name))
         } else if Self.mayProvision(waiting.storageClass, on: node) {
-          guard waiting.nodesWithSpace?.contains(where: { $0.matches(node.labels) }) ?? true else {
+          guard waiting.nodesWithSpace?.matches(node.labels) ?? true else {
             return .failure(Shortage(reason: "node(s) did not have enough free storage"))
           }
           targets.append(.node(node.name))
@@ -214,7 +211,9 @@ struct VolumeFilter {
       return true
     }
     return topologies.contains { term in
-      (term["matchLabelExpressions"]?.arrayValue ?? []).allSatisfy { expression in
+      let expressions = term["matchLabelExpressions"]?.arrayValue ?? []
+      guard !expressions.isEmpty else { return false }
+      return expressions.allSatisfy { expression in
         let values = (expression["values"]?.arrayValue ?? []).compactMap(\.stringValue)
         return node.labels[expression["key"]?.stringValue ?? ""]?.stringValue
           .map(values.contains) ?? false

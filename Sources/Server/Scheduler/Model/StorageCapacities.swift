@@ -33,9 +33,10 @@ struct StorageCapacities: Sendable {
   }
 
   /// Returns selectors of the nodes with space for a claim; nil if its driver publishes none.
-  func nodes(withSpaceFor claim: ClaimFacts, provisioner: String) -> [LabelSelector]? {
+  func nodes(withSpaceFor claim: ClaimFacts, provisioner: String) -> NodeSelectorSet? {
     guard drivers.contains(provisioner) else { return nil }
     let (className, size) = (claim.className, claim.size)
-    return capacities.values.filter { $0.className == className && $0.limit >= size }.map(\.nodes)
+    return NodeSelectorSet(
+      capacities.values.filter { $0.className == className && $0.limit >= size }.map(\.nodes))
   }
 }

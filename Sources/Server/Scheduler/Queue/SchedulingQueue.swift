@@ -23,6 +23,8 @@ public struct SchedulingQueue: Sendable {
     /// A placed pod's labels changed.
     case labels
     case devices
+    /// A volume was detached from a node.
+    case volumes
 
     /// Whether the pod may fit now where it did not before.
     func mayHelp(_ pod: SchedulingPod) -> Bool {
@@ -30,6 +32,7 @@ public struct SchedulingQueue: Sendable {
       case .room: true
       case .neighbours: !pod.affinity.isEmpty || !pod.spread.isEmpty
       case .labels: !pod.affinity.isEmpty || !pod.spread.isEmpty || !pod.antiAffinity.isEmpty
+      case .volumes: !pod.claims.isEmpty
       case .devices: !pod.deviceClaims.isEmpty || !pod.requests.extended.isEmpty
       }
     }
