@@ -48,6 +48,11 @@ package struct NodeGraph: Sendable {
 
   package func needs(node: String, _ target: Target) -> Bool { counts[node]?[target] != nil }
 
+  /// Returns the PersistentVolumeClaims of a node's pods.
+  package func claims(of node: String) -> [Target] {
+    (counts[node] ?? [:]).keys.filter { $0.kind == .claim }
+  }
+
   /// What a pod's node needs for it. Mirror pods get nothing: their nodes made them up.
   package static func targets(of pod: JSONValue) -> Set<Target> {
     pod.isMirrorPod ? [] : references(of: pod)

@@ -1,5 +1,6 @@
 import JSONDocument
 import Keyspace
+import KubernetesCore
 import Logging
 import Synchronization
 
@@ -244,8 +245,23 @@ final class NodeAuthorizer: Sendable {
       refresh(&state)
       return state.graph?.needs(node: node, target) ?? false
     }
-    if isInGraph || isBehind && scan(target.namespace, node, target) { return true }
+    if isInGraph || target.kind == .secret && mountsVolume(with: target, node) { return true }
+    if isBehind && scan(target.namespace, node, target) { return true }
     return target.kind == .secret && claims(ofVolumesWith: target).contains { needs(node, $0) }
+  }
+
+  /// Whether a bound claim of the node's pods has a volume with the Secret. This answers the usual
+  /// request without reading the volumes of other nodes.
+  private func mountsVolume(with secret: NodeGraph.Target, _ node: String) -> Bool {
+    state.withLock { $0.graph?.claims(of: node) ?? [] }.contains { claim in
+      let key = Key(
+        resource: "persistentvolumeclaims", group: "", namespace: claim.namespace, name: claim.name)
+      guard let name = object(key).map({ CoreV1.PersistentVolumeClaim($0).spec.volumeName }),
+        let volume = object(Key(resource: "persistentvolumes", group: "", namespace: "", name: name))
+      else { return false }
+      return NodeGraph.claim(ofVolume: volume) == claim
+        && NodeGraph.kubeletSecrets(ofVolume: volume).contains(secret)
+    }
   }
 
   /// Returns the claims of the PersistentVolumes that a kubelet mounts with a Secret.
