@@ -161,8 +161,8 @@ public final class Kubelet: Sendable {
       }, logger: logger)
     let objects = ReferencedObjects(client: client)
     let storage = NodeStorage(
-      configuration: configuration, client: client, informers: informers, objects: objects,
-      events: events, metrics: metrics, logger: logger)
+      configuration: configuration, client: client, node: informers.node, events: events,
+      logger: logger)
     let operations = VolumeOperations(
       plugins: VolumePlugins.all(
         configuration: configuration, client: client, objects: objects,

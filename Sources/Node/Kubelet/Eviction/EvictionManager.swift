@@ -117,7 +117,7 @@ struct EvictionManager: Sendable {
     let files = node.files(of: snapshot.pod)
     // The walk stays on one file system, which leaves out memory-backed volumes.
     for directory in [files.directory, files.logDirectory] {
-      usage = await usage + DiskSurvey.measure(directory)
+      usage = await usage + DiskSurvey.measure(skippingMountsIn: directory)
     }
     return Int64(clamping: resource == .inodes ? usage.inodes : usage.bytes)
   }

@@ -2,7 +2,7 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 
-/// Says which storage drivers a node has: none. Provisioners and people look for the object all the same.
+/// Creates the node's CSINode. `CSINodePublisher` adds the drivers.
 struct NodeDrivers: Sendable {
   static let resource = GroupVersionResource(group: "storage.k8s.io", resource: "csinodes")
 

@@ -28,20 +28,26 @@ actor DiskSurvey {
   private var known: [String: Pod] = [:]
   private var begun: Timestamp?
   private var isRunning = false
+  private let fileSystems: FileSystemSurvey = FileSystemSurvey()
 
   init(configuration: KubeletConfiguration) {
     self.configuration = configuration
   }
 
   /// By the pods' UIDs; of those that were there the last time.
-  func usage(of pods: [MeasuredPod]) -> [String: Pod] {
+  func usage(of pods: [MeasuredPod]) async -> [String: Pod] {
     let now = Timestamp.now
     if !isRunning, !pods.isEmpty, begun.map({ $0.adding(seconds: Self.seconds) <= now }) ?? true {
       isRunning = true
       begun = now
       Task { await run(pods) }
     }
-    return known
+    var result = known
+    for (uid, volumes) in await fileSystems.usage(of: pods) {
+      result[uid, default: Pod()].volumes += volumes
+      result[uid]?.volumes.sort { $0.name < $1.name }
+    }
+    return result
   }
 
   private func run(_ pods: [MeasuredPod]) async {
@@ -59,7 +65,7 @@ actor DiskSurvey {
     let pod = measured.pod
     var result = Pod()
     for volume in measured.volumes where volume.isMounted && volume.accounting != .none {
-      guard let whole = FilesystemUsage.read(volume.path) else { continue }
+      guard volume.measure == nil, let whole = FilesystemUsage.read(volume.path) else { continue }
       let isFileSystem = volume.accounting == .fileSystem
       result.volumes.append(
         Volume(
@@ -74,6 +80,11 @@ actor DiskSurvey {
       result.logs[name] = FolderUsage.measure("\(logs)/\(name)")
     }
     return result
+  }
+
+  /// Measures a directory without touching what is mounted in it, which may hang.
+  static func measure(skippingMountsIn path: String) async -> FolderUsage {
+    await OwnThread.value { FolderUsage.measure(path, skipping: MountPoints.below(path)) }
   }
 
   static func measure(_ path: String) async -> FolderUsage {

@@ -57,24 +57,29 @@ struct FolderUsage: Sendable, Hashable {
 
   /// Of a folder with all that is in it, on its own filesystem. Blocks for as long as that takes.
   /// Links are not followed, also where they come while this runs.
-  static func measure(_ path: String) -> FolderUsage {
+  ///
+  /// - Parameter skipped: Paths relative to `path` that are not even opened.
+  static func measure(_ path: String, skipping skipped: Set<String> = []) -> FolderUsage {
     guard let root = try? OpenFile(path: path), let status = try? root.status() else {
       return .init()
     }
     var total = FolderUsage()
     total.add(status)
-    var open: [(folder: OpenFile, names: [String])] = [(root, (try? root.names()) ?? [])]
+    var open: [(folder: OpenFile, prefix: String, names: [String])] = [
+      (root, "", (try? root.names()) ?? [])
+    ]
     while let last = open.indices.last {
       guard let name = open[last].names.popLast() else {
         open.removeLast()
         continue
       }
+      if !skipped.isEmpty, skipped.contains(open[last].prefix + name) { continue }
       guard let child = try? open[last].folder.child(name), let found = try? child.status(),
         found.st_dev == status.st_dev
       else { continue }
       total.add(found)
       if found.st_mode & S_IFMT == S_IFDIR, open.count < maximumDepth {
-        open.append((child, (try? child.names()) ?? []))
+        open.append((child, "\(open[last].prefix)\(name)/", (try? child.names()) ?? []))
       }
     }
     return total

@@ -31,4 +31,6 @@ struct MeasuredVolume: Sendable {
   var claim: String?
   var accounting: Accounting
   var isMounted: Bool
+  /// Measures a volume with `fileSystem` accounting, given the UID of its pod. May hang.
+  var measure: (@Sendable (String) async -> FilesystemUsage?)?
 }

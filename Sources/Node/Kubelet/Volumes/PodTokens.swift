@@ -67,6 +67,12 @@ actor PodTokens {
     }
   }
 
+  /// Returns a token together with its expiry.
+  func tokenWithExpiry(_ request: Request) async throws -> (text: String, expiry: Timestamp) {
+    let text = try await token(request)
+    return (text, tokens[request]?.expiry ?? .now)
+  }
+
   func forget(_ uid: String) { tokens = tokens.filter { $0.key.uid != uid } }
 
   private static func object(_ request: Request) -> JSONValue {

@@ -29,7 +29,11 @@ struct PodVolumeState: Sendable {
         MeasuredVolume(
           name: name, plugin: plugin.name, path: volume.mounted?.path ?? "",
           claim: volume.mounted?.claim, accounting: volume.mounted?.accounting ?? .none,
-          isMounted: volume.mounted != nil)
+          isMounted: volume.mounted != nil,
+          measure: volume.mounted.flatMap { mounted in
+            guard mounted.accounting == .fileSystem else { return nil }
+            return { @Sendable uid in await plugin.usage(of: mounted, named: name, pod: uid) }
+          })
       }
     }
   }

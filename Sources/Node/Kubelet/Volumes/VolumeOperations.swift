@@ -10,12 +10,14 @@ struct VolumeOperations: Sendable {
   var metrics: KubeletMetrics
 
   /// Returns the state of a volume after one set-up attempt.
-  func setUp(_ volume: CoreV1.Volume, of pod: PodSpecification, previous: PodVolumeState.Volume)
-    async -> PodVolumeState.Volume
-  {
+  func setUp(
+    _ volume: CoreV1.Volume, of pod: PodSpecification, previous: PodVolumeState.Volume,
+    retry: @escaping @Sendable () -> Void = {}
+  ) async -> PodVolumeState.Volume {
     let (uid, start) = (pod.view.metadata.uid, ContinuousClock.now)
     var request = VolumeRequest(
-      pod: pod, volume: volume, directory: configuration.volumeDirectory(pod: uid, volume.name))
+      pod: pod, volume: volume, directory: configuration.volumeDirectory(pod: uid, volume.name),
+      retry: retry)
     var state = previous
     do {
       try await claims.resolve(&request)
@@ -23,11 +25,16 @@ struct VolumeOperations: Sendable {
         throw PodError(
           "FailedMount", "volume type \(request.sourceName) is not supported on this node")
       }
+      // The pod's release may have listed its records already.
+      try Task.checkCancellation()
       if state.plugin == nil { try record(plugin, volume: volume.name, pod: uid) }
       state.plugin = plugin
       var mounted = try await plugin.setUp(request)
       ClaimResolver.complete(&mounted, request)
       (state.mounted, state.error) = (mounted, nil)
+    } catch let failure as VolumeFailure {
+      state.error = failure.event
+      if !failure.isUsable { state.mounted = nil }
     } catch {
       let failure = Self.failure(error, of: volume)
       state.error = failure
@@ -42,27 +49,58 @@ struct VolumeOperations: Sendable {
     return state
   }
 
-  /// Tears down the recorded volumes of a pod and deletes their directories. Data behind a mount
-  /// is never deleted.
-  func tearDown(pod uid: String) async throws {
+  /// Returns the volumes of a pod that need a teardown, with their plugins.
+  func recordedVolumes(ofPod uid: String) async throws -> [(String, any VolumePlugin)] {
     let records = recordDirectory(pod: uid)
+    var names: [String: Set<String>] = [:]
     for volume in (try? FileManager.default.contentsOfDirectory(atPath: records)) ?? [] {
-      let name = try AtomicFile.read("\(records)/\(volume)")
-      guard let plugin = plugins.first(where: { $0.name == name }) else { continue }
-      let start = ContinuousClock.now
-      var succeeded = false
-      defer {
-        metrics.record(
-          .volume(plugin: plugin.name, operation: "volume_unmount", succeeded: succeeded),
-          duration: .now - start)
-      }
-      try await plugin.tearDown(volume: volume, ofPod: uid)
-      succeeded = true
+      names[try AtomicFile.read("\(records)/\(volume)") ?? "", default: []].insert(volume)
     }
-    // Sub-path mounts first, because they lead into the volumes.
-    let paths = ["subpaths", "volumes"].map { "\(configuration.podDirectory(uid))/\($0)" }
-    if let busy = await OwnThread.value({ (paths + [records]).first { !FolderRemoval.remove($0) } })
-    {
+    var volumes: [(String, any VolumePlugin)] = []
+    for plugin in plugins {
+      let own = await plugin.recordedVolumes(ofPod: uid)
+      volumes += names[plugin.name, default: []].union(own).sorted().map { ($0, plugin) }
+    }
+    return volumes
+  }
+
+  /// Tears down one volume and deletes its directory. Data behind a mount is never deleted.
+  func tearDown(volume: String, with plugin: any VolumePlugin, pod uid: String) async throws {
+    let start = ContinuousClock.now
+    var succeeded = false
+    defer {
+      metrics.record(
+        .volume(plugin: plugin.name, operation: "volume_unmount", succeeded: succeeded),
+        duration: .now - start)
+    }
+    try await plugin.tearDown(volume: volume, ofPod: uid)
+    try await Self.remove([configuration.volumeDirectory(pod: uid, volume)])
+    succeeded = true
+  }
+
+  /// Unmounts a pod's sub-paths. They lead into the volumes, so this precedes any teardown.
+  func removeSubPaths(ofPod uid: String) async throws {
+    // The pods of older releases have `subpaths`.
+    let paths = ["volume-subpaths", "subpaths"].map { "\(configuration.podDirectory(uid))/\($0)" }
+      .filter { FileManager.default.fileExists(atPath: $0) }
+    if !paths.isEmpty { try await Self.remove(paths) }
+  }
+
+  /// Deletes the records and remaining directories of a pod whose volumes are torn down.
+  func removeRecords(ofPod uid: String) async throws {
+    try await Self.remove(["\(configuration.podDirectory(uid))/volumes", recordDirectory(pod: uid)])
+  }
+
+  /// Returns the event for an operation on a volume that is still in flight.
+  func delay(ofVolume name: String, pod uid: String) async -> PodError? {
+    for plugin in plugins {
+      if let delay = await plugin.delay(ofVolume: name, pod: uid) { return delay }
+    }
+    return nil
+  }
+
+  private static func remove(_ paths: [String]) async throws {
+    if let busy = await OwnThread.value({ paths.first { !FolderRemoval.remove($0) } }) {
       throw PodError("FailedUnmount", "cannot unmount or delete \(busy)")
     }
   }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import KubernetesCore
 
 /// One volume type. `VolumeManager` runs at most one operation per volume at a time.
@@ -22,6 +23,16 @@ protocol VolumePlugin: Sendable {
   /// Releases whatever `setUp` acquired outside the volume's directory, which the manager then
   /// unmounts and deletes. The pod object may be gone.
   func tearDown(volume name: String, ofPod uid: String) async throws
+
+  /// Returns further names for `tearDown`, from records that the plugin keeps itself.
+  func recordedVolumes(ofPod uid: String) async -> [String]
+
+  /// Returns the event that explains why a `setUp` or `tearDown` has not returned yet.
+  func delay(ofVolume name: String, pod uid: String) async -> PodError?
+
+  /// Measures a volume with `fileSystem` accounting. A call that hangs delays no other volume.
+  func usage(of volume: MountedVolume, named name: String, pod uid: String) async
+    -> FilesystemUsage?
 }
 
 extension VolumePlugin {
@@ -32,6 +43,21 @@ extension VolumePlugin {
   { volume.path }
 
   func tearDown(volume name: String, ofPod uid: String) async throws {}
+
+  func recordedVolumes(ofPod uid: String) async -> [String] { [] }
+
+  func delay(ofVolume name: String, pod uid: String) async -> PodError? { nil }
+
+  func usage(of volume: MountedVolume, named name: String, pod uid: String) async
+    -> FilesystemUsage?
+  { await OwnThread.value { FilesystemUsage.read(volume.path) } }
+}
+
+/// A failed set-up whose event the plugin has worded in full.
+struct VolumeFailure: Error, Sendable {
+  var event: PodError
+  /// Whether containers can use the volume nevertheless, if it was set up before.
+  var isUsable: Bool = false
 }
 
 /// A pod's volume to set up.
@@ -43,6 +69,8 @@ struct VolumeRequest: Sendable {
   var persistentVolume: CoreV1.PersistentVolume = CoreV1.PersistentVolume(.null)
   /// A path that belongs to this volume and is deleted with the pod. It may not exist yet.
   var directory: String
+  /// Repeats the set-up now. The plugin may keep it until `tearDown`.
+  var retry: @Sendable () -> Void = {}
 
   /// The key of the volume source, such as `nfs`.
   var sourceName: String {
@@ -67,4 +95,6 @@ struct MountedVolume: Sendable, Hashable {
   var group: Int64?
   var claim: String?
   var accounting: MeasuredVolume.Accounting = .none
+  /// Whether other nodes use the same files, so that the runtime must not relabel them.
+  var isShared: Bool = false
 }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import ContainerRuntime
 import Foundation
 import KubernetesCore
@@ -13,10 +14,14 @@ struct VolumeStep: ContainerConfigurationStep {
       let volume = try await resolve(item.name, context)
       var mount = try Self.mount(item, of: volume)
       if let part = try SubPath.path(of: item.json, variables: variables) {
-        let parent = "\(context.node.files(of: context.pod).directory)/subpaths/\(container.name)"
+        let directory = context.node.files(of: context.pod).directory
+        let parent = "\(directory)/volume-subpaths/\(item.name)/\(container.name)"
         try FileManager.default.createDirectory(atPath: parent, withIntermediateDirectories: true)
         mount.hostPath = "\(parent)/\(index)"
-        try SubPath.bind(part, in: volume.path, to: mount.hostPath)
+        // The volume's file system may hang.
+        try await OwnThread.value { [target = mount.hostPath] in
+          try SubPath.bind(part, in: volume.path, to: target)
+        }
       }
       if mount.propagation != .propagationPrivate { MountTable.share() }
       config.mounts.append(mount)
@@ -43,7 +48,7 @@ struct VolumeStep: ContainerConfigurationStep {
     }
     var mount = Mount(host: volume.path, container: item.mountPath)
     mount.readonly = item.readOnly == true || volume.isReadOnly
-    mount.selinuxRelabel = volume.accounting != .none
+    mount.selinuxRelabel = volume.accounting != .none && !volume.isShared
     switch item.mountPropagation {
     case "HostToContainer": mount.propagation = .propagationHostToContainer
     case "Bidirectional": mount.propagation = .propagationBidirectional
