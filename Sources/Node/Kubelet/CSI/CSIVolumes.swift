@@ -353,6 +353,8 @@ actor CSIVolumes {
           try await perform(step, of: id) { [calls] _ in
             try await calls.unstage(entry.staging, driver)
           }
+        } catch is CancellationError {
+          return
         } catch {
           failures += 1
           logger.warning(

@@ -74,7 +74,7 @@ final class VolumesInUse: Sendable {
       guard object == nil || version > state.version else { return false }
       defer {
         (state.node, state.inUse, state.attached) = (node, inUse, attached)
-        state.version = max(version, state.version)
+        state.version = version
       }
       if state.retained == nil, node.isPresent {
         state.retained = inUse.subtracting(state.volumes.map(\.uniqueName))

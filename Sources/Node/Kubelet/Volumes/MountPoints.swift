@@ -5,7 +5,7 @@ import Glibc
 enum MountPoints {
   /// Whether something is mounted at `path`. Only its parent directory is resolved.
   static func contains(_ path: String) -> Bool {
-    guard let slash = path.lastIndex(of: "/"), let parent = resolve(String(path[..<slash])) else {
+    guard let slash = path.lastIndex(of: "/"), let parent = resolve(String(path[...slash])) else {
       return false
     }
     return !points(in: table(), startingWith: parent + path[slash...], exactly: true).isEmpty
@@ -37,9 +37,11 @@ enum MountPoints {
 
   private static func table() -> [UInt8] { KernelFile.read("/proc/self/mountinfo") ?? [] }
 
+  /// Returns the real path without a trailing slash, so the root is empty.
   private static func resolve(_ path: String) -> String? {
     guard let resolved = realpath(path, nil) else { return nil }
     defer { free(resolved) }
-    return String(cString: resolved)
+    let text = String(cString: resolved)
+    return text == "/" ? "" : text
   }
 }
