@@ -75,7 +75,8 @@ public struct PluginConnection: Sendable, Hashable {
       defer { connection.cancel() }
       return try await body(client)
     } catch {
-      throw PluginError(error)
+      let failure = PluginError(error)
+      throw PluginError(failure.code, failure.message.replacing(path.alias, with: socket))
     }
   }
 }

@@ -112,17 +112,19 @@ import Testing
   @Test func callsToAHungOrMissingPluginEnd() async throws {
     let directory = try TemporaryDirectory()
     let connection = PluginConnection(socket: "\(directory.path)/s")
-    func failure(timeout: Duration) async -> PluginError.Code? {
+    func failure(timeout: Duration) async -> PluginError? {
       await #expect(throws: PluginError.self) {
         let _: Registration_PluginInfo = try await connection.call(
           Self.service, "GetInfo", Registration_InfoRequest(), timeout: timeout)
-      }?.code
+      }
     }
-    #expect(await failure(timeout: .seconds(3_600)) == .unavailable)
+    #expect(await failure(timeout: .seconds(3_600))?.code == .unavailable)
     let descriptor = try Self.listenSilently(at: connection.socket)
-    #expect(await failure(timeout: .milliseconds(200)) == .deadlineExceeded)
+    #expect(await failure(timeout: .milliseconds(200))?.code == .deadlineExceeded)
     close(descriptor)
-    #expect(await failure(timeout: .seconds(3_600)) == .unavailable)
+    let refusal = try #require(await failure(timeout: .seconds(3_600)))
+    #expect(refusal.code == .unavailable)
+    #expect(refusal.message.contains(connection.socket), "\(refusal)")
   }
 
   @Test(arguments: [
