@@ -1,0 +1,112 @@
+"""Checks CSI volumes, device plugins and DRA on simulated hosts, with the drivers in drivers/.
+
+Scenarios run concurrently. Each prints one line per check and stops at its first failure.
+"""
+
+import argparse
+import contextlib
+import importlib
+import os
+import pathlib
+import shutil
+import signal
+import sys
+import tempfile
+import threading
+import traceback
+
+from harness.checks import Failure, check, report
+from harness.cluster import SERVER, Cluster
+from harness.workloads import Workloads
+
+# A host, and scenarios that run on it one after the other.
+LANES = [
+    (SERVER, ["features", "volume_limit"]),
+    (SERVER, ["faulty_driver"]),
+    ("lost", ["lost_node"]),
+    ("killed", ["kubelet_kill", "scale"]),
+    ("devices", ["device_plugin", "dynamic_resources", "reboot"]),
+]
+SCENARIOS = [name for _, names in LANES for name in names]
+
+
+def run_lane(cluster, host, names, failures):
+    for name in names:
+        threading.current_thread().name = name
+        try:
+            importlib.import_module(f"scenarios.{name}").run(cluster, cluster.hosts[host])
+        except Exception as error:
+            failures.append(
+                f"{name}: {error if isinstance(error, Failure) else traceback.format_exc()}"
+            )
+            report(f"FAILED: {failures[-1]}")
+            return
+
+
+def run(cluster, package, lanes):
+    """Returns the failures."""
+    failures = []
+    try:
+        cluster.start(package)
+        threads = [
+            threading.Thread(target=run_lane, args=(cluster, *lane, failures), daemon=True)
+            for lane in lanes
+        ]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        if not failures:
+            for name, host in cluster.hosts.items():
+                check(f"nothing is left on {name}", [], Workloads(cluster, host).leftovers)
+    except Failure as error:
+        failures.append(str(error))
+    return failures + [
+        f"{entry['key']}: {entry['rule']}" for entry in cluster.journal.find(phase="violation")
+    ]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("package", type=os.path.abspath, help="a taffrail executable or tarball")
+    parser.add_argument(
+        "scenarios", nargs="*", help=f"any of {', '.join(SCENARIOS)} (default: all but scale)"
+    )
+    parser.add_argument(
+        "--keep", action="store_true", help="after a failure, leave the hosts running"
+    )
+    arguments = parser.parse_intermixed_args()
+    selected = set(arguments.scenarios) or set(SCENARIOS) - {"scale"}
+    if unknown := selected - set(SCENARIOS):
+        parser.error(f"unknown scenarios: {', '.join(sorted(unknown))}")
+    lanes = [
+        (host, [name for name in names if name in selected])
+        for host, names in LANES
+        if selected & set(names)
+    ]
+
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    threading.current_thread().name = "cluster"
+    work = pathlib.Path(tempfile.mkdtemp(prefix="plugins-")).resolve()
+    cluster, failures = Cluster(work, [host for host, _ in lanes]), []
+    try:
+        if failures := run(cluster, arguments.package, lanes):
+            print(*(f"FAILED: {failure}" for failure in failures), sep="\n", file=sys.stderr)
+            with contextlib.suppress(Failure):
+                print(cluster.describe(), file=sys.stderr)
+    finally:
+        if failures and arguments.keep:
+            print(
+                f"Stop the hosts with: Tests/EndToEnd/Host/hosts destroy {work}/hosts",
+                file=sys.stderr,
+            )
+        else:
+            cluster.destroy()
+            shutil.rmtree(work)
+    if failures:
+        sys.exit(1)
+    print("All checks passed.")
+
+
+if __name__ == "__main__":
+    main()
