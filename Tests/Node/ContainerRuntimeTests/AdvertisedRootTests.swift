@@ -82,8 +82,19 @@ struct AdvertisedRootTests {
     }
   }
 
+  @Test func findsAMountPointWithEscapedCharacters() async throws {
+    let found = try await MountSandbox.run { box in
+      try box.bind("disk", to: "a b\\c")
+      return ["a b\\c", "a", "disk"].map { MountTable.isMounted("\(box.path)/\($0)") }
+    }
+    #expect(found == [true, false, false])
+  }
+
   @Test func belongsToOneHost() async throws {
     try await MountSandbox.run { box in
+      // As hostPath volumes create them.
+      try box.makeDirectory("kubelet/pki")
+      try box.write("kubelet/config.yaml", "")
       try box.root.publish()
       let second = AdvertisedRoot(kubeletDirectory: "\(box.path)/second", path: box.root.path)
       try #require(second.otherKubelet()?.description.contains("\(box.path)/own") == true)

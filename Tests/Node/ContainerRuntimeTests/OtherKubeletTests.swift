@@ -11,7 +11,10 @@ struct OtherKubeletTests {
         Evidence(path: "/k", entries: ["kubeadm-flags.env", "pki"], processes: ["kubelet": 7]),
         ["of kubeadm", "PID 7", "`kubeadm reset`"]
       ),
-      (Evidence(path: "/k", processes: ["k3s-agent": 9]), ["of k3s", "k3s-agent-uninstall.sh"]),
+      (
+        Evidence(path: "/k", processes: ["k3s-agent": 9]),
+        ["of k3s", "copy its volumes", "k3s-agent-uninstall.sh"]
+      ),
       (Evidence(path: "/k", hasForeignPods: true, hasK3s: true), ["of k3s", "/k/pods"]),
       (Evidence(path: "/k", processes: ["kubelite": 3], hasK3s: true), ["of MicroK8s"]),
       (Evidence(path: "/k", entries: ["cpu_manager_state"]), ["another kubelet", "move /k away"]),

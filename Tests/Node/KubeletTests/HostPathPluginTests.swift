@@ -25,4 +25,17 @@ struct HostPathPluginTests {
     #expect(FileManager.default.fileExists(atPath: volume.path))
     #expect(!FileManager.default.fileExists(atPath: "\(directory.path)/known"))
   }
+
+  @Test(arguments: [
+    ("/known", "/known"), ("/known/data", "/known/data"), ("/known/plugins/a", "/own/plugins/a"),
+  ])
+  func aHostKeepsItsOtherPaths(path: String, expected: String) throws {
+    let directory = try TemporaryDirectory()
+    let base = directory.path
+    let paths = KubeletPaths(root: "\(base)/own", advertisedRoot: "\(base)/known")
+    try paths.createDirectories()
+    try #require(mkdir("\(base)/known", 0o700) == 0)
+    try #require(symlink("\(base)/own/pods", "\(base)/known/pods") == 0)
+    #expect(paths.local(base + path) == base + expected)
+  }
 }

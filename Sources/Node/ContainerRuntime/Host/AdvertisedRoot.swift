@@ -71,6 +71,9 @@ public struct AdvertisedRoot: Sendable, Hashable {
     if isCreated, isUnused { rmdir(path) }
   }
 
+  /// Whether `path` shows the kubelet's directories.
+  public var isPublished: Bool { shows("pods") }
+
   var markerPath: String { "\(path)/.taffrail" }
 
   var marker: (owner: String, isCreated: Bool)? {
@@ -95,7 +98,7 @@ public struct AdvertisedRoot: Sendable, Hashable {
       && (one.st_dev, one.st_ino) == (other.st_dev, other.st_ino)
   }
 
-  private func peerGroup(of directory: String) -> Substring? {
+  private func peerGroup(of directory: String) -> String? {
     MountEntry.current().containing(MountTable.realPath(directory))?.peerGroup
   }
 

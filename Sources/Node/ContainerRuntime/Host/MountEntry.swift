@@ -1,4 +1,5 @@
 import ChildProcesses
+import Glibc
 
 /// One line of `mountinfo`; see proc_pid_mountinfo(5).
 struct MountEntry: Sendable, Hashable {
@@ -6,21 +7,37 @@ struct MountEntry: Sendable, Hashable {
   var root: String
   var point: String
   /// The group of mounts that exchange mount and unmount events; nil unless the mount is shared.
-  var peerGroup: Substring?
+  var peerGroup: String?
 
   /// Returns the mounts of the calling thread, oldest first; empty if they cannot be read.
-  static func current() -> [MountEntry] {
-    parse(KernelFile.text("/proc/thread-self/mountinfo"))
+  ///
+  /// - Parameter text: Skips the lines without it, which is much faster than parsing them.
+  static func current(mentioning text: String = "") -> [MountEntry] {
+    parse(KernelFile.text("/proc/thread-self/mountinfo"), mentioning: text)
   }
 
-  static func parse(_ mountInfo: String) -> [MountEntry] {
-    mountInfo.utf8.split(separator: UInt8(ascii: "\n")).compactMap { line in
-      let fields = line.split(separator: UInt8(ascii: " ")).map(Substring.init)
-      guard fields.count > 5 else { return nil }
-      return MountEntry(
-        root: MountTable.unescape(fields[3]), point: MountTable.unescape(fields[4]),
-        peerGroup: fields.dropFirst(6).prefix { $0 != "-" }.first { $0.hasPrefix("shared:") })
+  /// Uses C's string functions, because a node has thousands of mounts and this module is not
+  /// optimized.
+  static func parse(_ mountInfo: String, mentioning text: String = "") -> [MountEntry] {
+    let copy = strdup(mountInfo)
+    defer { free(copy) }
+    var rest: UnsafeMutablePointer<CChar>? = copy
+    var entries: [MountEntry] = []
+    while let start = strsep(&rest, "\n") {
+      guard strstr(start, text) != nil else { continue }
+      var line: UnsafeMutablePointer<CChar>? = start
+      var fields: [String] = []
+      while let field = strsep(&line, " "), strcmp(field, "-") != 0 {
+        fields.append(String(cString: field))
+      }
+      guard fields.count > 5 else { continue }
+      entries.append(
+        MountEntry(
+          root: MountTable.unescape(fields[3][...]), point: MountTable.unescape(fields[4][...]),
+          // The kernel writes this optional field first.
+          peerGroup: fields.count > 6 && fields[6].hasPrefix("shared:") ? fields[6] : nil))
     }
+    return entries
   }
 }
 
@@ -51,7 +68,7 @@ extension String {
   /// path is outside.
   func relative(to directory: String) -> String? {
     if directory == "/" { return self == "/" ? "" : self }
-    guard utf8.starts(with: directory.utf8) else { return nil }
+    guard strncmp(self, directory, directory.utf8.count) == 0 else { return nil }
     let rest = utf8.dropFirst(directory.utf8.count)
     return rest.isEmpty || rest.first == UInt8(ascii: "/") ? String(Substring(rest)) : nil
   }

@@ -34,7 +34,9 @@ public enum MountTable {
   /// Whether something is mounted just there.
   public static func isMounted(_ path: String) -> Bool {
     let real = realPath(path)
-    return MountEntry.current().contains { $0.point == real }
+    // The kernel escapes some characters, so only the part before the first of them is searched.
+    let start = String(decoding: real.utf8.prefix(Int(strcspn(real, " \t\n\\#"))), as: UTF8.self)
+    return MountEntry.current(mentioning: start).contains { $0.point == real }
   }
 
   /// Returns the real paths of the mount points inside `directory`.
@@ -97,7 +99,7 @@ public enum MountTable {
 
   /// The kernel writes space, tab, newline and backslash as a backslash and three octal digits.
   static func unescape(_ text: Substring) -> String {
-    guard text.utf8.contains(UInt8(ascii: "\\")) else { return String(text) }
+    guard strchr(String(text), Int32(UInt8(ascii: "\\"))) != nil else { return String(text) }
     var bytes: [UInt8] = []
     let source = Array(text.utf8)
     var index = 0

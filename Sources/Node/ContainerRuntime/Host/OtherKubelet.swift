@@ -7,7 +7,7 @@ public struct OtherKubelet: Sendable, Hashable, CustomStringConvertible {
   /// The observations from which another kubelet is recognized.
   struct Evidence: Sendable {
     var path: String
-    /// The names in `path`.
+    /// The kubelet state files and directories in `path` that are not empty.
     var entries: Set<String> = []
     /// Processes in this mount namespace, by name. Those of containers have their own directory.
     var processes: [String: Int32] = [:]
@@ -21,7 +21,7 @@ public struct OtherKubelet: Sendable, Hashable, CustomStringConvertible {
   }
 
   private static let processNames: [String] = ["k3s-server", "k3s-agent", "kubelite", "kubelet"]
-  private static let stateNames: [String] = [
+  fileprivate static let stateNames: [String] = [
     "kubeadm-flags.env", "config.yaml", "pki", "cpu_manager_state", "memory_manager_state",
   ]
 
@@ -61,7 +61,9 @@ public struct OtherKubelet: Sendable, Hashable, CustomStringConvertible {
       } else {
         ("another kubelet", "stop it, unmount its volumes and move \(path) away")
       }
-    description = "this host has \(name) (\(sign)); to remove it, \(remedy)"
+    description =
+      "this host has \(name) (\(sign)); to remove it, first copy its volumes, which the removal may "
+      + "delete, and then \(remedy)"
   }
 
   fileprivate static func processes() -> [String: Int32] {
@@ -86,8 +88,15 @@ extension AdvertisedRoot {
     func entries(_ directory: String) -> Set<String> {
       Set((try? files.contentsOfDirectory(atPath: directory)) ?? [])
     }
+    // A hostPath volume creates empty ones.
+    let filled = entries(path).intersection(OtherKubelet.stateNames).filter { name in
+      var status = stat()
+      guard stat("\(path)/\(name)", &status) == 0 else { return false }
+      return status.st_mode & S_IFMT == S_IFDIR
+        ? !entries("\(path)/\(name)").isEmpty : status.st_size > 0
+    }
     var evidence = OtherKubelet.Evidence(
-      path: path, entries: entries(path), processes: OtherKubelet.processes())
+      path: path, entries: filled, processes: OtherKubelet.processes())
     evidence.hasK3s = files.fileExists(atPath: "/var/lib/rancher/k3s")
     if !isOwned, let owner = marker?.owner, files.fileExists(atPath: owner) {
       evidence.otherOwner = owner

@@ -1,3 +1,4 @@
+import ContainerRuntime
 import Foundation
 
 /// The kubelet's directory, and the path under which pods and plugins know it.
@@ -5,11 +6,7 @@ import Foundation
 /// Manifests of drivers name `/var/lib/kubelet`, while several nodes on one machine each have a
 /// directory of their own.
 public struct KubeletPaths: Sendable {
-  public static let standardRoot: String = "/var/lib/kubelet"
-  /// The subdirectories that drivers and backup agents mount.
-  public static let sharedDirectories: [String] = [
-    "pods", "plugins", "plugins_registry", "device-plugins", "pod-resources",
-  ]
+  public static let standardRoot: String = AdvertisedRoot.standardPath
 
   let root: String
   let advertisedRoot: String
@@ -23,13 +20,20 @@ public struct KubeletPaths: Sendable {
   func advertised(_ local: String) -> String { Self.move(local, from: root, to: advertisedRoot) }
 
   /// Translates a path from a plugin or a pod. Paths outside the advertised root stay as they are.
+  ///
+  /// On a host, where the advertised root really shows the shared directories, that root and the
+  /// other paths below it are the host's own and stay too.
   func local(_ advertised: String) -> String {
-    Self.move(advertised, from: advertisedRoot, to: root)
+    let moved = Self.move(advertised, from: advertisedRoot, to: root)
+    let isShared = AdvertisedRoot.directories.contains { "\(moved)/".hasPrefix("\(root)/\($0)/") }
+    guard moved != advertised, !isShared else { return moved }
+    return AdvertisedRoot(kubeletDirectory: root, path: advertisedRoot).isPublished
+      ? advertised : moved
   }
 
   /// Creates the shared directories, which manifests expect to exist. New ones are root's alone.
   func createDirectories() throws {
-    for name in Self.sharedDirectories {
+    for name in AdvertisedRoot.directories {
       try FileManager.default.createDirectory(
         atPath: "\(root)/\(name)", withIntermediateDirectories: true,
         attributes: [.posixPermissions: 0o750])

@@ -22,7 +22,7 @@ struct NFSPlugin: VolumePlugin {
       throw PodError("FailedMount", "nfs does not support volumeMode Block")
     }
     let (mount, path) = (try NFSMount(request), request.directory)
-    let volume = MountedVolume(path: path, isReadOnly: mount.isReadOnly, accounting: .fileSystem)
+    let volume = Self.volume(at: path, isReadOnly: mount.isReadOnly)
     if await Self.isMounted(path) { return volume }
     guard helperPaths.contains(where: { access($0, X_OK) == 0 }) else {
       throw PodError(
@@ -41,9 +41,8 @@ struct NFSPlugin: VolumePlugin {
   /// Keeps a pod's mount usable while the API server cannot resolve its claim.
   func reconstruct(_ request: VolumeRequest) -> MountedVolume? {
     guard MountTable.isMounted(request.directory) else { return nil }
-    return MountedVolume(
-      path: request.directory, isReadOnly: (try? NFSMount(request))?.isReadOnly ?? true,
-      accounting: .fileSystem)
+    return Self.volume(
+      at: request.directory, isReadOnly: (try? NFSMount(request))?.isReadOnly == true)
   }
 
   /// Checks again, because a container would otherwise write to the node's disk.
@@ -61,6 +60,10 @@ struct NFSPlugin: VolumePlugin {
       if MountTable.unmount(below: [path]), rmdir(path) == 0 || errno != EBUSY { return }
       throw PodError("FailedUnmount", "cannot unmount \(path)")
     }
+  }
+
+  private static func volume(at path: String, isReadOnly: Bool) -> MountedVolume {
+    MountedVolume(path: path, isReadOnly: isReadOnly, accounting: .fileSystem, isShared: true)
   }
 
   private static func isMounted(_ path: String) async -> Bool {
