@@ -8,6 +8,8 @@ struct AttachDetachController: Sendable {
   /// The pause after another writer changed a Node first. It does not grow, because the volumes of
   /// one node compete for it and one of them always wins.
   private static let conflictMilliseconds: Int64 = 20
+  /// The pause after a cached Node turned out to be stale.
+  private static let staleCacheMilliseconds: Int64 = 1_000
 
   private let context: ControllerContext
   private let informers: AttachmentInformers
@@ -55,6 +57,8 @@ struct AttachDetachController: Sendable {
     }
     if let failure { throw failure }
     if !failedNodes.isEmpty { return .after(milliseconds: Self.conflictMilliseconds) }
+    // A relist could hide the change that the cache has missed, together with its reversal.
+    if plan.nodesToRead != affected { return .after(milliseconds: Self.staleCacheMilliseconds) }
     return plan.requeueMilliseconds.map { .after(milliseconds: $0) }
   }
 
