@@ -1,4 +1,5 @@
 import ChildProcesses
+import ContainerRuntime
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -50,7 +51,7 @@ struct CSICalls: Sendable {
       if isClean { throw Rejection(error) }
       throw error
     }
-    return await OwnThread.value { MountPoints.contains(path) }
+    return await OwnThread.value { MountTable.isMounted(path) }
   }
 
   /// Publishes a volume and applies `fsGroup`.
@@ -126,7 +127,14 @@ struct CSICalls: Sendable {
     request.targetPath = paths.advertised(records.targetPath(target, isBlock: record.isBlock))
     try await OwnThread.value { try records.unmarkPublished(target, isBlock: record.isBlock) }
     let _: CSI_NodeUnpublishVolumeResponse = try await driver.call("NodeUnpublishVolume", request)
-    try await OwnThread.value { try records.removeTargetPath(target, isBlock: record.isBlock) }
+    do {
+      try await OwnThread.value { try records.removeTargetPath(target, isBlock: record.isBlock) }
+    } catch let error as FileProblem where [EBUSY, ENOTEMPTY].contains(error.code) {
+      let state = error.code == EBUSY ? "is still mounted" : "still has files"
+      throw PodError(
+        "FailedUnmount",
+        "CSI driver \(driver.name) reported success, but \(request.targetPath) \(state)")
+    }
   }
 
   func unstage(_ record: CSIRecord, _ driver: CSIDriverClient) async throws {

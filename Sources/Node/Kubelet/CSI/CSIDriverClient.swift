@@ -57,7 +57,10 @@ struct CSIDriverClient: Sendable {
       return try await PluginConnection(socket: plugin.endpoint).call(
         "csi.v1.Node", method, request, timeout: Self.timeout)
     } catch {
-      throw PluginError(error.code, Self.redact(secrets, in: error.message))
+      // These errors are usually the transport's, which does not know the driver.
+      let isSilent = [.unavailable, .deadlineExceeded].contains(error.code)
+      let prefix = isSilent ? "CSI driver \(name) did not complete \(method): " : ""
+      throw PluginError(error.code, prefix + Self.redact(secrets, in: error.message))
     }
   }
 

@@ -5,18 +5,21 @@ import PluginProtocols
 
 /// Expands published volumes whose claims wait for the node.
 ///
-/// A node may get its claims but not watch them, so it polls those of drivers that can expand.
+/// A node may get its claims but not watch them. Each set-up reads its claim, and only one that
+/// shows an expansion under way is polled.
 actor CSIExpander {
   private struct Entry {
     /// The size that the volume is known to have on this node.
     var size: Quantity
+    /// The newest version from a set-up or a poll.
+    var claim: CoreV1.PersistentVolumeClaim
     var isBusy: Bool = false
     var failures: Int = 0
     /// Nil after the driver declined to expand a volume in use, until the next publish.
     var retryAt: ContinuousClock.Instant? = .now
   }
 
-  private static let pollInterval: Duration = .seconds(5)
+  private static let pollInterval: Duration = .seconds(2)
 
   private let volumes: CSIVolumes
   private let drivers: CSIDrivers
@@ -33,7 +36,9 @@ actor CSIExpander {
     await withDiscardingTaskGroup { group in
       while (try? await Task.sleep(for: Self.pollInterval)) != nil {
         let writable = await volumes.published.filter { !$0.isReadOnly }
-        let current = Dictionary(writable.map { ($0.id, $0) }) { first, _ in first }
+        let current = Dictionary(writable.map { ($0.id, $0) }) {
+          Self.isNewer($1.claim, than: $0.claim) ? $1 : $0
+        }
         entries = entries.filter { current[$0.key] != nil || $0.value.isBusy }
         for volume in current.values { group.addTask { await self.check(volume) } }
       }
@@ -47,14 +52,26 @@ actor CSIExpander {
     guard !volume.record.isInline, !volume.isReadOnly,
       let driver = drivers.client(of: volume.id.driver), driver.capabilities.contains(.expandVolume)
     else { return }
-    var entry = entries[volume.id] ?? Entry(size: ClaimExpansion.capacity(of: volume.claim))
+    var entry =
+      entries[volume.id]
+      ?? Entry(size: ClaimExpansion.capacity(of: volume.claim), claim: volume.claim)
+    if Self.isNewer(volume.claim, than: entry.claim) { entry.claim = volume.claim }
     guard !entry.isBusy, isNewlyPublished || entry.retryAt.map({ $0 <= .now }) == true else {
       return
     }
-    entry.isBusy = true
+    // The set-up's copy of the claim can be old after a long wait for the volume.
+    entry.isBusy =
+      isNewlyPublished || ClaimExpansion.isUnderWay(entry.claim)
+      || ClaimExpansion.due(entry.claim, volume: volume.persistentVolume, nodeSize: entry.size)
+        != nil
     entries[volume.id] = entry
+    guard entry.isBusy else { return }
     do {
-      entry.size = try await expand(volume, from: entry.size, driver)
+      // An unreachable API server is no reason to back off.
+      if let claim = try? await read(volume.claim) {
+        entry.claim = claim
+        entry.size = try await expand(volume, claim, from: entry.size, driver)
+      }
       (entry.failures, entry.retryAt) = (0, .now)
     } catch {
       entry.failures += 1
@@ -67,11 +84,10 @@ actor CSIExpander {
   }
 
   /// Returns the size that the volume then has on this node.
-  private func expand(_ volume: CSIVolume, from size: Quantity, _ driver: CSIDriverClient)
-    async throws -> Quantity
-  {
-    // An unreachable API server is no reason to back off.
-    guard var claim = try? await read(volume.claim) else { return size }
+  private func expand(
+    _ volume: CSIVolume, _ claim: CoreV1.PersistentVolumeClaim, from size: Quantity,
+    _ driver: CSIDriverClient
+  ) async throws -> Quantity {
     var persistent = volume.persistentVolume
     if ClaimExpansion.needsVolume(claim) {
       persistent = CoreV1.PersistentVolume(
@@ -81,7 +97,7 @@ actor CSIExpander {
       return size
     }
     do {
-      if expansion.updatesClaim { claim = try await update(claim, expansion.begin) }
+      if expansion.updatesClaim { _ = try await update(claim, expansion.begin) }
       guard try await volumes.expand(volume, to: expansion.size, driver) else { return size }
       if expansion.updatesClaim { _ = try await update(read(claim), for: expansion) }
     } catch {
@@ -97,6 +113,12 @@ actor CSIExpander {
     }
     report(.normal, "FileSystemResizeSuccessful", "succeeded", volume.pod.spec.nodeName, volume)
     return expansion.size
+  }
+
+  private static func isNewer(
+    _ claim: CoreV1.PersistentVolumeClaim, than other: CoreV1.PersistentVolumeClaim
+  ) -> Bool {
+    UInt64(claim.metadata.resourceVersion) ?? 0 > UInt64(other.metadata.resourceVersion) ?? 0
   }
 
   private func read(_ claim: CoreV1.PersistentVolumeClaim) async throws

@@ -22,6 +22,14 @@ struct ClaimExpansion: Sendable, Equatable {
     claim.status.capacity[resource] ?? .zero
   }
 
+  /// Whether the resizer or a node is expected to change the claim's status soon.
+  static func isUnderWay(_ claim: CoreV1.PersistentVolumeClaim) -> Bool {
+    guard let status = claim.status.allocatedResourceStatuses[resource] else {
+      return claim.spec.resources.requests[resource] ?? .zero > capacity(of: claim)
+    }
+    return !status.hasSuffix("Infeasible")
+  }
+
   /// Returns the expansion that is due, if any.
   ///
   /// - Parameter nodeSize: The size that the volume is known to have on this node.

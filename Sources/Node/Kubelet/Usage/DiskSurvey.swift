@@ -1,4 +1,6 @@
 import ChildProcesses
+import ContainerRuntime
+import Foundation
 import KubernetesCore
 
 /// What pods keep on disk.
@@ -84,7 +86,11 @@ actor DiskSurvey {
 
   /// Measures a directory without touching what is mounted in it, which may hang.
   static func measure(skippingMountsIn path: String) async -> FolderUsage {
-    await OwnThread.value { FolderUsage.measure(path, skipping: MountPoints.below(path)) }
+    await OwnThread.value {
+      let real = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
+      let mounts = MountTable.mountPoints(below: real).map { String($0.trimmingPrefix(real + "/")) }
+      return FolderUsage.measure(real, skipping: Set(mounts))
+    }
   }
 
   static func measure(_ path: String) async -> FolderUsage {

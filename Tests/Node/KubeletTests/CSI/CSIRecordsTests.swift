@@ -70,13 +70,6 @@ struct CSIRecordsTests {
     #expect(records.read().targets.count == 1)
   }
 
-  @Test func findsMountPointsWithEscapes() {
-    let table = Array("1 0 0:1 / /a\\040b/c\\134d rw\n2 0 0:1 / /a\\040bc rw\n".utf8)
-    #expect(MountPoints.points(in: table, startingWith: "/a b/", exactly: false) == ["c\\d"])
-    #expect(MountPoints.points(in: table, startingWith: "/a b", exactly: true).isEmpty)
-    #expect(MountPoints.contains("/proc"))
-  }
-
   @Test func aMeasurementSkipsMountPoints() throws {
     try write("x", "a/mount/file")
     #expect(FolderUsage.measure(directory.path, skipping: ["a/mount"]).inodes == 2)

@@ -88,6 +88,17 @@ struct CSIVolumeTests {
       due == Int64(size).map { ClaimExpansion(size: Quantity($0), updatesClaim: updatesClaim) })
   }
 
+  @Test(arguments: [
+    ("1", "", false), ("2", "", false), ("3", "", true), ("3", "NodeResizePending", true),
+    ("3", "ControllerResizeInfeasible", false),
+  ])
+  func pollsOnlyAClaimThatIsExpanding(request: String, status: String, polls: Bool) {
+    var claim = CoreV1.PersistentVolumeClaim(["status": ["capacity": ["storage": "2"]]])
+    claim.spec.resources.requests["storage"] = Quantity(parsing: request)
+    claim.status.allocatedResourceStatuses["storage"] = status.isEmpty ? nil : status
+    #expect(ClaimExpansion.isUnderWay(claim) == polls)
+  }
+
   @Test(arguments: [false, true])
   func recordsAFailedExpansion(isInfeasible: Bool) {
     var claim = CoreV1.PersistentVolumeClaim([
