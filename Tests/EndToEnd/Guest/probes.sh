@@ -38,4 +38,11 @@ between() {
 
 runtime() { ctr --address /run/taffrail-containerd/containerd.sock -n k8s.io "$@"; }
 
-in_db() { kubectl exec "$(pod db .metadata.name)" -- sh -c "$1"; }
+in_pod() { kubectl exec "$(pod "$1" .metadata.name)" -- sh -c "$2"; }
+in_db() { in_pod db "$1"; }
+
+# nfs_server drop|accept: makes the guest's NFS server hang, or respond again.
+nfs_server() {
+  nft 'table inet hang; delete table inet hang'
+  [ "$1" = accept ] || nft 'table inet hang { chain c { type filter hook input priority 0; tcp dport 2049 drop; }; }'
+}
