@@ -60,7 +60,10 @@ struct ForkReconcilers: Sendable {
         group.addTask { await nodes.run() }
         group.addTask { try? await controllers.run(informers: managed) }
         if schedules {
-          let scheduler = Scheduler(client: client("system:kube-scheduler"))
+          // A fork has no attacher, so the volumes of removed pods are assumed to detach.
+          var options = Scheduler.Options()
+          options.countsVolumeAttachments = false
+          let scheduler = Scheduler(client: client("system:kube-scheduler"), options: options)
           group.addTask { try? await scheduler.run(informers: scheduled) }
         }
         group.addTask {

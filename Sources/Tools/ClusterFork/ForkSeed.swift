@@ -7,9 +7,10 @@ import LogTools
 
 /// The store and settings with which a fork starts.
 struct ForkSeed: Sendable {
-  /// They act on time alone or need a private key. `SimulatedNodes` does the work of `podgc`.
+  /// They act on time alone, or need a private key or a CSI driver. `SimulatedNodes` does the work
+  /// of `podgc`.
   private static let omittedControllers: Set<String> = [
-    "podgc", "bootstraptoken", "bootstrapsigner", "certificate", "resourcemetrics",
+    "podgc", "bootstraptoken", "bootstrapsigner", "certificate", "resourcemetrics", "attachdetach",
   ]
 
   /// The copied objects, with their `DerivedEntries`.

@@ -55,6 +55,9 @@ struct SimulationGaps {
       if !["", "default-scheduler"].contains(scheduler) {
         gaps.append("the scheduler \(scheduler)")
       }
+      gaps += drivers(of: object).map {
+        "the CSI driver \($0); its volumes are assumed to attach and mount"
+      }
     case "persistentvolumeclaims":
       let claim = CoreV1.PersistentVolumeClaim(object)
       if claim.spec.volumeName.isEmpty,
@@ -67,6 +70,16 @@ struct SimulationGaps {
     default: break
     }
     return gaps
+  }
+
+  /// Returns the CSI drivers of a pod's inline volumes and bound claims.
+  private func drivers(of pod: JSONValue) -> [String] {
+    let bound = ClaimFacts.claims(of: pod).compactMap { claim in
+      after.object(.persistentVolumeClaims, namespace: pod.meta.namespace, name: claim.name)
+        .flatMap { after.object(.persistentVolumes, name: ClaimFacts($0).volumeName) }
+        .map { CoreV1.PersistentVolume($0).spec.csi.driver }
+    }
+    return (bound + CoreV1.Pod(pod).spec.volumes.map(\.csi.driver)).filter { !$0.isEmpty }
   }
 
   /// Whether none of the built-in controllers removes the finalizer.

@@ -42,6 +42,43 @@ import Testing
     #expect(outcome.denials == [])
   }
 
+  @Test func csiVolumesAreAssumedToAttachAndDetach() async throws {
+    let outcome = try await TestFork.run(try await shop().state()) { test in
+      try await test.create(
+        .csiNodes, "CSINode", "a",
+        #""spec":{"drivers":[{"name":"d","nodeID":"a","allocatable":{"count":1}}]}"#,
+        isNamespaced: false)
+      for name in ["old", "new"] {
+        try await test.create(
+          .persistentVolumes, "PersistentVolume", name,
+          """
+          "spec":{"capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
+            "csi":{"driver":"d","volumeHandle":"\(name)"}}
+          """, isNamespaced: false)
+      }
+      try await test.create(
+        .volumeAttachments, "VolumeAttachment", "old",
+        #""spec":{"attacher":"d","nodeName":"a","source":{"persistentVolumeName":"old"}}"#,
+        isNamespaced: false)
+      try await test.create(
+        .persistentVolumeClaims, "PersistentVolumeClaim", "data",
+        """
+        "spec":{"accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}},
+          "storageClassName":"","volumeName":"new"}
+        """)
+      try await test.create(
+        .pods, "Pod", "db",
+        """
+        "spec":{"containers":[{"name":"c","image":"v1"}],
+          "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}]}
+        """)
+    }
+    #expect(outcome.after.pods.map(\.isReady) == [true, true, true])
+    #expect(outcome.after.objects(.volumeAttachments, namespace: nil).map(\.meta.name) == ["old"])
+    #expect(outcome.notSimulated.contains { $0.hasPrefix("the CSI driver d;") })
+    #expect(try await TestFork.run(try outcome.after.state()) { _ in }.writes.isEmpty)
+  }
+
   @Test func aFailingPodDoesNotRecover() async throws {
     let state = try await shop().state { resource, object in
       if resource == "pods" { object["status"] = ["phase": "Pending"] }

@@ -89,6 +89,14 @@ struct RevertPlannerTests {
       subject("pods/p", was: owned, wrote: .some(nil), now: nil),
       gives: "pods/shop/p: ReplicaSet r controls it"),
     Case(
+      "a deleted VolumeAttachment",
+      subject("volumeattachments.storage.k8s.io/v", was: "", wrote: .some(nil), now: nil),
+      gives: "volumeattachments/v: it follows the pods"),
+    Case(
+      "a created VolumeAttachment",
+      subject("volumeattachments.storage.k8s.io/v", was: nil, wrote: "", now: ""),
+      gives: "volumeattachments/v: it follows the pods"),
+    Case(
       "a person's edit of a controller's pod",
       subject("pods/p", was: owned, wrote: "\(owned),\(a1)", now: "\(owned),\(a1)"),
       gives: "update pods/shop/p|data"),

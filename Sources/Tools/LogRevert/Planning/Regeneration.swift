@@ -11,9 +11,13 @@ enum Regeneration {
     "replicasets", "resourceclaims", "resourceslices", "workloads",
   ]
 
+  static let attachments: String = "volumeattachments.storage.k8s.io"
+
   /// Whether `subject` is left to a controller or an operator.
   static func covers(_ subject: RevertSubject) -> Bool {
     guard let object = subject.target ?? subject.current else { return false }
+    // Writing one would attach a disk to its former node, or detach it from a running pod.
+    if subject.reference.resource == attachments { return true }
     if let owner = object.meta.controller ?? subject.current?.meta.controller {
       let isWrittenByPerson = subject.scope != .allChanges && !subject.isWrittenBySystem
       if subject.target == nil, !isWrittenByPerson { return true }

@@ -12,6 +12,8 @@ extension RevertPlanner {
         subject,
         "\(owner.kind) \(owner.name) controls it; revert the write to that object instead "
           + "(`taffrail log why` finds it)")
+    } else if subject.role == .named, subject.reference.resource == Regeneration.attachments {
+      skip(subject, "it follows the pods that use the volume; revert the write to the workload")
     } else if let owner, Regeneration.isOperator(owner), let target = subject.target,
       subject.content(target) != subject.current.map(subject.content)
     {
