@@ -79,7 +79,7 @@ class DevicePlugin(Plugin):
         }
         handlers = self.handlers(service, methods)
         handlers.append(service.handler("ListAndWatch", self.list_and_watch, streams=True))
-        socket = KUBELET / "device-plugins" / "widgets.sock"
+        socket = KUBELET / "device-plugins" / f"{self.name.partition('/')[2]}.sock"
         request = {
             "version": "v1beta1",
             "endpoint": socket.name,

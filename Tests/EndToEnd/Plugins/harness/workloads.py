@@ -1,5 +1,7 @@
 """Pods and claims of the scenarios, and observations of them."""
 
+import hashlib
+
 from drivers.plugin import KUBELET
 from drivers.volumes import Volume
 
@@ -36,6 +38,11 @@ def pod_spec(node, claims=(), container=None, **fields):
     }
 
 
+def inline_handle(uid):
+    """Returns the handle that upstream's kubelet gives the pod's volume `inline`."""
+    return "csi-" + hashlib.sha256(f"{uid}inline".encode()).hexdigest()
+
+
 class Workloads:
     def __init__(self, cluster, host):
         self.cluster, self.api, self.host = cluster, cluster.api, host
@@ -48,6 +55,17 @@ class Workloads:
         for name in names:
             self.api.create("PersistentVolumeClaim", name, spec=claim_spec(storage_class))
             self.create_pod(name, [name])
+
+    def create_with_block_and_inline_volume(self, name):
+        """Creates a claim and a pod with /dev/block and /inline. Returns the inline handle."""
+        self.api.create("PersistentVolumeClaim", name, spec=claim_spec(volumeMode="Block"))
+        container = {
+            "volumeMounts": [{"name": "inline", "mountPath": "/inline"}],
+            "volumeDevices": [{"name": name, "devicePath": "/dev/block"}],
+        }
+        spec = pod_spec(self.host.name, [name], container)
+        spec["volumes"].append({"name": "inline", "csi": {"driver": DRIVER}})
+        return inline_handle(self.api.create("Pod", name, spec=spec)["metadata"]["uid"])
 
     def delete(self, names, force=False):
         for name in names:

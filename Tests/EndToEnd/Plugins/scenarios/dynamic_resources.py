@@ -2,10 +2,10 @@
 
 import re
 
-from drivers.dra_driver import CDI
 from drivers.faults import Action
 from harness.checks import Containing, check, expect
 from harness.pod_resources import PodResources
+from harness.resource_claims import ResourceClaims
 from harness.workloads import Workloads
 
 DRIVER = "gadget.test"
@@ -35,44 +35,13 @@ def check_cdi(workloads):
 
 def run(cluster, host):
     api, workloads = cluster.api, Workloads(cluster, host)
-
-    def create(name):
-        selector = {"cel": {"expression": f'device.attributes["{DRIVER}"].name == "{name}"'}}
-        request = {
-            "name": "gadget",
-            "exactly": {"deviceClassName": DRIVER, "selectors": [selector]},
-        }
-        api.create("ResourceClaim", name, spec={"devices": {"requests": [request]}})
-        workloads.create_pod(
-            name,
-            container={"resources": {"claims": [{"name": "gadget"}]}},
-            resourceClaims=[{"name": "gadget", "resourceClaimName": name}],
-        )
-
-    def prepared():
-        return {path.stem for path in host.path(CDI).glob("*.json")}
+    claims = ResourceClaims(workloads, DRIVER)
 
     def reported(pod):
         claim = PodResources(cluster, host).containers()[pod]["dynamic_resources"][0]
         return claim["claim_name"], claim["claim_resources"][0]["device_name"]
 
-    cluster.start_plugin(host, "dra_driver", DRIVER)
-    check(
-        "the driver registers",
-        {"plugin_registered": True},
-        lambda: cluster.journal.find(plugin=DRIVER, method="NotifyRegistrationStatus")[-1][
-            "request"
-        ],
-    )
-    api.create("DeviceClass", DRIVER, spec={})
-    pool = {"name": host.name, "generation": 1, "resourceSliceCount": 1}
-    devices = [{"name": name, "attributes": {"name": {"string": name}}} for name in NAMES]
-    api.create(
-        "ResourceSlice",
-        DRIVER,
-        spec={"driver": DRIVER, "nodeName": host.name, "pool": pool, "devices": devices},
-    )
-
+    claims.install(NAMES)
     faults = [
         cluster.fault(Action.WITHHOLD, host, DRIVER, "NodePrepareResources", name)
         for name in PREPARING
@@ -82,7 +51,7 @@ def run(cluster, host):
         for name in UNPREPARING
     ]
     for name in NAMES:
-        create(name)
+        claims.create_pod(name)
     workloads.await_running("pods with claims run", ["gadget", *UNPREPARING])
     check_cdi(workloads)
     workloads.delete(["cdi", *UNPREPARING])
@@ -98,7 +67,9 @@ def run(cluster, host):
             fault.clear()
         workloads.delete(["prepare-removed", "unprepare-removed"], force=True)
     workloads.await_running("the interrupted pod runs", ["prepare-kept"])
-    check("only the claims of running pods are prepared", {"gadget", "prepare-kept"}, prepared)
+    check(
+        "only the claims of running pods are prepared", {"gadget", "prepare-kept"}, claims.prepared
+    )
     check(
         "the interrupted unprepare calls are repeated",
         [True, True],
@@ -115,7 +86,7 @@ def run(cluster, host):
     expect("whose pod never restarted", 0, workloads.restarts("gadget"))
 
     workloads.delete(["gadget", "prepare-kept"])
-    check("deleted pods' claims are unprepared", set(), prepared)
+    check("deleted pods' claims are unprepared", set(), claims.prepared)
     check(
         "and deallocated",
         [],

@@ -7,7 +7,7 @@ from drivers.plugin import KUBELET
 from harness.checks import Containing, check, expect
 from harness.cluster import DRIVER
 from harness.host import HOME
-from harness.workloads import Workloads, claim_spec, pod_spec
+from harness.workloads import Workloads, claim_spec, inline_handle, pod_spec
 
 SECRET_CALLS = {
     "node-stage": "NodeStageVolume",
@@ -171,7 +171,7 @@ def secrets(cluster, host, token):
             {"password": PASSWORD + call},
             last_request(cluster, method, "files").get("secrets"),
         )
-    search = f'find {KUBELET}/ {HOME}/logs -type f ! -name reserve -exec grep -lsF -e "$0" -e "$1" {{}} + || true'
+    search = f'grep -rlsF --exclude reserve -e "$0" -e "$1" {HOME}/node/kubelet {HOME}/logs || true'
     expect(
         "no secret or token is in the kubelet's files or logs",
         "",
@@ -182,7 +182,7 @@ def secrets(cluster, host, token):
 
 
 def inline_volume(cluster, workloads, uid):
-    handle = "csi-" + hashlib.sha256(f"{uid}inline".encode()).hexdigest()
+    handle = inline_handle(uid)
     request = last_request(cluster, "NodePublishVolume", handle)
     expect(
         "an inline volume gets its attributes and secret",

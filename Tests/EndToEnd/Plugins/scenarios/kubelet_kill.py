@@ -96,6 +96,30 @@ def kill_during_volume_calls(cluster, host, workloads):
     return cases(CALLS), started + kept
 
 
+def kill_during_block_publish(cluster, host, workloads):
+    """Each pod also has an inline volume, which is already published."""
+    kept, removed = claims = cases(["block"], ["kept", "removed"])
+    faults = [
+        cluster.fault(Action.WITHHOLD, host, DRIVER, "NodePublishVolume", claim) for claim in claims
+    ]
+    inline = [workloads.create_with_block_and_inline_volume(claim) for claim in claims]
+    check("block volumes are published", [], lambda: cluster.unreached(faults))
+    check(
+        "and inline volumes",
+        True,
+        lambda: all(cluster.journal.find(phase="done", key=key) for key in inline),
+    )
+    with host.kubelet_killed():
+        for fault in faults:
+            fault.clear()
+        workloads.delete([removed], force=True)
+    script = "printf raw | dd of=/dev/block conv=fsync; cat /inline/seed"
+    check("the kept pod has both", inline[0], lambda: workloads.shell(kept, script))
+    expect("its write is in the image", b"raw", workloads.volume(kept).data.read_bytes()[:3])
+    workloads.delete([kept])
+    workloads.await_clean(claims + inline)
+
+
 def run(cluster, host):
     workloads = Workloads(cluster, host)
     registration = kill_during_registration(cluster, host, workloads)
@@ -109,3 +133,4 @@ def run(cluster, host):
         lambda: [workloads.capacity(claim) for claim in cases(["expand"])],
     )
     workloads.await_clean(claims)
+    kill_during_block_publish(cluster, host, workloads)
