@@ -266,6 +266,8 @@ final class NodeStorageTests: Sendable {
         "phase": "Bound", "capacity": ["storage": "2Gi"], "allocatedResources": ["storage": "2Gi"],
       ])
     try await run.manager.release(pod: "u")
+    // NIO traps if the driver's server stops while it accepts the connection for this call.
+    try await eventually { driver.seen.calls.last == "Unstage" }
   }
 
   @Test func aMeasurementThatHangsDelaysNoOther() async throws {
