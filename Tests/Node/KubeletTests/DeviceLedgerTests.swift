@@ -51,6 +51,14 @@ import Testing
     #expect(ledger.usableCount(of: resource) == 3)
   }
 
+  @Test func aStaleCheckpointYieldsToTheDevicesNewPod() throws {
+    var ledger = makeLedger(2)
+    #expect(try reserve("a1", "new", in: &ledger) == "d0")
+    ledger.set(ledger.assignments["new"] ?? [], of: "stale")
+    #expect(try reserve("a1", "stale", in: &ledger) == "d1")
+    #expect(try reserve("a1", "new", in: &ledger) == "d0")
+  }
+
   @Test func resourcesThatAClaimServesAreNotRequested() {
     var pod = DeviceSample.pod("a1 a1").view.json
     pod.set(
@@ -94,6 +102,9 @@ import Testing
       case 2:
         ledger.set([], of: uid)
         (disk[uid], granted[uid]) = (nil, nil)
+      case 3:
+        // The sandbox is lost, so the pod's devices are reserved again.
+        granted[uid] = nil
       default:
         let preferred = (0..<3).map { _ in "d\(random.next(below: 14))" }
         guard granted[uid]?[request] == nil,

@@ -30,9 +30,9 @@ import Testing
       return PluginConnection(socket: "\(directory.path)/\(name)")
     }
 
-    func startKubelet(bootID: String = "first") async -> DevicePluginManager {
+    func startKubelet() async -> DevicePluginManager {
       let manager = DevicePluginManager(
-        podsDirectory: pods, bootID: bootID, logger: DeviceSample.logger
+        podsDirectory: pods, logger: DeviceSample.logger
       ) { DeviceSample.pod("a1", uid: $0) }
       let registration = DevicePluginRegistration(directory: directory.path, manager: manager)
       registration.removeSockets()
@@ -132,7 +132,7 @@ import Testing
     try await manager.release("a")
     #expect(node.takeCalls() == ["Allocate d1"])
 
-    manager = await node.startKubelet(bootID: "second")
+    manager = await node.startKubelet()
     try await node.startPlugin(for: manager)
     #expect(try await start("c", manager) == "d2")
     #expect(try await start("b", manager) == "d1")

@@ -9,7 +9,7 @@ enum DeviceSample {
   static let resource: String = "example.com/gpu"
   static let logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
   static let grant: DeviceLedger.Grant = .init(
-    edits: ContainerEdits(), needsPreStart: false, bootID: "boot")
+    edits: ContainerEdits(), needsPreStart: false)
 
   /// - Parameter containers: Such as `i2 s1 a1`: an init container, a sidecar and an app container
   ///   with their device counts. They are named `c0`, `c1` and so on.

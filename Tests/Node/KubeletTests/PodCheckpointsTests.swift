@@ -7,8 +7,8 @@ import Testing
 @Suite struct PodCheckpointsTests {
   @Test func devicesOfVersion1AreRead() throws {
     let text = """
-      taffrail-checkpoint 1 6a1af73942a4246097f6067ff2e4b35255cc400f086ac72bff943a9a16cb4c74
-      [{"grant":{"bootID":"b","edits":{"annotations":{"k":"v"},"cdiDevices":["e.com/g=0"],\
+      taffrail-checkpoint 1 95379f37b6f7e6832c0f89e7e2238fef5c929eb363757dcb895f32c12e784574
+      [{"grant":{"edits":{"annotations":{"k":"v"},"cdiDevices":["e.com/g=0"],\
       "devices":[{"containerPath":"/dev/g","hostPath":"/dev/null","permissions":"rw"}],\
       "environment":{"G":"0"},"mounts":[{"containerPath":"/c","hostPath":"/h","readOnly":true}]},\
       "needsPreStart":true},"ids":["d0"],"request":{"container":"c","count":1,"lifetime":"app",\

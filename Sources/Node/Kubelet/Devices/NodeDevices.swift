@@ -33,8 +33,7 @@ struct NodeDevices: Sendable {
       informers.pods.list().first { $0.meta.uid == uid }.map { PodSpecification($0) }
     }
     let drivers = DRADrivers()
-    plugins = DevicePluginManager(
-      podsDirectory: pods, bootID: MachineFacts.currentBootID, logger: logger, findPod: findPod)
+    plugins = DevicePluginManager(podsDirectory: pods, logger: logger, findPod: findPod)
     claims = ClaimManager(
       podsDirectory: pods, drivers: drivers, logger: logger,
       fetch: {

@@ -17,10 +17,6 @@ struct MachineFacts: Sendable, Hashable {
   /// The number of preallocated huge pages, by page size in bytes.
   var hugePages: [Int64: Int64] = [:]
 
-  static var currentBootID: String {
-    KernelFile.text("/proc/sys/kernel/random/boot_id").filter { !$0.isWhitespace }
-  }
-
   static func read(storagePath: String) -> MachineFacts {
     func text(_ path: String) -> String {
       KernelFile.text(path).trimmingCharacters(in: .whitespacesAndNewlines)
@@ -39,7 +35,7 @@ struct MachineFacts: Sendable, Hashable {
       operatingSystem: release.map {
         $0.dropFirst(12).trimmingCharacters(in: CharacterSet(charactersIn: "\""))
       } ?? "Linux",
-      machineID: text("/etc/machine-id"), bootID: currentBootID,
+      machineID: text("/etc/machine-id"), bootID: text("/proc/sys/kernel/random/boot_id"),
       hugePages: hugePages(in: "/sys/kernel/mm/hugepages"))
   }
 

@@ -13,8 +13,6 @@ struct DeviceLedger: Sendable {
   struct Grant: Sendable, Hashable, Codable {
     var edits: ContainerEdits
     var needsPreStart: Bool
-    /// The boot in which the plugin responded. Its preparations may not outlast that.
-    var bootID: String
   }
 
   struct Assignment: Sendable, Hashable, Codable {
@@ -81,10 +79,14 @@ struct DeviceLedger: Sendable {
     }
     var excluded = Set(others.filter { $0.request.overlaps(request) }.flatMap(\.ids))
     let own = assignment(for: request, of: uid)?.ids ?? []
-    let reusable = (own + others.flatMap(\.ids)).filter {
-      device($0, of: resource)?.isHealthy == true && excluded.insert($0).inserted
-    }
+    let all = own + others.flatMap(\.ids)
     let held = uses[resource] ?? [:]
+    // A checkpoint may still name a device that the pod has given up, and that another has now.
+    let ownUses = Dictionary(all.map { ($0, 1) }, uniquingKeysWith: +)
+    let reusable = all.filter {
+      device($0, of: resource)?.isHealthy == true && held[$0] == ownUses[$0]
+        && excluded.insert($0).inserted
+    }
     let free = devices(of: resource).filter { $0.isHealthy && held[$0.id] == nil }.map(\.id)
     guard reusable.count + free.count >= request.count else {
       throw DeviceError(

@@ -21,6 +21,8 @@ final class DevicePluginManager: Sendable {
     var plugins: [String: Registration] = [:]
     /// Pods whose checkpoint is lost, so that any device may be theirs.
     var corrupt: Set<String>
+    /// By pod UID: the requests that were allocated in this kubelet run.
+    var fresh: [String: Set<DeviceRequest>] = [:]
     /// By pod UID: called when the health of the pod's devices may have changed.
     var observers: [String: @Sendable () -> Void] = [:]
   }
@@ -28,19 +30,18 @@ final class DevicePluginManager: Sendable {
   private static let maximumResources: Int = 256
 
   private let checkpoints: Checkpoints
-  private let bootID: String
   private let findPod: @Sendable (_ uid: String) -> PodSpecification?
   private let logger: Logger
   private let shared: Mutex<Shared>
 
   /// Reads the checkpoints of an earlier run.
   init(
-    podsDirectory: String, bootID: String, logger: Logger,
+    podsDirectory: String, logger: Logger,
     findPod: @escaping @Sendable (_ uid: String) -> PodSpecification?
   ) {
     checkpoints = Checkpoints(
       podsDirectory: podsDirectory, fileName: "devices.checkpoint", logger: logger)
-    (self.bootID, self.logger, self.findPod) = (bootID, logger, findPod)
+    (self.logger, self.findPod) = (logger, findPod)
     let saved = checkpoints.load()
     let state = DevicePluginState(ledger: DeviceLedger(assignments: saved.values), now: .now)
     shared = Mutex(Shared(state: state, corrupt: saved.corrupt))
@@ -133,7 +134,8 @@ final class DevicePluginManager: Sendable {
     }
   }
 
-  /// Allocates and checkpoints the devices that a pod lacks.
+  /// Allocates and checkpoints the devices that a pod lacks. For a new sandbox, an allocation of an
+  /// earlier kubelet run is repeated, because a reboot may have undone the plugin's preparations.
   ///
   /// - Parameter container: The container that is about to start; nil if none of the pod's runs.
   func allocate(
@@ -144,8 +146,9 @@ final class DevicePluginManager: Sendable {
     for request in DeviceRequest.all(of: pod)
     where container == nil || request.container == container {
       let isDue = shared.withLock {
-        ($0.state.presence[request.resource] != nil)
-          && $0.state.ledger.assignment(for: request, of: uid)?.grant?.bootID != bootID
+        guard $0.state.presence[request.resource] != nil else { return false }
+        if container == nil { return $0.fresh[uid]?.contains(request) != true }
+        return $0.state.ledger.assignment(for: request, of: uid)?.grant == nil
       }
       if isDue { try await allocate(request, for: uid, report: report) }
     }
@@ -176,6 +179,7 @@ final class DevicePluginManager: Sendable {
     shared.withLock {
       $0.state.ledger.set([], of: uid)
       $0.corrupt.remove(uid)
+      $0.fresh[uid] = nil
       $0.observers[uid] = nil
     }
   }
@@ -198,10 +202,13 @@ final class DevicePluginManager: Sendable {
     }
     let grant = DeviceLedger.Grant(
       edits: try await plugin.allocate(ids, report: report),
-      needsPreStart: plugin.options.preStartRequired, bootID: bootID)
+      needsPreStart: plugin.options.preStartRequired)
     let assignments = state.ledger.assignments(of: uid, granting: grant, for: request)
     try await checkpoints.save(assignments, of: uid)
-    shared.withLock { $0.state.ledger.set(assignments, of: uid) }
+    shared.withLock {
+      $0.state.ledger.set(assignments, of: uid)
+      $0.fresh[uid, default: []].insert(request)
+    }
   }
 
   private func checkOwnersAreKnown(of resource: String) throws(DeviceError) {
