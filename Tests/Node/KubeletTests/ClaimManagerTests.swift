@@ -209,6 +209,7 @@ import Testing
     #expect(try await driver.drivers.client(of: Self.driver).service == "v1.DRAPlugin")
     for _ in 0..<2 { #expect(await driver.drivers.survey() == [Self.driver]) }
     old.cancel()
+    _ = await old.result
     try await eventually { await driver.drivers.survey().isEmpty }
   }
 }
