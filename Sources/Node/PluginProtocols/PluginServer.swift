@@ -6,6 +6,10 @@ import SwiftProtobuf
 
 /// Serves gRPC methods on a Unix socket that only its owner can use.
 public struct PluginServer: Sendable {
+  /// The time between the removal of the socket and the end of its listener. SwiftNIO traps if a
+  /// listener closes while it accepts a connection.
+  private static let acceptDelay: Duration = .seconds(1)
+
   private var router: RPCRouter<HTTP2ServerTransport.Posix> = RPCRouter()
 
   public init() {}
@@ -45,7 +49,7 @@ public struct PluginServer: Sendable {
     }
   }
 
-  /// Replaces the socket and serves until cancelled.
+  /// Replaces the socket and serves until cancelled. Open connections end shortly afterwards.
   ///
   /// - Parameter socket: An absolute path in an existing directory.
   /// - Parameter listening: Called once clients can connect.
@@ -54,24 +58,47 @@ public struct PluginServer: Sendable {
   {
     let name = socket.split(separator: "/").last ?? ""
     let directory = try ShortPath(String(socket.dropLast(name.count)))
-    defer { withExtendedLifetime(directory) {} }
-    unlink(socket)
+    // Under another name, so that the socket appears with its final mode, and so that closing the
+    // listener does not remove a successor's socket.
+    let bound = "\(directory.alias)/.bind-\(UInt64.random(in: 0 ... .max))"
     let transport = HTTP2ServerTransport.Posix(
-      address: .unixDomainSocket(path: "\(directory.alias)/\(name)"), transportSecurity: .plaintext)
-    let server = GRPCServer(transport: transport, router: router)
-    do {
-      try await withThrowingDiscardingTaskGroup { group in
-        group.addTask {
-          guard (try? await transport.listeningAddress) != nil else { return }
-          chmod(socket, 0o600)
-          listening()
-        }
-        try await server.serve()
+      address: .unixDomainSocket(path: bound), transportSecurity: .plaintext)
+    let (failures, failure) = AsyncStream<String>.makeStream(bufferingPolicy: .bufferingOldest(1))
+    let serving = Task { [router] in
+      do { try await GRPCServer(transport: transport, router: router).serve() } catch {
+        failure.yield("\(error)")
       }
-    } catch {
-      guard Task.isCancelled else {
-        throw PluginError(.unavailable, "cannot serve \(socket): \(error)")
+      failure.finish()
+      withExtendedLifetime(directory) {}
+    }
+    defer {
+      Task {
+        try? await Task.sleep(for: Self.acceptDelay)
+        serving.cancel()
       }
     }
+    var inode: ino_t?
+    if (try? await transport.listeningAddress) != nil {
+      inode = Self.inode(of: bound)
+      defer { unlink(bound) }
+      guard !Task.isCancelled else { return }
+      unlink(socket)
+      guard chmod(bound, 0o600) == 0, link(bound, socket) == 0 else {
+        throw PluginError(
+          .unavailable, "cannot serve \(socket): \(String(cString: strerror(errno)))")
+      }
+    }
+    let cause = await withTaskCancellationHandler {
+      if inode != nil { listening() }
+      return await failures.first { _ in true }
+    } onCancel: { [inode] in
+      if Self.inode(of: socket) == inode { unlink(socket) }
+    }
+    if let cause { throw PluginError(.unavailable, "cannot serve \(socket): \(cause)") }
+  }
+
+  private static func inode(of path: String) -> ino_t? {
+    var status = stat()
+    return lstat(path, &status) == 0 ? status.st_ino : nil
   }
 }

@@ -109,6 +109,31 @@ import Testing
     #expect(await plugin.results.first { _ in true }?.hasSuffix(reason) == true)
   }
 
+  @Test func aServerStopsWhileClientsConnect() async throws {
+    let directory = try TemporaryDirectory()
+    let connection = PluginConnection(socket: "\(directory.path)/s")
+    for _ in 0..<10 {
+      let listening = Signal()
+      let server = Task {
+        try await PluginServer().run(socket: connection.socket, listening: listening.set)
+      }
+      await listening.wait()
+      var status = stat()
+      #expect(stat(connection.socket, &status) == 0 && status.st_mode & 0o777 == 0o600)
+      await withDiscardingTaskGroup { group in
+        for _ in 0..<4 {
+          group.addTask {
+            let _: Registration_PluginInfo? = try? await connection.call(
+              Self.service, "GetInfo", Registration_InfoRequest(), timeout: .seconds(60))
+          }
+        }
+        group.addTask { server.cancel() }
+      }
+      try await server.value
+      #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == [])
+    }
+  }
+
   @Test func callsToAHungOrMissingPluginEnd() async throws {
     let directory = try TemporaryDirectory()
     let connection = PluginConnection(socket: "\(directory.path)/s")
