@@ -514,7 +514,8 @@ let testTargets: [Target] = [
       "KubernetesClient", "KubernetesCore", "KubernetesSchema", "LogTools", "S3Client",
       "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
     ], exclude: ["KubectlTour", "Monitoring", "Releases", "TimelinePage"]),
-  tests("EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Guest", "Host", "Plugins", "Registry"]),
+  tests(
+    "EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Guest", "Host", "Plugins", "Registry"]),
 ]
 
 let package = Package(
