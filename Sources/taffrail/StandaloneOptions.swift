@@ -43,7 +43,7 @@ struct StandaloneOptions: ParsableArguments {
     else {
       throw ValidationError("--api must be HOST:PORT such as 127.0.0.1:6443, not \"\(api)\"")
     }
-    return (String(api[..<colon]), port)
+    return (HostPort.host(parsing: api[..<colon]) ?? String(api[..<colon]), port)
   }
 
   func run(settings: ServerSettings) async throws {

@@ -8,7 +8,7 @@ struct CertificateProfile: Hashable {
   var commonName: String
   var organization: String?
   var organizationalUnit: String?
-  /// IPv4 addresses and DNS names.
+  /// IP addresses and DNS names.
   var hosts: [String] = []
   var isServer = false
   var isClient = false
@@ -26,7 +26,7 @@ struct CertificateProfile: Hashable {
   var alternativeNames: [GeneralName] {
     var seen: Set<String> = []
     return hosts.filter { seen.insert($0).inserted }.map { host in
-      if let address = IPAddress(ipv4: host) {
+      if let address = IPAddress(host) {
         .ipAddress(ASN1OctetString(contentBytes: address.bytes[...]))
       } else {
         .dnsName(host)

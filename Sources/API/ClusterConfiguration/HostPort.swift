@@ -1,7 +1,8 @@
 import KubernetesCore
 
-/// A host (IPv4 address or DNS name) and a TCP port, written `HOST:PORT`.
+/// A host (IP address or DNS name) and a TCP port, written `HOST:PORT` or `[IPV6]:PORT`.
 public struct HostPort: Sendable, Hashable, CustomStringConvertible {
+  /// An IPv6 address has no brackets.
   public var host: String
   /// 1 to 65535.
   public var port: Int
@@ -11,22 +12,31 @@ public struct HostPort: Sendable, Hashable, CustomStringConvertible {
     self.port = port
   }
 
-  /// Nil unless `text` is `HOST:PORT`.
+  /// Nil unless `text` is `HOST:PORT` or `[IPV6]:PORT`. An IPv6 address gets its canonical form.
   public init?(_ text: some StringProtocol) {
-    let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-    guard parts.count == 2, Self.isHost(parts[0]), (1...5).contains(parts[1].utf8.count),
-      parts[1].utf8.allSatisfy({ (48...57).contains($0) }), let port = Int(parts[1]),
-      (1...65535).contains(port)
+    guard let colon = text.lastIndex(of: ":"), let host = Self.host(parsing: text[..<colon])
     else { return nil }
-    self.init(host: String(parts[0]), port: port)
+    let digits = text[colon...].dropFirst()
+    guard (1...5).contains(digits.utf8.count), digits.utf8.allSatisfy({ (48...57).contains($0) }),
+      let port = Int(digits), (1...65535).contains(port)
+    else { return nil }
+    self.init(host: host, port: port)
   }
 
-  public var description: String { "\(host):\(port)" }
+  public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
-  /// Whether `text` is an IPv4 address or a DNS name (RFC 1123). What looks like a number all
+  /// Parses the host of a URL, where an IPv6 address has brackets.
+  public static func host(parsing text: some StringProtocol) -> String? {
+    guard text.hasPrefix("["), text.hasSuffix("]") else {
+      return !text.contains(":") && isHost(text) ? String(text) : nil
+    }
+    return IPAddress(String(text.dropFirst().dropLast())).flatMap { $0.isIPv6 ? "\($0)" : nil }
+  }
+
+  /// Whether `text` is an IP address or a DNS name (RFC 1123). What looks like a number all
   /// through is taken for a mistyped address.
   public static func isHost(_ text: some StringProtocol) -> Bool {
-    if IPAddress(ipv4: text) != nil { return true }
+    if IPAddress(String(text)) != nil { return true }
     let isNumeric = text.utf8.allSatisfy { (48...57).contains($0) || $0 == 46 }
     return !isNumeric && text.utf8.count <= 253
       && text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy {

@@ -4,7 +4,7 @@ import KubernetesCore
 
 /// A TCP port that somebody on this machine listens on.
 struct ListeningSocket: Hashable {
-  /// 0.0.0.0 for all, also where it listens on IPv6.
+  /// Unspecified for all addresses. `::` counts for IPv4 too, as it does without IPV6_V6ONLY.
   var address: IPAddress
   var port: Int
   var inode: UInt64
@@ -18,20 +18,31 @@ struct ListeningSocket: Hashable {
       guard fields.count >= 10, fields[3] == "0A", let inode = UInt64(fields[9]) else { return nil }
       let local = fields[1].split(separator: ":")
       guard local.count == 2, let port = Int(local[1], radix: 16) else { return nil }
-      // IPv4 addresses are printed as one number in the machine's byte order.
-      let bytes = local[0].utf8.count == 8 ? UInt32(local[0], radix: 16) : 0
-      guard let bytes else { return nil }
-      return ListeningSocket(
-        address: IPAddress(ipv4Value: bytes.byteSwapped), port: port, inode: inode)
+      return address(local[0]).map { ListeningSocket(address: $0, port: port, inode: inode) }
     }
+  }
+
+  /// Parses 32-bit words in the machine's byte order. An IPv4-mapped address becomes IPv4.
+  private static func address(_ text: Substring) -> IPAddress? {
+    var bytes: [UInt8] = []
+    for offset in stride(from: 0, to: text.count, by: 8) {
+      guard let word = UInt32(text.dropFirst(offset).prefix(8), radix: 16) else { return nil }
+      bytes += withUnsafeBytes(of: word) { Array($0) }
+    }
+    let mapped: [UInt8] = [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF]
+    return IPAddress(bytes: bytes.starts(with: mapped) ? Array(bytes.dropFirst(12)) : bytes)
   }
 
   /// Whether it keeps another from listening on `place`.
   func blocks(_ place: HostPort) -> Bool {
     guard place.port == port else { return false }
-    let any = IPAddress(ipv4Value: 0)
-    let wanted = place.host == "localhost" ? .loopback : IPAddress(ipv4: place.host)
-    return address == any || wanted == nil || wanted == any || wanted == address
+    guard let wanted = place.host == "localhost" ? .loopback : IPAddress(place.host) else {
+      return true
+    }
+    func covers(_ wildcard: IPAddress, _ other: IPAddress) -> Bool {
+      wildcard.isUnspecified && (wildcard.isIPv6 || !other.isIPv6)
+    }
+    return wanted == address || covers(address, wanted) || covers(wanted, address)
   }
 
   static func all() -> [ListeningSocket] {

@@ -56,7 +56,7 @@ extension Membership {
       }
       if let taken = servers.first(where: { $0.id != server && $0.host == host && $0.port == port })
       {
-        throw MembershipError("\(host):\(port) is the address of server \(taken.id)")
+        throw MembershipError("\(taken.address) is the address of server \(taken.id)")
       }
       (target.servers[index].host, target.servers[index].port) = (host, port)
     }
@@ -73,7 +73,7 @@ extension Membership {
       throw MembershipError(
         "server \(server.id) is already a member"
           + (isElsewhere
-            ? ", at \(present.host):\(present.port); to change its address, remove it first"
+            ? ", at \(present.address); to change its address, remove it first"
             : ""))
     }
     guard servers.count < Self.maximumServers else {
@@ -83,7 +83,7 @@ extension Membership {
       server.port != 0
     {
       guard taken.part != .removed else { throw leaving(taken.id, isPassing: true) }
-      throw MembershipError("\(server.host):\(server.port) is the address of server \(taken.id)")
+      throw MembershipError("\(taken.address) is the address of server \(taken.id)")
     }
     servers.append(server)
     servers.sort { $0.id < $1.id }

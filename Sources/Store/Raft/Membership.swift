@@ -30,6 +30,9 @@ public struct Membership: Sendable, Hashable {
       self.part = part
       self.replaces = replaces
     }
+
+    /// The peer address as `HOST:PORT`, with an IPv6 address in brackets.
+    public var address: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
   }
 
   /// It comes from the log, not from a configuration.

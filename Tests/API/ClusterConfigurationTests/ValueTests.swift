@@ -6,10 +6,16 @@ struct ValueTests {
   @Test(arguments: [
     ("localhost:80", true), ("a.example:65535", true), ("1.2.3.4:1", true), ("1.2.3:1", false),
     (":80", false), ("x:0", false), ("x:65536", false), ("x:+1", false), ("x", false),
-    ("-x:1", false), ("x:1:2", false),
+    ("-x:1", false), ("x:1:2", false), ("[fd00::1]:6443", true), ("fd00::1:6443", false),
+    ("[fd00::1]", false), ("[1.2.3.4]:1", false), ("[x]:1", false), ("[]:1", false),
+    ("[fe80::1%eth0]:1", false), ("[fd00::1:1", false),
   ])
   func hostPort(text: String, isValid: Bool) {
-    #expect((HostPort(text) != nil) == isValid)
+    #expect(HostPort(text)?.description == (isValid ? text : nil))
+  }
+
+  @Test func anIPv6HostIsCanonicalAndHasNoBrackets() {
+    #expect(HostPort("[FD00:0::01]:80") == HostPort(host: "fd00::1", port: 80))
   }
 
   @Test(

@@ -139,6 +139,19 @@ struct ClusterPlanTests {
     #expect(ListeningSocket.parse("").isEmpty)
   }
 
+  @Test(arguments: [
+    ("000000FD000000000000000001000000", ["fd00::1", "::"]),
+    ("0000000000000000FFFF00000100007F", ["127.0.0.1", "0.0.0.0", "::"]),
+    ("00000000000000000000000000000000", ["fd00::1", "fd00::2", "127.0.0.1", "0.0.0.0", "::"]),
+    ("00000000", ["127.0.0.1", "0.0.0.0", "::"]),
+  ])
+  func aListeningSocketBlocksItsOwnFamily(local: String, blocked: [String]) throws {
+    let row = "header\n0: \(local):192B 0:0000 0A 0:0 00:0 0 0 0 4711 1"
+    let socket = try #require(ListeningSocket.parse(row).first)
+    let hosts = ["fd00::1", "fd00::2", "127.0.0.1", "0.0.0.0", "::"]
+    #expect(hosts.filter { socket.blocks(HostPort(host: $0, port: 6443)) } == blocked)
+  }
+
   @Test func aTakenPortIsNamedWithItsHolder() async throws {
     let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .bind(host: "127.0.0.1", port: 0).get()

@@ -90,9 +90,14 @@ struct HTTPConnector: Sendable {
         throw error
       }.get()
     } catch {
-      let route = proxy.map { " through the proxy \($0.host):\($0.port)" } ?? ""
-      throw HTTPFailure.neverSent("\(host):\(port)\(route): \(Self.reason(error))")
+      let route = proxy.map { " through the proxy \(Self.authority($0.host, $0.port))" } ?? ""
+      throw HTTPFailure.neverSent("\(Self.authority(host, port))\(route): \(Self.reason(error))")
     }
+  }
+
+  /// Returns `HOST:PORT`, with an IPv6 address in brackets.
+  static func authority(_ host: String, _ port: Int) -> String {
+    host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
   }
 
   /// In the system's words where there are any: `Connection refused`.

@@ -62,11 +62,8 @@ public final class HTTPSClient: Sendable {
     credential: IssuedCredential?
   ) -> HTTPRequestHead {
     var headers = HTTPHeaders()
-    let host = configuration.host
     headers.add(
-      name: "Host",
-      value: host.contains(":")
-        ? "[\(host)]:\(configuration.port)" : "\(host):\(configuration.port)")
+      name: "Host", value: HTTPConnector.authority(configuration.host, configuration.port))
     headers.add(name: "User-Agent", value: options.userAgent)
     headers.add(name: "Accept", value: "application/json")
     headers.add(contentsOf: configuration.identityHeaders.map { ($0.name, $0.value) })

@@ -43,7 +43,7 @@ struct ProxyHandshake {
         [Self.noAuthentication] + (proxy.username == nil ? [] : [Self.passwordAuthentication])
       return [Self.socksVersion, UInt8(methods.count)] + methods
     }
-    let authority = host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    let authority = HTTPConnector.authority(host, port)
     var lines = ["CONNECT \(authority) HTTP/1.1", "Host: \(authority)"]
     if let username = proxy.username {
       let basic = StaticAuthorization.basic(username: username, password: proxy.password)

@@ -30,7 +30,7 @@ extension ServerStatus {
     members = membership.servers.map { server in
       var member = Member()
       member.id = Int64(clamping: server.id)
-      member.peerAddress = "\(server.host):\(server.port)"
+      member.peerAddress = server.address
       member.member = membership.state(of: server.id)
       member.wanted = server.part == .voter ? "voter" : "learner"
       return member

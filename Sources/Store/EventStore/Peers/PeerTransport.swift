@@ -117,8 +117,9 @@ final class PeerTransport: @unchecked Sendable {
     } catch {
       let code = (error as? IOError)?.errnoCode
       let reason = code.map { String(cString: strerror($0)) } ?? "\(error)"
+      let address = Membership.Server(id: configuration.id, host: host, port: port).address
       throw ReplicaStartError(
-        "cannot listen for peers on \(host):\(port): \(reason)", isAddressInUse: code == EADDRINUSE)
+        "cannot listen for peers on \(address): \(reason)", isAddressInUse: code == EADDRINUSE)
     }
   }
 
