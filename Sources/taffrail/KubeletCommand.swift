@@ -16,7 +16,7 @@ struct KubeletCommand: AsyncParsableCommand {
   @OptionGroup var logFormat: LogFormatOptions
   @Option(help: "KubeletConfiguration file. Flags override its fields.") var config: String?
   @Option(help: "Node name.") var name: String?
-  @Option(help: "Node IP address that the API server uses to reach this kubelet.")
+  @Option(help: "Node IP address that the API server uses to reach this kubelet; two for dual stack.")
   var address: String = "127.0.0.1"
   @Option(help: "Kubeconfig for connecting to the API server.") var kubeconfig: String
   @Option(help: "Directory for pod volumes.") var root: String?
@@ -71,6 +71,7 @@ struct KubeletCommand: AsyncParsableCommand {
   var evictionHard: EvictionThresholds?
 
   @OptionGroup var network: NodeNetworkOptions
+  @OptionGroup var clusterNetwork: KubeletNetworkSettingsOptions
 
   func validate() throws {
     if let hollow {
@@ -94,6 +95,10 @@ struct KubeletCommand: AsyncParsableCommand {
       throw ValidationError("--advertised-root must be an absolute path, such as /var/lib/kubelet")
     }
     guard maxPods ?? 0 >= 0 else { throw ValidationError("--max-pods must not be negative") }
+    guard !address.contains(",") || IPAddresses(parsing: address) != nil else {
+      throw ValidationError("--address must be one address, or an IPv4 and an IPv6 address")
+    }
+    _ = try clusterNetwork.settings()
     _ = try labels()
     _ = try taints()
     _ = try network.settings(address: address, clusterRange: clusterPodRange, podRange: podRange)
@@ -141,6 +146,14 @@ struct KubeletCommand: AsyncParsableCommand {
     configuration.evictionThresholds = evictionHard ?? configuration.evictionThresholds
     configuration.taints = try taints() ?? configuration.taints
     configuration.disabledServices = disable ?? []
+    let settings = try clusterNetwork.settings()
+    configuration.usesExternalCloudProvider = settings.externalCloudProvider
+    configuration.networkEncryption = settings.encryption
+    configuration.dns = settings.dns
+    if let addresses = IPAddresses(parsing: address) {
+      configuration.address = addresses.primary.description
+      configuration.secondaryAddress = addresses.secondary?.description
+    }
   }
 
   func run() async throws {

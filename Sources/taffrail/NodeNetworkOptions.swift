@@ -26,23 +26,31 @@ struct NodeNetworkOptions: ParsableArguments {
     -> NodeNetworkSettings?
   {
     guard let cniDir else { return nil }
-    guard let address = IPAddress(ipv4: address), !address.isLoopback else {
-      throw ValidationError("--cni-dir needs an IPv4 --address that other hosts can reach")
+    guard let address = IPAddresses(parsing: address), !address.contains(where: \.isLoopback) else {
+      throw ValidationError("--cni-dir needs an --address that other hosts can reach")
     }
-    guard let cluster = IPRange(ipv4: clusterRange), let services = IPRange(ipv4: serviceCidr),
+    guard let cluster = IPRanges(parsing: clusterRange),
+      let services = IPRanges(parsing: serviceCidr),
       !cluster.overlaps(services)
     else {
-      throw ValidationError("--cluster-cidr and --service-cidr must be disjoint IPv4 ranges")
+      throw ValidationError("--cluster-cidr and --service-cidr must be disjoint ranges")
+    }
+    guard cluster.families == services.families, cluster.families == address.families else {
+      throw ValidationError(
+        "--address, --cluster-cidr and --service-cidr must have the same IP families in the same "
+          + "order")
     }
     var settings = NodeNetworkSettings(
-      address: address, clusterRange: cluster, serviceRange: services, cniDirectory: cniDir,
+      addresses: address, clusterRanges: cluster, serviceRanges: services, cniDirectory: cniDir,
       cniNetwork: cniNetwork, ipamDirectory: cniIpamDir)
     settings.kernelSettingsFile = kernelSettingsFile
     if let podRange {
-      guard let range = IPRange(ipv4: podRange), cluster.contains(range) else {
-        throw ValidationError("--pod-cidr must be an IPv4 range inside --cluster-cidr")
+      guard let range = IPRanges(parsing: podRange), range.families == cluster.families,
+        cluster.covers(range)
+      else {
+        throw ValidationError("--pod-cidr must have one range inside each range of --cluster-cidr")
       }
-      settings.fixedPodRange = range
+      settings.fixedPodRanges = range
     }
     return settings
   }

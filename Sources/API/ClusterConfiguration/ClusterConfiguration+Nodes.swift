@@ -4,8 +4,7 @@ import Yams
 extension ClusterConfiguration {
   /// Reads `nodes` and gives each an address and, where it names none, a free pod range.
   static func readNodes(
-    _ top: ConfigurationReader.Section, podRange: IPRange?, nodeNetwork: IPRange?,
-    reader: inout ConfigurationReader
+    _ top: ConfigurationReader.Section, ranges: Ranges?, reader: inout ConfigurationReader
   ) -> [Node] {
     let elements = reader.elements(
       top, "nodes", expected: "a list of nodes, each with a name", required: false)
@@ -17,7 +16,7 @@ extension ClusterConfiguration {
     }
     var drafts: [Draft] = []
     for element in elements {
-      if let draft = readNode(element, podRange: podRange, reader: &reader) {
+      if let draft = readNode(element, podRange: ranges?.pod, reader: &reader) {
         drafts.append(draft)
       }
     }
@@ -28,20 +27,20 @@ extension ClusterConfiguration {
         reader.report(later, "\(later.value) overlaps \(earlier.key) \(earlier.value)")
       }
     }
-    guard let podRange, let nodeNetwork else { return [] }
-    return resolve(drafts, podRange: podRange, nodeNetwork: nodeNetwork, reader: &reader)
+    guard let ranges else { return [] }
+    return resolve(drafts, ranges: ranges, reader: &reader)
   }
 
   private struct Draft {
     var name: ConfigurationReader.Found<String>
-    var podRange: ConfigurationReader.Found<IPRange>?
+    var podRange: ConfigurationReader.Found<IPRanges>?
     var labels: [String: String]
     var taints: [String]
     var kubeletConfig: String?
   }
 
   private static func readNode(
-    _ element: ConfigurationReader.Found<Yams.Node>, podRange: IPRange?,
+    _ element: ConfigurationReader.Found<Yams.Node>, podRange: IPRanges?,
     reader: inout ConfigurationReader
   ) -> Draft? {
     guard
@@ -54,13 +53,16 @@ extension ClusterConfiguration {
       expected: "a name of lower-case letters, digits and -, at most 63 characters"
     ) { DNSLabel.isValid($0) ? $0 : nil }
     let inside = podRange.map { " inside \($0)" } ?? ""
+    let limits = RangeLimits.podsOfNode
+    let families = podRange?.families ?? [.ipv4]
+    let lengths = families.map(limits.lengths).joined(separator: " and ")
     let range = reader.value(
       section, "podRange",
-      expected: "a CIDR range\(inside), from /\(20) to /28, such as 10.244.1.0/24",
+      expected: "a CIDR range\(inside), \(lengths), such as \(limits.example(families))",
       required: false
-    ) { text -> IPRange? in
-      guard let range = IPRange(ipv4: text), (20...28).contains(range.prefixLength),
-        podRange?.contains(range) ?? true
+    ) { text -> IPRanges? in
+      guard let range = limits.parse(text),
+        podRange.map({ $0.families == range.families && $0.covers(range) }) ?? true
       else { return nil }
       return range
     }
@@ -130,23 +132,21 @@ extension ClusterConfiguration {
   }
 
   private static func resolve(
-    _ drafts: [Draft], podRange: IPRange, nodeNetwork: IPRange,
-    reader: inout ConfigurationReader
+    _ drafts: [Draft], ranges: Ranges, reader: inout ConfigurationReader
   ) -> [Node] {
     var taken = drafts.compactMap { $0.podRange?.value }
     var candidate = 1  // The first /24 stays free, so that node N gets .N. by itself.
     var nodes: [Node] = []
     for (index, draft) in drafts.enumerated() {
       // The broadcast address is the last and no node's.
-      guard let address = nodeNetwork.address(at: 11 + index), address < nodeNetwork.last
+      guard let addresses = ranges.node.addresses(at: 11 + index),
+        zip(addresses, ranges.node).allSatisfy({ $0 < $1.last })
       else {
-        reader.report(draft.name, "nodeNetwork \(nodeNetwork) has no address left for this node")
+        reader.report(draft.name, "nodeNetwork \(ranges.node) has no address left for this node")
         continue
       }
       var range = draft.podRange?.value
-      while range == nil,
-        let next = podRange.subrange(candidate, prefixLength: nodePodPrefixLength)
-      {
+      while range == nil, let next = nodeRanges(candidate, of: ranges.pod) {
         candidate += 1
         if !taken.contains(where: { $0.overlaps(next) }) {
           range = next
@@ -154,15 +154,25 @@ extension ClusterConfiguration {
         }
       }
       guard let range else {
-        reader.report(draft.name, "podRange \(podRange) has no /24 left for this node")
+        let sizes = ranges.pod.map { "/\(nodePrefixLength($0.family))" }.joined(separator: " or ")
+        reader.report(draft.name, "podRange \(ranges.pod) has no \(sizes) left for this node")
         continue
       }
       nodes.append(
         Node(
-          name: draft.name.value, address: address, podRange: range, labels: draft.labels,
+          name: draft.name.value, addresses: addresses, podRanges: range, labels: draft.labels,
           taints: draft.taints, kubeletConfig: draft.kubeletConfig))
     }
     return nodes
+  }
+
+  /// The share of the cluster's pod range that a node gets.
+  private static func nodePrefixLength(_ family: IPFamily) -> Int { family == .ipv4 ? 24 : 64 }
+
+  /// Returns the share number `index` of each range; nil if one has no such share.
+  private static func nodeRanges(_ index: Int, of cluster: IPRanges) -> IPRanges? {
+    let shares = cluster.compactMap { $0.subrange(index, prefixLength: nodePrefixLength($0.family)) }
+    return shares.count == cluster.count ? IPRanges(shares) : nil
   }
 }
 

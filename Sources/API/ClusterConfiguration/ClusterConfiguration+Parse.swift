@@ -8,8 +8,6 @@ extension ClusterConfiguration {
   static let maximumServers = 9
   static let maximumNodes = 64
   static let maximumHollowNodes = 10_000
-  /// The share of the cluster's pod range that a node gets.
-  static let nodePodPrefixLength = 24
 
   private static let expectedAddress = "HOST:PORT, such as 127.0.0.1:7443"
   private static let keys =
@@ -27,7 +25,7 @@ extension ClusterConfiguration {
 
   /// - Parameter complete: Edits the YAML tree, which is nil for an empty file, before it is read.
   static func parse(
-    yaml: String, path: String, defaults: ServerSettings,
+    yaml: String, path: String, defaults: ServerSettings, hasNodeNetwork: Bool = true,
     complete: (Yams.Node?) throws -> Yams.Node?
   ) throws -> ClusterConfiguration {
     func failure(_ line: Int, _ message: String) -> ConfigurationError {
@@ -61,7 +59,8 @@ extension ClusterConfiguration {
         0, "the file is empty; expected the keys name, servers, nodes and others")
     }
     var reader = ConfigurationReader()
-    let configuration = read(root, path: path, defaults: defaults, reader: &reader)
+    let configuration = read(
+      root, path: path, defaults: defaults, hasNodeNetwork: hasNodeNetwork, reader: &reader)
     guard reader.problems.isEmpty, let configuration else {
       try rejectInvisibleCharacters()
       let problems = reader.problems.enumerated().sorted {
@@ -76,7 +75,8 @@ extension ClusterConfiguration {
   }
 
   private static func read(
-    _ root: Yams.Node, path: String, defaults: ServerSettings, reader: inout ConfigurationReader
+    _ root: Yams.Node, path: String, defaults: ServerSettings, hasNodeNetwork: Bool,
+    reader: inout ConfigurationReader
   ) -> ClusterConfiguration? {
     guard let top = reader.section(root, path: "", line: 1, allowed: keys) else { return nil }
     let nameForm = "a name of lower-case letters, digits and -, at most 63 characters"
@@ -86,6 +86,9 @@ extension ClusterConfiguration {
     let folder = reader.text(top, "dataFolder", expected: "a directory", required: false)
     var settings = defaults
     settings.read(top, reader: &reader)
+    for (key, message) in settings.conflicts {
+      reader.report(top.entries[String(key.prefix { $0 != "." })]?.line ?? top.line, key, message)
+    }
     let servers = readServers(top, areReplicas: !settings.etcd.isEnabled, reader: &reader)
     let endpoint = reader.value(top, "endpointAddress", expected: expectedAddress) {
       HostPort($0)
@@ -97,9 +100,8 @@ extension ClusterConfiguration {
     {
       reader.report(endpoint, "\(endpoint.value) is already the peerAddress of server \(taken.id)")
     }
-    let ranges = readRanges(top, reader: &reader)
-    let nodes = readNodes(
-      top, podRange: ranges?.pod, nodeNetwork: ranges?.node, reader: &reader)
+    let ranges = readRanges(top, hasNodeNetwork: hasNodeNetwork, reader: &reader)
+    let nodes = readNodes(top, ranges: ranges, reader: &reader)
     let hollow = reader.value(
       top, "hollowNodes", expected: "a number from 0 to \(maximumHollowNodes)", required: false
     ) { text in
@@ -108,8 +110,8 @@ extension ClusterConfiguration {
     guard let name, let endpoint, let ranges else { return nil }
     return ClusterConfiguration(
       path: path, name: name.value, dataFolder: folder?.value, servers: servers,
-      endpointAddress: endpoint.value, podRange: ranges.pod, serviceRange: ranges.service,
-      nodeNetwork: ranges.node, settings: settings, nodes: nodes,
+      endpointAddress: endpoint.value, podRanges: ranges.pod, serviceRanges: ranges.service,
+      nodeNetworks: ranges.node, settings: settings, nodes: nodes,
       hollowNodes: hollow?.value ?? 0,
       warnings: reader.warnings.map { $0.text(path: path) })
   }
@@ -154,34 +156,6 @@ extension ClusterConfiguration {
     reader.rejectDuplicates(ids, what: "the id")
     reader.rejectDuplicates(addresses, what: "the address")
     return servers
-  }
-
-  private static func readRanges(
-    _ top: ConfigurationReader.Section, reader: inout ConfigurationReader
-  ) -> (pod: IPRange, service: IPRange, node: IPRange)? {
-    func range(
-      _ name: String, _ lengths: ClosedRange<Int>, _ example: String,
-      _ reader: inout ConfigurationReader
-    ) -> ConfigurationReader.Found<IPRange>? {
-      let expected =
-        "a CIDR range such as \(example), from /\(lengths.lowerBound)"
-        + " to /\(lengths.upperBound), with no bits set beyond the prefix"
-      return reader.value(top, name, expected: expected) { text in
-        IPRange(ipv4: text).flatMap { lengths.contains($0.prefixLength) ? $0 : nil }
-      }
-    }
-    let found = [
-      range("podRange", 8...22, "10.244.0.0/16", &reader),
-      range("serviceRange", 12...27, "10.96.0.0/16", &reader),
-      range("nodeNetwork", 12...27, "172.29.66.0/24", &reader),
-    ].compactMap { $0 }
-    for (index, later) in found.enumerated() {
-      for earlier in found[..<index] where later.value.overlaps(earlier.value) {
-        reader.report(
-          later, "\(later.value) overlaps \(earlier.key) \(earlier.value); use disjoint ranges")
-      }
-    }
-    return found.count == 3 ? (found[0].value, found[1].value, found[2].value) : nil
   }
 
   private static func describe(_ error: YamlError) -> (line: Int, message: String) {

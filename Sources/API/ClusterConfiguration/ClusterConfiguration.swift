@@ -14,14 +14,17 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public struct Node: Sendable, Hashable {
     public var name: String
     /// In `nodeNetwork`: `.11` for the first node, `.12` for the second, and so on.
-    public var address: IPAddress
-    /// From the file, or the first free /24 of the cluster's `podRange` after its first.
-    public var podRange: IPRange
+    public var addresses: IPAddresses
+    /// From the file, or the first free /24 or /64 of the cluster's `podRange` after its first.
+    public var podRanges: IPRanges
     public var labels: [String: String]
     /// Each as `KEY[=VALUE]:EFFECT`.
     public var taints: [String] = []
     /// The path of a KubeletConfiguration file, as written: relative to the configuration file.
     public var kubeletConfig: String?
+
+    /// The address of the primary IP family.
+    public var address: IPAddress { addresses.primary }
   }
 
   /// How much history the log keeps; the older goes when either limit is passed.
@@ -45,9 +48,10 @@ public struct ClusterConfiguration: Sendable, Hashable {
   /// At least one, in the file's order.
   public var servers: [Server]
   public var endpointAddress: HostPort
-  public var podRange: IPRange
-  public var serviceRange: IPRange
-  public var nodeNetwork: IPRange
+  /// These three have the same IP families in the same order.
+  public var podRanges: IPRanges
+  public var serviceRanges: IPRanges
+  public var nodeNetworks: IPRanges
   public var settings: ServerSettings
   public var nodes: [Node]
   /// How many nodes to play without running containers.
@@ -57,6 +61,11 @@ public struct ClusterConfiguration: Sendable, Hashable {
   /// This machine, in a cluster formed by `taffrail init`; nil for `cluster.conf`. When set, only
   /// the host's own server is local, and `nodeNetwork` and the bridge addresses have no meaning.
   public var host: HostConfiguration?
+
+  /// The ranges of the primary IP family.
+  public var podRange: IPRange { podRanges.primary }
+  public var serviceRange: IPRange { serviceRanges.primary }
+  public var nodeNetwork: IPRange { nodeNetworks.primary }
 
   public var logRetention: LogRetention { settings.logRetention }
   public var quota: Quota { settings.quota }

@@ -22,8 +22,8 @@ extension ConfiguredHost {
     }
     let credentials = NodeCredentials(host: host, home: home)
     var plan = NodePlan(
-      runtime: try host.runtime(in: home), address: address, cluster: configuration,
-      kubeconfig: credentials.kubeconfig,
+      runtime: try host.runtime(in: home), addresses: IPAddresses(address),
+      cluster: configuration, kubeconfig: credentials.kubeconfig,
       serving: (credentials.serving.certificate, credentials.serving.key),
       authority: home.authorityFile)
     let reserved = host.serverID == nil ? "cpu=100m,memory=256Mi" : "cpu=250m,memory=768Mi"

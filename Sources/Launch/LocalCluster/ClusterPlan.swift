@@ -91,7 +91,7 @@ public struct ClusterPlan: Sendable {
       serviceRange: configuration.serviceRange,
       nodes: configuration.nodes.map { node in
         NodeNetworkPlan.Node(
-          name: node.name, address: node.address.description, podRange: node.podRange)
+          name: node.name, address: node.address.description, podRange: node.podRanges.primary)
       })
     plan.endpointPort = configuration.nodeEndpointAddress.port
     return plan
@@ -111,14 +111,15 @@ public struct ClusterPlan: Sendable {
     guard let keys = pki.node(named: node.name) else { return nil }
     let runtime = Self.runtime(of: node, home: home)
     var plan = NodePlan(
-      runtime: runtime, address: node.address, cluster: configuration, kubeconfig: keys.kubeconfig,
+      runtime: runtime, addresses: node.addresses, cluster: configuration,
+      kubeconfig: keys.kubeconfig,
       serving: (keys.serving.certificate, keys.serving.key), authority: pki.authority)
     // `ClusterStart` writes them once for all nodes.
     plan.generatesBuiltInImages = false
     plan.kubelet.resolverPath = resolver.path
     // The machine routes this range to the node before the kubelet starts.
-    plan.kubelet.podRange = node.podRange.description
-    plan.kubelet.network?.fixedPodRange = node.podRange
+    plan.kubelet.podRange = node.podRanges.description
+    plan.kubelet.network?.fixedPodRanges = node.podRanges
     plan.kubelet.network?.kernelSettingsFile = "\(runtime.runDirectory)/kernel-settings"
     let directory = configurationPath.parentDirectory
     let file = node.kubeletConfig.map { $0.hasPrefix("/") ? $0 : "\(directory)/\($0)" }

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import KubernetesCore
 import PodNetwork
 
@@ -9,7 +10,7 @@ extension KubeletConfiguration {
     let impliedResolver = file?.resolverPath ?? ResolverConfiguration.path
     let options: [(name: String, value: String?)] = [
       ("--name", nodeName),
-      ("--address", address),
+      ("--address", addresses.joined(separator: ",")),
       ("--port", String(port)),
       ("--kubeconfig", kubeconfig),
       ("--root", rootDirectory),
@@ -23,10 +24,15 @@ extension KubeletConfiguration {
       ("--config", file?.path),
       ("--register-with-taints", taints == file?.taints ?? [] ? nil : Self.list(taints)),
       ("--disable", disabled.isEmpty ? nil : disabled.joined(separator: ",")),
+      ("--cloud-provider", usesExternalCloudProvider ? "external" : nil),
+      ("--network-encryption", networkEncryption == .none ? nil : networkEncryption.rawValue),
+      ("--dns-upstreams", dns.upstreams.isEmpty ? nil : DNSSettings.text(dns.upstreams)),
+      ("--dns-stub-domains", dns.stubDomains.isEmpty ? nil : DNSSettings.text(dns.stubDomains)),
+      ("--dns-hosts", dns.hosts.isEmpty ? nil : DNSSettings.text(dns.hosts)),
       ("--max-pods", maximumPods == file?.maximumPods ? nil : String(maximumPods)),
       ("--pod-cidr", podRange.isEmpty ? nil : podRange),
       ("--cluster-cidr", clusterPodRange),
-      ("--service-cidr", network?.serviceRange.description),
+      ("--service-cidr", network?.serviceRanges.description),
       ("--cni-dir", network?.cniDirectory),
       ("--cni-network", network?.cniNetwork),
       ("--cni-ipam-dir", network?.ipamDirectory),

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import ContainerRuntime
 import JSONDocument
 import KubernetesCore
@@ -8,6 +9,8 @@ public struct KubeletConfiguration: Sendable {
   public var nodeName: String
   /// The node's own address, where the API server reaches its port.
   public var address: String
+  /// The address of the secondary IP family of a dual-stack node.
+  public var secondaryAddress: String?
   public var kubeconfig: String
   /// Holds volumes and hosts files; absolute.
   public var rootDirectory: String
@@ -46,6 +49,11 @@ public struct KubeletConfiguration: Sendable {
   public var taints: [CoreV1.Taint] = []
   /// The node services that this kubelet does not run.
   public var disabledServices: Set<NodeServiceName> = []
+  /// Whether a cloud controller manager initializes the Node and reports its addresses.
+  public var usesExternalCloudProvider: Bool = false
+  public var networkEncryption: NetworkEncryption = .none
+  /// The forwarding settings of the node's DNS server.
+  public var dns: DNSSettings = DNSSettings()
   /// The applied file. `arguments` omits the flags that would repeat it.
   var file: KubeletConfigurationFile?
 
@@ -87,6 +95,13 @@ public struct KubeletConfiguration: Sendable {
     self.maximumPods = maximumPods
     self.resolverPath = resolverPath ?? HostResolver().path
   }
+
+  /// The node's addresses, the primary one first.
+  public var addresses: [String] { [address] + (secondaryAddress.map { [$0] } ?? []) }
+  /// The one or two ranges of `podRange`; nil until the node has any.
+  public var podRanges: IPRanges? { IPRanges(parsing: podRange) }
+  /// The one or two ranges of `clusterPodRange`; nil if it is invalid.
+  public var clusterPodRanges: IPRanges? { IPRanges(parsing: clusterPodRange) }
 
   var paths: KubeletPaths {
     KubeletPaths(root: rootDirectory, advertisedRoot: advertisedRoot ?? rootDirectory)

@@ -82,7 +82,7 @@ struct ClusterPlanTests {
     let runtime = node.containerdProcess()
     // The kubelet sets up the pod network as on a host, and must not touch the machine's record.
     let network = try #require(node.kubelet.network)
-    #expect(network.fixedPodRange == plan.network.nodes.first?.podRange)
+    #expect(network.fixedPodRanges?.primary == plan.network.nodes.first?.podRange)
     #expect(network.kernelSettingsFile.hasPrefix(node.runtime.runDirectory))
     let hollow = try self.plan(folder, runsContainers: false).hosts { _ in }
     #expect(hollow.allSatisfy { $0.node == nil })

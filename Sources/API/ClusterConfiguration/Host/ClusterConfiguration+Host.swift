@@ -25,7 +25,8 @@ extension ClusterConfiguration {
   public static func parse(settings: String, path: String) throws -> ClusterConfiguration {
     var local: [ConfigurationError.Problem] = []
     let result = Result {
-      try parse(yaml: settings, path: path, defaults: .hostDefaults) { root in
+      try parse(yaml: settings, path: path, defaults: .hostDefaults, hasNodeNetwork: false) {
+        root in
         guard var mapping = (root ?? Yams.Node([(Yams.Node, Yams.Node)]())).mapping else {
           return root
         }
@@ -53,8 +54,8 @@ extension ClusterConfiguration {
     let text = """
       name: \(name.debugDescription)
       # The two ranges cannot change after `taffrail init`.
-      podRange: \((podRange ?? "\(self.podRange)").debugDescription)
-      serviceRange: \((serviceRange ?? "\(self.serviceRange)").debugDescription)
+      podRange: \((podRange ?? "\(podRanges)").debugDescription)
+      serviceRange: \((serviceRange ?? "\(serviceRanges)").debugDescription)
 
       \(settings.yaml)
       """

@@ -8,6 +8,8 @@ struct ServerSetting: Sendable {
     case quoted
     /// A sequence, or a comma-separated scalar.
     case list
+    /// A mapping of names to a value or a sequence, or a scalar of the form `NAME=VALUE,...`.
+    case table
   }
 
   /// The names of its sections and its own, joined by dots.
@@ -63,6 +65,35 @@ struct ServerSetting: Sendable {
       "clusterDomain", \.clusterDomain, "DNS domain of Services and pods.",
       expected: "a lowercase DNS name of at most 120 characters, such as cluster.local",
       form: .quoted, parse: { isClusterDomain($0) ? $0 : nil }, format: { $0 }),
+    scalar(
+      "disable", \.network.disabled, "Built-in network parts to turn off, for add-ons to replace.",
+      expected: "a list of \(NodeServiceName.choices)", form: .list,
+      parse: { try? NodeServiceName.set(parsing: $0) }, format: { NodeServiceName.text($0) }),
+    scalar(
+      "cloudProvider", \.network.externalCloudProvider,
+      "external leaves node initialization and load balancers to a cloud controller manager.",
+      expected: "none or external", parse: { ["none": false, "external": true][$0] },
+      format: { $0 ? "external" : "none" }),
+    scalar(
+      "networkEncryption", \.network.encryption,
+      "Encryption of pod and Service traffic between hosts.", expected: "none or wireguard",
+      parse: { NetworkEncryption(rawValue: $0) }, format: { $0.rawValue }),
+    scalar(
+      "dns.upstreams", \.network.dns.upstreams,
+      "Resolvers for names outside the cluster, in place of the host's.",
+      expected: "a list of at most 8 resolvers, such as [192.0.2.53, '192.0.2.54:5353']",
+      form: .list, parse: { DNSSettings.resolvers(parsing: $0) }, format: { DNSSettings.text($0) }),
+    scalar(
+      "dns.stubDomains", \.network.dns.stubDomains, "Domains that have resolvers of their own.",
+      expected: "a mapping of domains to at most 8 resolvers each, such as "
+        + "{corp.example: [192.0.2.53]}, of at most 64 KiB",
+      form: .table, parse: { DNSSettings.stubDomains(parsing: $0) },
+      format: { DNSSettings.text($0) }),
+    scalar(
+      "dns.hosts", \.network.dns.hosts, "Names that cluster DNS resolves to fixed addresses.",
+      expected: "a mapping of names to addresses, such as {registry.example: [192.0.2.9]}, "
+        + "of at most 64 KiB",
+      form: .table, parse: { DNSSettings.hosts(parsing: $0) }, format: { DNSSettings.text($0) }),
     flag(
       "drills", \.drills,
       "Let administrators kill or pause this server with `taffrail cluster kill-leader`."),

@@ -12,16 +12,21 @@ extension ServerSettings {
   /// The top-level keys that hold settings.
   static let keys: [String] = names(of: ServerSetting.all, depth: 0)
 
-  /// Prefixes of the keys that are written only if they are set. Earlier builds reject them, and may
+  /// The keys and sections that are written only if they are set. Earlier builds reject them, and may
   /// share the settings during an upgrade.
   private static let laterKeys: [String] = [
     "backups.s3.", "clusterDomain", "authenticationConfig", "audit.", "podSecurity.",
+    "disable", "cloudProvider", "networkEncryption", "dns.",
   ]
+
+  private static func matches(_ setting: ServerSetting, _ prefix: String) -> Bool {
+    prefix.hasSuffix(".") ? setting.key.hasPrefix(prefix) : setting.key == prefix
+  }
 
   private func hasDefaults(under prefix: String) -> Bool {
     let defaults = ServerSettings()
     return ServerSetting.all.allSatisfy {
-      !$0.key.hasPrefix(prefix) || $0.text(self) == $0.text(defaults)
+      !Self.matches($0, prefix) || $0.text(self) == $0.text(defaults)
     }
   }
 
@@ -30,7 +35,7 @@ extension ServerSettings {
     var lines: [String] = []
     var sections: [String] = []
     let omitted = Self.laterKeys.filter(hasDefaults(under:))
-    for setting in ServerSetting.all where !omitted.contains(where: setting.key.hasPrefix) {
+    for setting in ServerSetting.all where !omitted.contains(where: { Self.matches(setting, $0) }) {
       let wanted = Array(setting.components.dropLast())
       if wanted.isEmpty || wanted.first != sections.first { lines.append("") }
       for depth in wanted.indices where !sections.starts(with: wanted[...depth]) {
@@ -83,6 +88,14 @@ extension ServerSettings {
         section.entries[setting.name]?.value = Node(names.joined(separator: ","))
       }
     }
+    if setting.form == .table, let mapping = section.entries[setting.name]?.value.mapping {
+      // An entry of another shape gets an empty value, which the setting rejects.
+      let pairs = mapping.flatMap { name, value in
+        let values = value.sequence.map { $0.isEmpty ? [value] : Array($0) } ?? [value]
+        return values.map { "\(name.scalar?.string ?? "")=\($0.scalar?.string ?? "")" }
+      }
+      section.entries[setting.name]?.value = Node(pairs.joined(separator: ","))
+    }
     _ = reader.value(section, setting.name, expected: setting.expected, required: false) {
       setting.assign(&self, $0) ? $0 : nil
     }
@@ -95,6 +108,15 @@ extension ServerSettings {
     case .list:
       "[" + text.split(separator: ",").map { literal(String($0), .quoted) }.joined(separator: ", ")
         + "]"
+    case .table: tableLiteral(text)
     }
+  }
+
+  private static func tableLiteral(_ text: String) -> String {
+    let pairs = text.split(separator: ",").map { $0.split(separator: "=").map(String.init) }
+    let entries = Dictionary(grouping: pairs) { $0[0] }.map { name, pairs in
+      "\(literal(name, .quoted)): " + literal(pairs.map { $0[1] }.joined(separator: ","), .list)
+    }
+    return "{" + entries.sorted().joined(separator: ", ") + "}"
   }
 }

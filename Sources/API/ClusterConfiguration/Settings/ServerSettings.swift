@@ -47,6 +47,7 @@ public struct ServerSettings: Sendable, Hashable {
   public var loadBalancer: Bool = true
   /// The DNS domain of Services and pods.
   public var clusterDomain: String = "cluster.local"
+  public var network: NetworkSettings = NetworkSettings()
   /// Whether an administrator may kill or pause the server through the API.
   public var drills: Bool = false
   /// An AuthenticationConfiguration, relative to the data directory; empty for none.
@@ -77,6 +78,30 @@ public struct ServerSettings: Sendable, Hashable {
     ["kubernetes.default.svc.\(clusterDomain)"].filter {
       !CertificateProfile.kubernetesServiceNames.contains($0)
     }
+  }
+
+  /// The settings that are valid alone but contradict another one.
+  var conflicts: [(key: String, message: String)] {
+    var found: [(key: String, message: String)] = []
+    if network.encryption != .none, network.disabled.contains(.network) {
+      found.append(
+        (
+          "networkEncryption",
+          "needs the built-in network, which `disable` turns off; set none and use the "
+            + "encryption of your CNI plugin"
+        ))
+    }
+    let names = [
+      "dns.hosts": Array(network.dns.hosts.keys),
+      "dns.stubDomains": Array(network.dns.stubDomains.keys),
+    ]
+    for (key, names) in names.sorted(by: { $0.key < $1.key }) {
+      guard let name = names.filter({ ".\($0)".hasSuffix(".\(clusterDomain)") }).min() else {
+        continue
+      }
+      found.append((key, "\(name) is in clusterDomain \(clusterDomain); create a Service instead"))
+    }
+    return found
   }
 
   /// Returns the members of `known` that `controllers` enables. A list that only disables

@@ -22,27 +22,36 @@ public struct NodePlan: Sendable {
 
   /// Creates the plan of a node whose pod range the API allocates.
   public init(
-    runtime: NodeRuntime, address: IPAddress, cluster: ClusterConfiguration, kubeconfig: String,
+    runtime: NodeRuntime, addresses: IPAddresses, cluster: ClusterConfiguration, kubeconfig: String,
     serving: (certificate: String, key: String), authority: String
   ) {
     self.runtime = runtime
     restrictsLabels = !cluster.settings.disabledAdmissionPlugins.contains("NodeRestriction")
     let hosts =
       cluster.host == nil
-      ? ["\(cluster.nodeNetwork)"] : ["\(address)"] + cluster.servers.map(\.apiAddress.host)
+      ? cluster.nodeNetworks.map(\.description)
+      : addresses.map(\.description) + cluster.servers.map(\.apiAddress.host)
     let domain = cluster.settings.clusterDomain
     proxyExemptions =
-      ["\(cluster.podRange)", "\(cluster.serviceRange)", ".svc", ".\(domain)"] + hosts
+      (Array(cluster.podRanges) + cluster.serviceRanges).map(\.description) + [
+        ".svc", ".\(domain)",
+      ] + hosts
     kubelet = KubeletConfiguration(
-      nodeName: runtime.node, address: address.description, kubeconfig: kubeconfig,
+      nodeName: runtime.node, address: addresses.primary.description, kubeconfig: kubeconfig,
       rootDirectory: runtime.kubeletDirectory, runtimeEndpoint: runtime.endpoint, podRange: "",
-      clusterPodRange: cluster.podRange.description, servingCertificate: serving.certificate,
+      clusterPodRange: cluster.podRanges.description, servingCertificate: serving.certificate,
       servingKey: serving.key, clientAuthority: authority,
       clusterDNS: cluster.dnsServiceAddress.description, clusterDomain: domain, servesDNS: true,
       cgroupRoot: runtime.cgroupParent, resolverPath: ResolverConfiguration.path)
+    let network = cluster.settings.network
+    kubelet.secondaryAddress = addresses.secondary?.description
+    kubelet.disabledServices = network.disabled
+    kubelet.usesExternalCloudProvider = network.externalCloudProvider
+    kubelet.networkEncryption = network.encryption
+    kubelet.dns = network.dns
     kubelet.advertisedRoot = AdvertisedRoot.standardPath
     kubelet.network = NodeNetworkSettings(
-      address: address, clusterRange: cluster.podRange, serviceRange: cluster.serviceRange,
+      addresses: addresses, clusterRanges: cluster.podRanges, serviceRanges: cluster.serviceRanges,
       cniDirectory: runtime.cniDirectory, cniNetwork: runtime.networkName,
       ipamDirectory: runtime.ipamDirectory)
   }

@@ -61,7 +61,8 @@ struct NodeNetworkAgent: Sendable {
       var reported: [String] = []
       for await _ in changes {
         let allocated = nodes.get(name: nodeName).map { CoreV1.Node($0).spec.podCIDR } ?? ""
-        guard settings.fixedPodRange != nil || ["", podRange.description].contains(allocated) else {
+        guard settings.fixedPodRanges != nil || ["", podRange.description].contains(allocated)
+        else {
           return logger.error("the node's pod range changed to \(allocated); the kubelet stops")
         }
         var warnings: [String]
@@ -80,7 +81,7 @@ struct NodeNetworkAgent: Sendable {
   }
 
   private func reconcile(_ nodes: [JSONValue]) async throws -> [String] {
-    let uplink = try await host.uplink(address: settings.address)
+    let uplink = try await host.uplink(address: settings.addresses.primary)
     let own = nodes.first { $0.meta.name == nodeName }
     var plan = OverlayPlan(
       node: .init(
@@ -89,7 +90,7 @@ struct NodeNetworkAgent: Sendable {
       peers: nodes.filter { $0.meta.name != nodeName }
         .sorted { ($0.meta.creationText, $0.meta.name) < ($1.meta.creationText, $1.meta.name) }
         .compactMap(overlayNode),
-      clusterRange: settings.clusterRange, serviceRange: settings.serviceRange,
+      clusterRange: settings.clusterRanges.primary, serviceRange: settings.serviceRanges.primary,
       uplinkMTU: uplink.mtu)
     plan.servesDNS = servesDNS
     if let json = slices.get(namespace: "default", name: "kubernetes") {
@@ -115,15 +116,15 @@ struct NodeNetworkAgent: Sendable {
 
   /// Publishes the node's subnet for its peers, and its ports for the `loadbalancer` controller.
   private func annotate(_ node: JSONValue, uplink: OverlayHost.Uplink) async throws {
-    let ports = try await host.listeningPorts(address: settings.address)
+    let ports = try await host.listeningPorts(address: settings.addresses.primary)
     var annotations = [
       NodeAnnotation.hostNetwork: uplink.network.description,
       NodeAnnotation.listeningPorts: ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
     ]
-    annotations[NodeAnnotation.fixedPodRange] = settings.fixedPodRange?.description
+    annotations[NodeAnnotation.fixedPodRange] = settings.fixedPodRanges?.description
     // Only the default is written: repeating a cached value could undo the user's change.
     // Nodes with fixed ranges share a bridge that carries pod addresses, so they need no tunnel.
-    if settings.fixedPodRange == nil, Self.isNew(node),
+    if settings.fixedPodRanges == nil, Self.isNew(node),
       node.meta.annotation(NodeAnnotation.forcesVXLAN) == nil
     {
       annotations[NodeAnnotation.forcesVXLAN] = "true"
@@ -136,7 +137,7 @@ struct NodeNetworkAgent: Sendable {
   }
 
   private func overlayNode(_ node: JSONValue) -> OverlayPlan.Node? {
-    Self.overlayNode(node, usesFixedRanges: settings.fixedPodRange != nil)
+    Self.overlayNode(node, usesFixedRanges: settings.fixedPodRanges != nil)
   }
 
   /// Returns nil for a node that is not part of the overlay, such as a hollow one.

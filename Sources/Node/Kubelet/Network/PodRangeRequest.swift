@@ -26,7 +26,7 @@ extension KubeletConfiguration {
       var cause = "it has no spec.podCIDR; check `kubectl describe node \(nodeName)`"
       do {
         let node = try await registeredNode(client)
-        if let range = settings.fixedPodRange ?? IPRange(ipv4: node.spec.podCIDR) {
+        if let range = settings.fixedPodRanges?.primary ?? IPRange(ipv4: node.spec.podCIDR) {
           result.podRange = range.description
           CNIConfiguration.remove(from: settings.cniDirectory, unlessFor: range)
           if staticPodPath != nil { try? AtomicFile.write(result.podRange, to: cache, mode: 0o644) }
@@ -36,7 +36,7 @@ extension KubeletConfiguration {
         cause = "\(error)"
         // Static pods must start without the API. If the range has changed, the kubelet restarts.
         if staticPodPath != nil, (error as? APIStatus)?.code == 503,
-          let range = settings.fixedPodRange
+          let range = settings.fixedPodRanges?.primary
             ?? (try? AtomicFile.read(cache)).flatMap({ IPRange($0) })
         {
           result.podRange = range.description

@@ -124,7 +124,7 @@ struct NodeObject: Sendable {
         "podCIDR": .string(configuration.podRange), "podCIDRs": [.string(configuration.podRange)],
       ],
     ]
-    if let network = configuration.network, network.fixedPodRange == nil {
+    if let network = configuration.network, network.fixedPodRanges == nil {
       // The range may have gone to another node since this Node was deleted.
       object["spec"] = [:]
       if !configuration.podRange.isEmpty {

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import ClusterDNS
 import ContainerRuntime
 import KubernetesClient
