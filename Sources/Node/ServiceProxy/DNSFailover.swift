@@ -11,13 +11,16 @@ struct DNSFailover: Sendable, Hashable {
   static let match: String = "ct mark & \(mark) != 0 ct status dnat"
   private static let port: Int = 53
 
+  let family: IPFamily
   /// This node's server, even if the Node is not ready: its pods still need DNS.
   let local: ServiceTable.Endpoint?
   /// The servers of the other ready nodes, sorted.
   let remote: [ServiceTable.Endpoint]
 
   /// Returns nil unless the slices are those of the `clusterdns` controller and have an endpoint.
-  init?(service: ObjectKey, slices: [JSONValue], portName: String, nodeName: String) {
+  init?(
+    service: ObjectKey, slices: [JSONValue], portName: String, nodeName: String, family: IPFamily
+  ) {
     guard service == ObjectKey(namespace: "kube-system", name: "kube-dns") else { return nil }
     var local: ServiceTable.Endpoint?
     var remote: Set<ServiceTable.Endpoint> = []
@@ -27,7 +30,7 @@ struct DNSFailover: Sendable, Hashable {
         slice.ports.contains(where: { $0.name == portName })
       else { return nil }
       for endpoint in slice.endpoints {
-        guard let address = endpoint.addresses.first, ServiceTable.isIPv4(address) else { continue }
+        guard let address = endpoint.addresses.first.flatMap(family.address) else { continue }
         if endpoint.nodeName == nodeName {
           local = .init(address: address, port: Self.port, isLocal: true)
         } else if endpoint.conditions.ready ?? true {
@@ -36,6 +39,7 @@ struct DNSFailover: Sendable, Hashable {
       }
     }
     guard local != nil || !remote.isEmpty else { return nil }
+    self.family = family
     self.local = local
     self.remote = remote.sorted()
   }
@@ -45,8 +49,8 @@ struct DNSFailover: Sendable, Hashable {
     let dnat = "meta l4proto \(transport) dnat to"
     var rules = ["ct mark set ct mark | \(Self.mark)"]
     if let local {
-      let condition = remote.isEmpty ? "" : "ip daddr & 0.0.0.0 @dns-lease "
-      rules.append("\(condition)\(dnat) \(local.address):\(Self.port)")
+      let condition = remote.isEmpty ? "" : "\(Self.leaseKey(family)) @dns-lease "
+      rules.append("\(condition)\(dnat) \(family.target(local.address, port: Self.port))")
     }
     if !remote.isEmpty {
       let map = remote.enumerated().map { "\($0) : \($1.address)" }.joined(separator: ", ")
@@ -55,24 +59,30 @@ struct DNSFailover: Sendable, Hashable {
     return rules
   }
 
-  /// The declarations of the lease, a set whose only element is 0.0.0.0, and of its chain.
+  /// An expression whose value is the unspecified address for every packet.
+  private static func leaseKey(_ family: IPFamily) -> String {
+    "\(family.nftName) daddr & \(family.unspecifiedAddress)"
+  }
+
+  /// Returns the declarations of the lease, a set whose only element is `leaseKey`, and its chain.
   ///
   /// The chain also hides a closed port from clients: resolvers retry after silence, but fail at
   /// once after an ICMP error or a reset.
-  static var declarations: String {
+  static func declarations(_ family: IPFamily) -> String {
+    let icmp = family == .ipv4 ? "icmp" : "icmpv6"
     func lease(_ message: DNSLease.Message, milliseconds: Int64) -> String {
       let headerBytes = 8
       return "udp sport \(port) udp dport \(port) udp length \(headerBytes + message.rawValue) "
-        + "oif lo update @dns-lease { ip daddr & 0.0.0.0 timeout \(milliseconds)ms }"
+        + "oif lo update @dns-lease { \(leaseKey(family)) timeout \(milliseconds)ms }"
     }
     return """
-      set dns-lease { type ipv4_addr; flags dynamic,timeout; }
+      set dns-lease { type \(family.nftAddressType); flags dynamic,timeout; }
 
       chain dns-server {
         type filter hook output priority -150; policy accept;
         \(lease(.renew, milliseconds: DNSLease.durationMilliseconds))
         \(lease(.release, milliseconds: 1))
-        icmp type destination-unreachable icmp code port-unreachable \(match) drop
+        \(icmp) type destination-unreachable \(icmp) code port-unreachable \(match) drop
         tcp flags & rst != 0 tcp sequence 0 \(match) drop
       }
       """

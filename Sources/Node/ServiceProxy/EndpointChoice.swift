@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 extension ServiceTable {
   /// The node that a table is for.
@@ -6,6 +7,7 @@ extension ServiceTable {
     var node: String
     /// Nil: the node is in none.
     var zone: String?
+    var family: IPFamily
   }
 }
 
@@ -45,8 +47,8 @@ struct EndpointChoice: Sendable, Hashable {
           endpoint.at("conditions", name)?.boolValue ?? assumed
         }
         // More addresses than one are the same endpoint's: upstream's proxy takes the first.
-        guard let address = endpoint["addresses"]?.arrayValue?.first?.stringValue,
-          ServiceTable.isIPv4(address)
+        guard let text = endpoint["addresses"]?.arrayValue?.first?.stringValue,
+          let address = place.family.address(text)
         else { continue }
         let isLocal = endpoint["nodeName"]?.stringValue == place.node
         let found = numbers.map { Endpoint(address: address, port: $0, isLocal: isLocal) }

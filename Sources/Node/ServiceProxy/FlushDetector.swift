@@ -1,5 +1,6 @@
 import ChildProcesses
 import Glibc
+import KubernetesCore
 import Logging
 import Synchronization
 
@@ -9,22 +10,27 @@ import Synchronization
 /// starts a process and may read the whole ruleset.
 package final class FlushDetector: Sendable {
   private struct State {
-    var expectsRules: Bool = false
+    var expected: [IPFamily] = []
     var wasFlushed: Bool = false
   }
 
+  private let families: [IPFamily]
   private let table: String
   private let chain: String
   private let state: Mutex<State> = Mutex(State())
 
-  /// Creates a detector for a chain of a table in the `ip` family.
-  package init(table: String, chain: String) {
+  /// Creates a detector for a chain that a table has in each of `families`.
+  package init(families: [IPFamily] = [.ipv4], table: String, chain: String) {
+    self.families = families
     self.table = table
     self.chain = chain
   }
 
   /// Records whether the table has been written and should exist.
-  package func expectRules(_ isExpected: Bool) { state.withLock { $0.expectsRules = isExpected } }
+  package func expectRules(_ isExpected: Bool) { expectRules(in: isExpected ? families : []) }
+
+  /// Records the families in which the table has been written and should exist.
+  func expectRules(in families: [IPFamily]) { state.withLock { $0.expected = families } }
 
   /// Returns whether a flush was detected since the last call.
   func takeFlush() -> Bool {
@@ -37,9 +43,9 @@ package final class FlushDetector: Sendable {
   /// Calls `rewrite` once a second while the expected rules are missing, until cancelled.
   package func run(rewrite: () async -> Void) async {
     while (try? await Task.sleep(for: .seconds(1))) != nil {
-      guard state.withLock({ $0.expectsRules }), await OwnThread.value({ self.isEmpty() }) else {
-        continue
-      }
+      let expected = state.withLock { $0.expected }
+      guard !expected.isEmpty, await OwnThread.value({ expected.contains(where: self.isEmpty) })
+      else { continue }
       Logger(label: "taffrail.nftables")
         .notice("another program flushed the nftables table \(table); rewriting it")
       state.withLock { $0.wasFlushed = true }
@@ -48,7 +54,7 @@ package final class FlushDetector: Sendable {
   }
 
   /// Whether the chain is absent or has no rules; false if the kernel cannot be queried.
-  private func isEmpty() -> Bool {
+  private func isEmpty(in family: IPFamily) -> Bool {
     // NETLINK_NETFILTER.
     let socket = Glibc.socket(AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), 12)
     guard socket >= 0 else { return false }
@@ -56,7 +62,8 @@ package final class FlushDetector: Sendable {
     // NFT_MSG_GETRULE with NLM_F_DUMP, filtered by NFTA_RULE_TABLE and NFTA_RULE_CHAIN.
     let filter =
       Netlink.attribute(1, Array(table.utf8) + [0]) + Netlink.attribute(2, Array(chain.utf8) + [0])
-    return (try? Netlink.ask(socket, type: 0x0A07, flags: 0x300, attributes: filter))?.isEmpty
-      ?? false
+    let rules = try? Netlink.ask(
+      socket, family: family, type: 0x0A07, flags: 0x300, attributes: filter)
+    return rules?.isEmpty ?? false
   }
 }

@@ -21,7 +21,7 @@ struct HealthServer: Sendable {
   static func start(host: String = "0.0.0.0", port: Int, source: @escaping Source) async throws
     -> HealthServer
   {
-    let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+    var bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .reportingSaturation(to: SaturationLog(listener: "the health check server"))
       .serverChannelOption(.backlog, value: 128)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -33,8 +33,12 @@ struct HealthServer: Sendable {
           try pipeline.addHandler(HealthHandler(source: source))
         }
       }
-      .bind(host: host, port: port).get()
-    return HealthServer(channel: channel)
+    if host.contains(":") {
+      // Leaves the IPv4 port to a server of its own.
+      bootstrap = bootstrap.serverChannelOption(
+        ChannelOptions.Types.SocketOption(level: .ipv6, name: .ipv6_v6only), value: 1)
+    }
+    return HealthServer(channel: try await bootstrap.bind(host: host, port: port).get())
   }
 
   func shutDown() async { try? await channel.close() }

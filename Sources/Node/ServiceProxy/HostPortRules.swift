@@ -1,4 +1,6 @@
 import JSONDocument
+import KubernetesCore
+import PodNetwork
 
 /// A port of a node that leads to a container's.
 public struct HostPort: Sendable, Hashable, Comparable {
@@ -10,14 +12,20 @@ public struct HostPort: Sendable, Hashable, Comparable {
   /// The pod's.
   public var address: String
   public var port: Int
+  public var family: IPFamily
 
-  /// Those of a pod, IPv4 only. A pod in the node's network needs none.
+  /// Those of a pod, for each family in which it has an address. A `hostIP`, even `0.0.0.0` or
+  /// `::`, limits a port to its family. A pod in the node's network needs none.
   ///
-  /// - Parameter address: the pod's own; empty while it has none.
-  public static func of(_ pod: JSONValue, address: String) -> [HostPort] {
-    guard ServiceTable.isIPv4(address), pod.at("spec", "hostNetwork")?.boolValue != true else {
-      return []
+  /// - Parameter addresses: the pod's own; empty while it has none.
+  public static func of(_ pod: JSONValue, addresses: [String]) -> [HostPort] {
+    if pod.at("spec", "hostNetwork")?.boolValue == true { return [] }
+    return IPFamily.allCases.flatMap { family in
+      addresses.compactMap(family.address).first.map { of(pod, address: $0, family) } ?? []
     }
+  }
+
+  private static func of(_ pod: JSONValue, address: String, _ family: IPFamily) -> [HostPort] {
     let containers = ["initContainers", "containers"].flatMap {
       pod.at("spec", $0)?.arrayValue ?? []
     }
@@ -27,12 +35,12 @@ public struct HostPort: Sendable, Hashable, Comparable {
       else { return nil }
       let transport = (port["protocol"]?.stringValue ?? "TCP").lowercased()
       guard ["tcp", "udp", "sctp"].contains(transport) else { return nil }
-      var hostAddress = port["hostIP"]?.stringValue ?? ""
-      if hostAddress == "0.0.0.0" { hostAddress = "" }
-      guard hostAddress.isEmpty || ServiceTable.isIPv4(hostAddress) else { return nil }
+      let hostIP = port["hostIP"]?.stringValue ?? ""
+      guard var hostAddress = hostIP.isEmpty ? "" : family.address(hostIP) else { return nil }
+      if hostAddress == family.unspecifiedAddress { hostAddress = "" }
       return HostPort(
         hostAddress: hostAddress, hostPort: Int(hostPort), transport: transport,
-        address: address, port: Int(number))
+        address: address, port: Int(number), family: family)
     }
   }
 
@@ -43,10 +51,26 @@ public struct HostPort: Sendable, Hashable, Comparable {
   }
 }
 
-/// The nftables ruleset of a node's host ports. Pure.
+/// The nftables ruleset of a node's host ports in one IP family. Pure.
 struct HostPortRules: Sendable, Hashable {
-  var tableName = "taffrail-host-ports"
-  var ports: [HostPort]
+  let family: IPFamily
+  let ports: [HostPort]
+
+  /// Ignores the ports of the other family.
+  init(family: IPFamily, ports: [HostPort]) {
+    self.family = family
+    self.ports = ports.filter { $0.family == family }.sorted()
+  }
+
+  private static let loopbackGuard: String = """
+      # The node forwards its own connections to 127.0.0.1, but nobody else's.
+      chain loopback {
+        type filter hook prerouting priority raw; policy accept;
+        iifname != "lo" ip daddr 127.0.0.0/8 drop
+      }
+
+
+    """
 
   /// The UDP ports of the node that lead elsewhere than by `old`, or nowhere any more.
   func udpPorts(changedFrom old: HostPortRules) -> Set<Int> {
@@ -58,20 +82,24 @@ struct HostPortRules: Sendable, Hashable {
   /// host port wins over a node port of the same number.
   var text: String {
     let mark = "meta mark set meta mark | \(Ruleset.masqueradeMark)"
-    let rules = ports.sorted().map { port in
-      let bound = port.hostAddress.isEmpty ? "" : "ip daddr \(port.hostAddress) "
+    let (ip, tableName) = (family.nftName, ProxyTable.hostPorts.name)
+    let loopback = family == .ipv4 ? "127.0.0.0/8, " : ""
+    // IPv6 has no `route_localnet`, so a forwarded connection from ::1 would hang.
+    let routable = family == .ipv4 ? "" : "ip6 saddr != ::1 "
+    let rules = ports.map { port in
+      let bound = port.hostAddress.isEmpty ? "" : "\(ip) daddr \(port.hostAddress) "
       let match = "\(bound)meta l4proto \(port.transport) th dport \(port.hostPort)"
       // A pod that reaches itself through the node must be answered through the node.
       return """
-            \(match) ip saddr { 127.0.0.0/8, \(port.address) } \(mark)
-            \(match) dnat to \(port.address):\(port.port)
+            \(match) \(ip) saddr { \(loopback)\(port.address) } \(mark)
+            \(match) dnat to \(family.target(port.address, port: port.port))
 
         """
     }
     return """
-      table ip \(tableName)
-      delete table ip \(tableName)
-      table ip \(tableName) {
+      table \(ip) \(tableName)
+      delete table \(ip) \(tableName)
+      table \(ip) \(tableName) {
         chain prerouting {
           type nat hook prerouting priority dstnat - 1; policy accept;
           fib daddr type local jump ports
@@ -79,7 +107,7 @@ struct HostPortRules: Sendable, Hashable {
 
         chain output {
           type nat hook output priority -101; policy accept;
-          fib daddr type local jump ports
+          \(routable)fib daddr type local jump ports
         }
 
         chain postrouting {
@@ -87,13 +115,7 @@ struct HostPortRules: Sendable, Hashable {
           \(Ruleset.masqueradeRule)
         }
 
-        # The node forwards its own connections to 127.0.0.1, but nobody else's.
-        chain loopback {
-          type filter hook prerouting priority raw; policy accept;
-          iifname != "lo" ip daddr 127.0.0.0/8 drop
-        }
-
-        chain ports {
+      \(family == .ipv4 ? Self.loopbackGuard : "")  chain ports {
       \(rules.joined())  }
       }
 

@@ -1,20 +1,26 @@
 import ChildProcesses
 import Foundation
 import JSONDocument
+import KubernetesCore
 
 /// Keeps a node's nftables rules equal to the host ports of its pods. Runs inside the node's
 /// network namespace.
 public actor HostPorts {
   private var ports: [String: [HostPort]] = [:]
-  private var applied: HostPortRules?
-  private let flushes: FlushDetector = FlushDetector(
-    table: HostPortRules(ports: []).tableName, chain: "prerouting")
+  private let families: [IPFamily]
+  /// One for each of `families`; empty if the kernel's are unknown.
+  private var applied: [HostPortRules] = []
+  private let flushes: FlushDetector
   private var isWriting = false
   private var waiters: [CheckedContinuation<Void, Never>] = []
 
-  private static let loopbackRouting = "/proc/sys/net/ipv4/conf/all/route_localnet"
+  static let loopbackRouting = "/proc/sys/net/ipv4/conf/all/route_localnet"
 
-  public init() {}
+  public init(families: [IPFamily]) {
+    self.families = families
+    flushes = FlushDetector(
+      families: families, table: ProxyTable.hostPorts.name, chain: "prerouting")
+  }
 
   /// Takes over the pods that ran before this process, so that the first change of one does not
   /// cut off the others.
@@ -24,7 +30,7 @@ public actor HostPorts {
       guard let uid = pod.at("metadata", "uid")?.stringValue,
         status?["phase"]?.stringValue == "Running"
       else { continue }
-      let found = HostPort.of(pod, address: status?["podIP"]?.stringValue ?? "")
+      let found = HostPort.of(pod, addresses: CoreV1.Pod(pod).reportedAddresses)
       if !found.isEmpty { ports[uid] = found }
     }
     // What fails here is tried again with the first pod.
@@ -47,8 +53,8 @@ public actor HostPorts {
   private func write() async throws {
     // One at a time, and each writes what all want by then.
     while isWriting { await withCheckedContinuation { waiters.append($0) } }
-    let wanted = HostPortRules(ports: ports.values.flatMap { $0 }.sorted())
-    if flushes.takeFlush() { applied = nil }
+    let wanted = families.map { HostPortRules(family: $0, ports: ports.values.flatMap { $0 }) }
+    if flushes.takeFlush() { applied = [] }
     if wanted == applied { return }
     isWriting = true
     defer {
@@ -56,26 +62,29 @@ public actor HostPorts {
       for waiter in waiters { waiter.resume() }
       waiters = []
     }
-    try await NFT.apply(wanted.text)
+    try await NFT.apply(wanted.map(\.text).joined())
     flushes.expectRules(true)
-    do {
-      // Without it the kernel routes nothing from 127.0.0.1 to a pod, neither by these ports nor by
-      // those of services. The rules keep others out.
-      try Data("1\n".utf8).write(to: URL(fileURLWithPath: Self.loopbackRouting))
-    } catch {
-      // Where nobody asks for a port nothing is missed.
-      if !wanted.ports.isEmpty { throw error }
+    if let rules = wanted.first(where: { $0.family == .ipv4 }) {
+      do {
+        // Without it the kernel routes nothing from 127.0.0.1 to a pod, neither by these ports nor
+        // by those of services. The rules keep others out.
+        try Data("1\n".utf8).write(to: URL(fileURLWithPath: Self.loopbackRouting))
+      } catch {
+        // Where nobody asks for a port nothing is missed.
+        if !rules.ports.isEmpty { throw error }
+      }
     }
-    let changed = applied.map { wanted.udpPorts(changedFrom: $0) } ?? []
-    applied = wanted
-    if !changed.isEmpty { try await Self.removeFlows(to: changed) }
+    for (new, old) in zip(wanted, exchange(&applied, with: wanted)) {
+      let changed = new.udpPorts(changedFrom: old)
+      if !changed.isEmpty { try await Self.removeFlows(to: changed, of: new.family) }
+    }
   }
 
   /// A client of UDP that keeps its port would go on to the pod that had the node's port before.
-  private static func removeFlows(to ports: Set<Int>) async throws {
+  private static func removeFlows(to ports: Set<Int>, of family: IPFamily) async throws {
     // The kernel is asked in a way that blocks.
     _ = try await OwnThread.value {
-      try ConnectionTable.removeFlows { flows in
+      try ConnectionTable.removeFlows(of: family) { flows in
         flows.filter { ports.contains($0.destination.port) }
       }
     }

@@ -1,4 +1,5 @@
 import Glibc
+import KubernetesCore
 
 /// Messages to the kernel and back, as linux/netlink.h has them: numbers in the machine's order,
 /// everything aligned to four bytes.
@@ -49,13 +50,15 @@ enum Netlink {
   /// - Parameters:
   ///   - type: the subsystem in the upper byte, what to do in the lower.
   ///   - flags: besides that it is a request.
-  static func ask(_ socket: Int32, type: UInt16, flags: UInt16, attributes: [UInt8]) throws(Failure)
+  static func ask(
+    _ socket: Int32, family: IPFamily, type: UInt16, flags: UInt16, attributes: [UInt8]
+  ) throws(Failure)
     -> [ArraySlice<UInt8>]
   {
-    let family: [UInt8] = [UInt8(AF_INET), 0, 0, 0]
+    let header: [UInt8] = [UInt8(family == .ipv4 ? AF_INET : AF_INET6), 0, 0, 0]
     let request =
       bytes(UInt32(headerBytes + familyBytes + attributes.count)) + bytes(type)
-      + bytes(flags | 1) + bytes(UInt32(1)) + bytes(UInt32(0)) + family + attributes
+      + bytes(flags | 1) + bytes(UInt32(1)) + bytes(UInt32(0)) + header + attributes
     guard send(socket, request, request.count, 0) == request.count else {
       throw Failure(code: errno)
     }
@@ -95,18 +98,21 @@ enum ConnectionTable {
   /// - Parameter select: which ones, of all there are.
   /// - Returns: how many there were.
   @discardableResult
-  static func removeFlows(_ select: ([UDPFlow]) -> [UDPFlow]) throws(Netlink.Failure) -> Int {
+  static func removeFlows(of family: IPFamily, _ select: ([UDPFlow]) -> [UDPFlow]) throws(Netlink
+    .Failure) -> Int
+  {
     let socket = Glibc.socket(AF_NETLINK, Int32(SOCK_RAW.rawValue), netfilter)
     guard socket >= 0 else { throw Netlink.Failure(code: errno) }
     defer { close(socket) }
     // All of them: 0x300.
-    let entries = try Netlink.ask(socket, type: get, flags: 0x300, attributes: [])
+    let entries = try Netlink.ask(socket, family: family, type: get, flags: 0x300, attributes: [])
     let stale = select(entries.compactMap { UDPFlow(attributes: $0) })
     for flow in stale {
       do throws(Netlink.Failure) {
         // With an acknowledgment: 4. The tuple is made of attributes: 0x8000.
         _ = try Netlink.ask(
-          socket, type: delete, flags: 4, attributes: Netlink.attribute(0x8001, flow.tuple))
+          socket, family: family, type: delete, flags: 4,
+          attributes: Netlink.attribute(0x8001, flow.tuple))
       } catch {
         // It ended by itself.
         guard error.code == ENOENT else { throw error }

@@ -1,3 +1,6 @@
+import KubernetesCore
+import PodNetwork
+
 /// The chains, sets and map elements of one Service port.
 ///
 /// Each run of `nft` reads all chains and sets from the kernel, but no elements. A port therefore
@@ -52,6 +55,8 @@ struct PortRules {
     addSourceRanges()
   }
 
+  private var ip: String { settings.family.nftName }
+
   private func key(_ address: String) -> String { "\(address) . \(port.transport) . \(port.port)" }
 
   private mutating func claim(_ object: RuleObject, _ value: String = "", rank: String = "") {
@@ -85,7 +90,7 @@ struct PortRules {
     var chain = "service/\(name)\(suffix)"
     if kind == .clusterIP, let dns = port.dnsFailover {
       chain += "/failover"
-      let masquerade = "ip saddr != \(settings.podRange) \(Self.mark)"
+      let masquerade = "\(ip) saddr != \(settings.podRange) \(Self.mark)"
       addChain(chain, [masquerade] + dns.rules(transport: port.transport))
     } else if isShared {
       chain = addSharedChain(for: frontend)
@@ -100,9 +105,9 @@ struct PortRules {
     guard port.externalTrafficIsLocal else { return ["\(Self.mark) \(cluster)"] }
     // The reply of a local endpoint passes this node, so the client's address can be kept.
     return [
-      "ip saddr \(settings.nodePodRange) \(cluster)",
-      "fib saddr type local \(Self.mark) \(cluster)",
-    ] + [local].compactMap { $0 }
+      settings.nodePodRange.map { "\(ip) saddr \($0) \(cluster)" },
+      "fib saddr type local \(Self.mark) \(cluster)", local,
+    ].compactMap { $0 }
   }
 
   // MARK: Shared chains
@@ -119,15 +124,15 @@ struct PortRules {
     }
     let chain = ([kind.rawValue] + lists.map { String($0.count) }).joined(separator: "-")
     let lookup =
-      (kind == .nodePort ? "" : "ip daddr . ") + "meta l4proto . th dport . numgen random"
-    let first = "dnat ip to \(lookup) mod \(lists[0].count) map @\(chain)"
-    claim(.map(chain), "typeof \(lookup) mod 1 : ip daddr . th dport")
+      (kind == .nodePort ? "" : "\(ip) daddr . ") + "meta l4proto . th dport . numgen random"
+    let first = "dnat \(ip) to \(lookup) mod \(lists[0].count) map @\(chain)"
+    claim(.map(chain), "typeof \(lookup) mod 1 : \(ip) daddr . th dport")
     if kind == .clusterIP {
       // The reply to a client outside the pod range might not pass this node.
-      addChain(chain, ["ip saddr != \(settings.podRange) \(Self.mark)", first])
+      addChain(chain, ["\(ip) saddr != \(settings.podRange) \(Self.mark)", first])
     } else {
       let local =
-        "dnat ip to \(lookup) mod \(choice.local.count) offset \(lists[0].count) map @\(chain)"
+        "dnat \(ip) to \(lookup) mod \(choice.local.count) offset \(lists[0].count) map @\(chain)"
       addChain(chain, externalRules(cluster: first, local: choice.local.isEmpty ? nil : local))
     }
     for (index, endpoint) in lists.joined().enumerated() {
@@ -152,22 +157,31 @@ struct PortRules {
     addChain("\(chain)/external", externalRules(cluster: "goto \(chain)", local: local))
   }
 
+  /// Identifies an endpoint in a name, which cannot have colons or more than 255 characters.
+  private static func label(_ endpoint: Endpoint) -> String {
+    // An address of full length is unambiguous without separators.
+    let separator = endpoint.address.utf8.count == 39 ? "" : "."
+    return "\(endpoint.address.replacing(":", with: separator))/\(endpoint.port)"
+  }
+
   private func chain(of endpoint: Endpoint) -> String {
-    "endpoint/\(name)/\(endpoint.address)/\(endpoint.port)"
+    "endpoint/\(name)/\(Self.label(endpoint))"
   }
 
   /// The set of an endpoint's clients. It lasts until the endpoint or the timeout changes.
   private func clients(of endpoint: Endpoint) -> String {
-    "clients-\(port.affinitySeconds)/\(name)/\(endpoint.address)/\(endpoint.port)"
+    "clients-\(port.affinitySeconds)/\(name)/\(Self.label(endpoint))"
   }
 
   private mutating func addChain(of endpoint: Endpoint) {
-    var rules = ["meta l4proto \(port.transport) dnat to \(endpoint.address):\(endpoint.port)"]
+    let target = settings.family.target(endpoint.address, port: endpoint.port)
+    var rules = ["meta l4proto \(port.transport) dnat to \(target)"]
     if port.affinitySeconds > 0 {
       claim(
         .set(clients(of: endpoint)),
-        "type ipv4_addr; flags dynamic,timeout; timeout \(port.affinitySeconds)s")
-      rules.insert("update @\(clients(of: endpoint)) { ip saddr }", at: 0)
+        "type \(settings.family.nftAddressType); flags dynamic,timeout; timeout \(port.affinitySeconds)s"
+      )
+      rules.insert("update @\(clients(of: endpoint)) { \(ip) saddr }", at: 0)
     }
     addChain(chain(of: endpoint), rules)
   }
@@ -178,10 +192,12 @@ struct PortRules {
   ) {
     var rules: [String] = []
     if servesClusterIPs {
-      rules = port.clusterIPs.map { "ip daddr \($0) ip saddr != \(settings.podRange) \(Self.mark)" }
+      rules = port.clusterIPs.map {
+        "\(ip) daddr \($0) \(ip) saddr != \(settings.podRange) \(Self.mark)"
+      }
     }
     if port.affinitySeconds > 0 {
-      rules += endpoints.map { "ip saddr @\(clients(of: $0)) goto \(chain(of: $0))" }
+      rules += endpoints.map { "\(ip) saddr @\(clients(of: $0)) goto \(chain(of: $0))" }
     }
     let targets = endpoints.enumerated().map { "\($0) : goto \(chain(of: $1))" }
     rules.append("numgen random mod \(endpoints.count) vmap { \(targets.joined(separator: ", ")) }")
@@ -196,7 +212,7 @@ struct PortRules {
         .element(of: Ruleset.VerdictMap.guarded.rawValue, key: key(address)), "goto \(chain)",
         rank: rank(.externalIP))
     }
-    let match = ranges.isEmpty ? "" : "ip saddr != { \(ranges.joined(separator: ", ")) } "
+    let match = ranges.isEmpty ? "" : "\(ip) saddr != { \(ranges.joined(separator: ", ")) } "
     addChain(chain, [match + "drop"])
   }
 }

@@ -9,21 +9,28 @@ struct ProxyHealth: Sendable {
   /// By this taint the cluster autoscaler says that the node will be gone soon.
   private static let removalTaint = "ToBeDeletedByClusterAutoscaler"
 
-  private var updatedAt: Timestamp?
-  private var waitingSince: Timestamp?
+  private var updates: [IPFamily: Timestamp] = [:]
+  private var waitingSince: [IPFamily: Timestamp] = [:]
 
   init() {}
 
-  mutating func changed(at now: Timestamp) { waitingSince = waitingSince ?? now }
-
-  mutating func updated(at now: Timestamp) {
-    updatedAt = now
-    waitingSince = nil
+  mutating func changed(_ family: IPFamily, at now: Timestamp) {
+    waitingSince[family] = waitingSince[family] ?? now
   }
 
+  mutating func updated(_ family: IPFamily, at now: Timestamp) {
+    updates[family] = now
+    waitingSince[family] = nil
+  }
+
+  /// Whether the rules of every family are current.
   func isHealthy(at now: Timestamp) -> Bool {
+    IPFamily.allCases.allSatisfy { isHealthy($0, at: now) }
+  }
+
+  private func isHealthy(_ family: IPFamily, at now: Timestamp) -> Bool {
     // What has just begun has until then to write its first rules, too.
-    waitingSince.map { $0.adding(seconds: Self.timeoutSeconds) > now } ?? true
+    waitingSince[family].map { $0.adding(seconds: Self.timeoutSeconds) > now } ?? true
   }
 
   /// - Parameter node: as the API has it; nil: the question is not whether it takes more traffic.
@@ -31,11 +38,14 @@ struct ProxyHealth: Sendable {
     let isHealthy = isHealthy(at: now)
     let isGood = isHealthy && node != .leaving
     var status: JSONValue = [:]
-    if let updatedAt {
-      status["IPv4"] = [
-        "lastUpdated": .string(updatedAt.rfc3339Micro()), "healthy": .bool(isHealthy),
+    for family in IPFamily.allCases {
+      guard let time = updates[family] else { continue }
+      status[family.rawValue] = [
+        "lastUpdated": .string(time.rfc3339Micro()),
+        "healthy": .bool(self.isHealthy(family, at: now)),
       ]
     }
+    let updatedAt = updates.values.max()
     var body: JSONValue = [
       // Who is healthy is up to date, however long ago something changed.
       "lastUpdated": .string((isGood ? now : updatedAt ?? now).rfc3339Micro()),

@@ -3,7 +3,7 @@ import KubernetesClient
 import KubernetesCore
 import MetricFamilies
 
-/// The measurements behind kube-proxy's `kubeproxy_*` metrics. Pure: times are passed in.
+/// The measurements behind kube-proxy's `kubeproxy_*` metrics, for one IP family. Pure: times are passed in.
 struct ProxyStatistics: Sendable {
   private struct ChangeCount {
     var total: Int = 0
@@ -23,6 +23,7 @@ struct ProxyStatistics: Sendable {
     Array(stride(from: 60.0, to: 120, by: 5)), Array(stride(from: 120.0, through: 300, by: 30)),
   ].flatMap { $0 }
 
+  private let ipFamily: IPFamily
   private let startedAt: Timestamp
   private var lastQueued: Timestamp
   private var lastSync: Timestamp = Timestamp(microseconds: 0)
@@ -38,7 +39,8 @@ struct ProxyStatistics: Sendable {
   private var failures: Int = 0
   var deletedConntrackEntries: Int = 0
 
-  init(now: Timestamp) {
+  init(family: IPFamily, now: Timestamp) {
+    ipFamily = family
     startedAt = now
     lastQueued = now
   }
@@ -87,33 +89,49 @@ struct ProxyStatistics: Sendable {
     syncingTriggers = [:]
   }
 
-  var families: [MetricFamily] {
+  /// Returns the metrics of all IP families, each name once.
+  static func metrics(_ all: [ProxyStatistics]) -> [MetricFamily] {
+    let labeled = all.map(\.labeledMetrics)
+    let merged = (labeled.first ?? []).enumerated().map { index, metric in
+      MetricFamily(metric.name, metric.kind, metric.help, labeled.flatMap { $0[index].samples })
+    }
+    // These have no `ip_family` label. Every family sees a Service, but only one an EndpointSlice.
+    let services = ChangeCount(
+      total: all.map(\.serviceChanges.total).max() ?? 0,
+      pending: all.map(\.serviceChanges.pending).max() ?? 0)
+    let endpoints = ChangeCount(
+      total: all.map(\.endpointChanges.total).reduce(0, +),
+      pending: all.map(\.endpointChanges.pending).reduce(0, +))
+    return merged + families(services, "service") + families(endpoints, "endpoint")
+  }
+
+  private var labeledMetrics: [MetricFamily] {
     var syncs = fullSyncs
     syncs.merge(partialSyncs)
     return [
-      Self.family("sync_proxy_rules_duration_seconds", "Time to write the rules.", syncs),
-      Self.family(
+      family("sync_proxy_rules_duration_seconds", "Time to write the rules.", syncs),
+      family(
         "sync_full_proxy_rules_duration_seconds", "Time to replace all rules.", fullSyncs),
-      Self.family(
+      family(
         "sync_partial_proxy_rules_duration_seconds", "Time to write the changed rules.",
         partialSyncs),
-      Self.family(
+      family(
         "network_programming_duration_seconds",
         "Time from the change of a pod or Service until its rules are written.", programming),
-      Self.family(
+      family(
         "sync_proxy_rules_last_timestamp_seconds", .gauge,
         "Time of the last successful sync, in Unix seconds.", Double(lastSync.microseconds) / 1e6),
-      Self.family(
+      family(
         "sync_proxy_rules_last_queued_timestamp_seconds", .gauge,
         "Time of the last change that needed a sync, in Unix seconds.",
         Double(lastQueued.microseconds) / 1e6),
-      Self.family(
+      family(
         "sync_proxy_rules_nftables_sync_failures_total", .counter, "Syncs that failed.",
         Double(failures)),
-      Self.family(
+      family(
         "conntrack_reconciler_deleted_entries_total", .counter,
         "Stale UDP conntrack entries that were deleted.", Double(deletedConntrackEntries)),
-    ] + Self.families(serviceChanges, "service") + Self.families(endpointChanges, "endpoint")
+    ]
   }
 
   private static func families(_ changes: ChangeCount, _ kind: String) -> [MetricFamily] {
@@ -126,19 +144,19 @@ struct ProxyStatistics: Sendable {
     ]
   }
 
-  private static func family(_ name: String, _ help: String, _ histogram: LatencyHistogram)
+  private func family(_ name: String, _ help: String, _ histogram: LatencyHistogram)
     -> MetricFamily
   {
     var family = MetricFamily("kubeproxy_\(name)", .histogram, help)
-    family.add(histogram, ["ip_family": "IPv4"])
+    family.add(histogram, ["ip_family": ipFamily.rawValue])
     return family
   }
 
-  private static func family(
+  private func family(
     _ name: String, _ kind: MetricFamily.Kind, _ help: String, _ value: Double
   ) -> MetricFamily {
     var family = MetricFamily("kubeproxy_\(name)", kind, help)
-    family.add(value, ["ip_family": "IPv4"])
+    family.add(value, ["ip_family": ipFamily.rawValue])
     return family
   }
 }

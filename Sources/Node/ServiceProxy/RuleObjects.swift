@@ -46,6 +46,8 @@ struct RuleObjects: Sendable {
   ///
   /// They are ordered so that an object exists before it is referenced and has no references when
   /// it is deleted.
+  ///
+  /// - Parameter table: The family and name, such as `ip6 taffrail`.
   mutating func takeCommands(table: String) -> String {
     var removedElements: [String: [String]] = [:]
     var addedElements: [String: [String]] = [:]
@@ -58,14 +60,14 @@ struct RuleObjects: Sendable {
         if old != nil { removedElements[set, default: []].append(key) }
         if let new { addedElements[set, default: []].append(new.isEmpty ? key : "\(key) : \(new)") }
       case .chain(let name):
-        let chain = "ip \(table) \(name)"
+        let chain = "\(table) \(name)"
         if old == nil { creations += "add chain \(chain)\n" }
         if old != nil { flushes += "flush chain \(chain)\n" }
         if new == nil { chainDeletions += "delete chain \(chain)\n" }
         for rule in new?.split(separator: "\n") ?? [] { rules += "add rule \(chain) \(rule)\n" }
       case .set(let name), .map(let name):
         // The name determines the declaration, so a set is only ever created or deleted.
-        let set = "\(object == .set(name) ? "set" : "map") ip \(table) \(name)"
+        let set = "\(object == .set(name) ? "set" : "map") \(table) \(name)"
         if let new { creations += "add \(set) { \(new); }\n" }
         if new == nil { setDeletions += "delete \(set)\n" }
       }
@@ -73,7 +75,7 @@ struct RuleObjects: Sendable {
     written = [:]
     func commands(_ verb: String, _ elements: [String: [String]]) -> String {
       elements.sorted { $0.key < $1.key }.map { set, elements in
-        "\(verb) element ip \(table) \(set) {\n\(elements.joined(separator: ",\n"))\n}\n"
+        "\(verb) element \(table) \(set) {\n\(elements.joined(separator: ",\n"))\n}\n"
       }.joined()
     }
     return commands("delete", removedElements) + flushes + creations + rules

@@ -1,24 +1,29 @@
 import KubernetesCore
+import PodNetwork
 
-/// The nftables ruleset of one node: Services in, commands for `nft -f -` out.
+/// The nftables ruleset of one node and IP family: Services in, commands for `nft -f -` out.
 ///
 /// A verdict map leads from an address and port to a chain that selects an endpoint, so the number
 /// of rules that a packet passes does not grow with the number of Services (KEP-3866).
 struct Ruleset: Sendable {
   struct Settings: Sendable {
     /// The range of all pods in the cluster, whose source addresses are kept.
-    var podRange: String
-    /// The range of this node's pods.
-    var nodePodRange: String
+    var podRange: IPRange
+    /// The range of this node's pods; nil if it is unknown.
+    var nodePodRange: IPRange?
     /// Whether ports share chains where they can; see `PortRules`.
     var sharesChains: Bool = true
+
+    var family: IPFamily { podRange.family }
   }
 
   /// Packets with this mark are given the node's own address as source on their way out.
   static let masqueradeMark = "0x4000"
+  /// Random source ports keep concurrent connections from racing for the same one.
+  private static let masquerade: String = "masquerade fully-random"
   /// Clears the mark, or the VXLAN packet around a marked one would be masqueraded as well.
   static let masqueradeRule: String =
-    "meta mark & \(masqueradeMark) != 0 meta mark set meta mark ^ \(masqueradeMark) masquerade"
+    "meta mark & \(masqueradeMark) != 0 meta mark set meta mark ^ \(masqueradeMark) \(masquerade)"
 
   let tableName: String
   let settings: Settings
@@ -29,6 +34,8 @@ struct Ruleset: Sendable {
     self.tableName = tableName
     self.settings = settings
   }
+
+  private var table: String { "\(settings.family.nftName) \(tableName)" }
 
   var withoutSharedChains: Ruleset {
     var settings = settings
@@ -47,12 +54,12 @@ struct Ruleset: Sendable {
   }
 
   /// Returns the commands for the changes since the last commands. They keep session affinity.
-  mutating func takeUpdate() -> String { objects.takeCommands(table: tableName) }
+  mutating func takeUpdate() -> String { objects.takeCommands(table: table) }
 
   /// Returns the commands that replace the table, whatever it holds.
   mutating func takeReplacement() -> String {
     objects.assumeEmptyTable()
-    return "table ip \(tableName)\ndelete table ip \(tableName)\n" + fixedRules + takeUpdate()
+    return "table \(table)\ndelete table \(table)\n" + fixedRules + takeUpdate()
   }
 
   /// What is done with packets to an address and port, or to a port of the node.
@@ -65,22 +72,28 @@ struct Ruleset: Sendable {
     /// Only some clients are let in.
     case guarded
 
-    var key: String {
+    func key(_ family: IPFamily) -> String {
       switch self {
       case .nodePorts, .refusedNodePorts: "inet_proto . inet_service"
-      default: "ipv4_addr . inet_proto . inet_service"
+      default: "\(family.nftAddressType) . inet_proto . inet_service"
       }
     }
   }
 
   private var fixedRules: String {
-    let maps = VerdictMap.allCases.map { "  map \($0.rawValue) { type \($0.key) : verdict; }" }
+    let family = settings.family
+    let (ip, address) = (family.nftName, family.nftAddressType)
+    // IPv6 has no `route_localnet`, so a connection to a node port of ::1 would hang.
+    let toNode = (family == .ipv6 ? "ip6 daddr != ::1 " : "") + "fib daddr type local"
+    let maps = VerdictMap.allCases.map {
+      "  map \($0.rawValue) { type \($0.key(family)) : verdict; }"
+    }
     return """
-      table ip \(tableName) {
+      table \(table) {
       \(maps.joined(separator: "\n"))
-        set cluster-ips { type ipv4_addr; }
-        set hairpins { type ipv4_addr . ipv4_addr; }
-      \(DNSFailover.declarations)
+        set cluster-ips { type \(address); }
+        set hairpins { type \(address) . \(address); }
+      \(DNSFailover.declarations(family))
 
         chain prerouting {
           type nat hook prerouting priority dstnat; policy accept;
@@ -96,17 +109,17 @@ struct Ruleset: Sendable {
           type nat hook postrouting priority srcnat; policy accept;
           \(Self.masqueradeRule)
           # The reply to a pod that reaches itself through a Service must pass the node.
-          ct status dnat ip saddr . ip daddr @hairpins masquerade
+          ct status dnat \(ip) saddr . \(ip) daddr @hairpins \(Self.masquerade)
         }
 
         chain arriving {
           type filter hook prerouting priority dstnat - 10; policy accept;
-          ct state new ip daddr . meta l4proto . th dport vmap @guarded
+          ct state new \(ip) daddr . meta l4proto . th dport vmap @guarded
         }
 
         chain leaving {
           type filter hook output priority -110; policy accept;
-          ct state new ip daddr . meta l4proto . th dport vmap @guarded
+          ct state new \(ip) daddr . meta l4proto . th dport vmap @guarded
         }
 
         chain input {
@@ -125,10 +138,10 @@ struct Ruleset: Sendable {
         }
 
         chain unanswered {
-          ip daddr . meta l4proto . th dport vmap @refused-services
-          fib daddr type local meta l4proto . th dport vmap @refused-node-ports
+          \(ip) daddr . meta l4proto . th dport vmap @refused-services
+          \(toNode) meta l4proto . th dport vmap @refused-node-ports
           # What comes as far as this goes to a port that the service does not have.
-          ip daddr @cluster-ips goto refuse
+          \(ip) daddr @cluster-ips goto refuse
         }
 
         # A reset ends a connection at once; what ICMP says is not heard while it is being made.
@@ -138,8 +151,8 @@ struct Ruleset: Sendable {
         }
 
         chain destinations {
-          ip daddr . meta l4proto . th dport vmap @services
-          fib daddr type local meta l4proto . th dport vmap @node-ports
+          \(ip) daddr . meta l4proto . th dport vmap @services
+          \(toNode) meta l4proto . th dport vmap @node-ports
         }
       }
 

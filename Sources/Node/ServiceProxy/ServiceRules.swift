@@ -1,7 +1,7 @@
 import JSONDocument
 import KubernetesCore
 
-/// Holds the forwarding state of each Service, and writes its changes to nftables.
+/// Holds the forwarding state of each Service in one IP family, and writes its changes to nftables.
 package struct ServiceRules: Sendable {
   private let nodeName: String
   private var ruleset: Ruleset
@@ -13,10 +13,13 @@ package struct ServiceRules: Sendable {
   /// Whether the next write replaces the whole table.
   var needsReplacement: Bool = true
 
-  package init(tableName: String, nodeName: String, podRange: String, nodePodRange: String) {
+  /// Creates the rules for the family of `podRange`.
+  package init(tableName: String, nodeName: String, podRange: IPRange, nodePodRange: IPRange?) {
     self.nodeName = nodeName
     ruleset = Ruleset(tableName: tableName, .init(podRange: podRange, nodePodRange: nodePodRange))
   }
+
+  private var family: IPFamily { ruleset.settings.family }
 
   /// False once `nft` has turned out to be too old for shared chains.
   package var sharesChains: Bool { ruleset.settings.sharesChains }
@@ -26,7 +29,8 @@ package struct ServiceRules: Sendable {
     _ key: ObjectKey, service: JSONValue?, slices: [JSONValue], zone: String?
   ) {
     let table = ServiceTable(
-      services: service.map { [$0] } ?? [], slices: slices, nodeName: nodeName, zone: zone)
+      services: service.map { [$0] } ?? [], slices: slices, nodeName: nodeName, zone: zone,
+      family: family)
     ruleset.set(table.ports, of: key)
     let udp = table.udpPorts
     if udp != udpPorts[key] ?? [] {
@@ -66,8 +70,9 @@ package struct ServiceRules: Sendable {
     let (table, sets) = (ruleset.tableName, ruleset.objects.sets)
     let replacement = ruleset.takeReplacement()
     if !sets.isEmpty {
-      let sessions = await AffinitySessions.read(table: table).commands(
-        restoring: sets, table: table)
+      let sessions = await AffinitySessions.read(table: table, family: ruleset.settings.family)
+        .commands(
+          restoring: sets, table: table)
       // Kernels that reject an element's remaining time still get the rules.
       if !sessions.isEmpty, (try? await NFT.apply(replacement + sessions)) != nil { return }
     }
@@ -77,7 +82,7 @@ package struct ServiceRules: Sendable {
   /// Returns all UDP ports if any changed since the last call.
   mutating func takeUDPPorts() -> ServiceTable? {
     guard exchange(&hasUDPChanges, with: false) else { return nil }
-    var table = ServiceTable(services: [], slices: [], nodeName: nodeName)
+    var table = ServiceTable(services: [], slices: [], nodeName: nodeName, family: family)
     table.ports = udpPorts.values.flatMap { $0 }
     return table
   }

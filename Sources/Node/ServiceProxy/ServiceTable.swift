@@ -32,7 +32,7 @@ public struct ServiceTable: Sendable, Hashable {
     public var port: Int
     /// 0: none.
     public var nodePort: Int
-    /// IPv4 only, as all addresses here.
+    /// Of the table's family and in canonical form, as all addresses here.
     public var clusterIPs: [String]
     public var externalIPs: [String]
     /// Those of load balancers that leave it to the nodes to find the endpoints.
@@ -74,13 +74,16 @@ public struct ServiceTable: Sendable, Hashable {
   /// - Parameters:
   ///   - slices: all EndpointSlices; those of services that are not in `services` are passed over.
   ///   - zone: the node's; nil: it has none.
+  ///   - family: Addresses and slices of the other family are ignored, and so are Services without
+  ///     a cluster IP of this one.
   public init(
-    services: [JSONValue], slices: [JSONValue], nodeName: String, zone: String? = nil
+    services: [JSONValue], slices: [JSONValue], nodeName: String, zone: String? = nil,
+    family: IPFamily
   ) {
-    let place = Place(node: nodeName, zone: zone)
+    let place = Place(node: nodeName, zone: zone, family: family)
     var slicesByService: [String: [JSONValue]] = [:]
     for slice in slices {
-      guard slice["addressType"]?.stringValue == "IPv4",
+      guard slice["addressType"]?.stringValue == family.rawValue,
         let service = slice.at("metadata", "labels", "kubernetes.io/service-name")?.stringValue
       else { continue }
       let namespace = slice.at("metadata", "namespace")?.stringValue ?? ""
@@ -129,7 +132,9 @@ public struct ServiceTable: Sendable, Hashable {
     guard let spec = service["spec"], spec["type"]?.stringValue != "ExternalName",
       let clusterIP = spec["clusterIP"]?.stringValue, clusterIP != "None", !clusterIP.isEmpty
     else { return [] }
-    let clusterIPs = addresses(spec["clusterIPs"]) ?? [clusterIP].filter(isIPv4)
+    let family = place.family
+    let clusterIPs = addresses(spec["clusterIPs"], family) ?? [clusterIP].compactMap(family.address)
+    if clusterIPs.isEmpty { return [] }
     let balancers = service.at("status", "loadBalancer", "ingress")?.arrayValue ?? []
     let affinity =
       spec["sessionAffinity"]?.stringValue == "ClientIP"
@@ -147,18 +152,18 @@ public struct ServiceTable: Sendable, Hashable {
         ? nil
         : DNSFailover(
           service: ObjectKey(namespace: namespace, name: name), slices: slices, portName: portName,
-          nodeName: place.node)
+          nodeName: place.node, family: family)
       var choice = EndpointChoice(slices, portName: portName, transport: transport, place)
       choice.include(dns)
       return Port(
         namespace: namespace, service: name, name: portName, transport: transport,
         port: Int(number), nodePort: Int(port["nodePort"]?.intValue ?? 0),
-        clusterIPs: clusterIPs, externalIPs: addresses(spec["externalIPs"]) ?? [],
+        clusterIPs: clusterIPs, externalIPs: addresses(spec["externalIPs"], family) ?? [],
         // A balancer that is a proxy itself must get what is sent to it (KEP-1860).
         balancerIPs: unique(
           balancers.filter { $0["ipMode"]?.stringValue != "Proxy" && serves($0, port) }
-            .compactMap { $0["ip"]?.stringValue }.filter(isIPv4)),
-        balancerClients: ranges(spec["loadBalancerSourceRanges"]),
+            .compactMap { $0["ip"]?.stringValue }.compactMap(family.address)),
+        balancerClients: ranges(spec["loadBalancerSourceRanges"], family),
         choice: choice, internalTrafficIsLocal: isInternalLocal,
         externalTrafficIsLocal: spec["externalTrafficPolicy"]?.stringValue == "Local",
         affinitySeconds: affinity, dnsFailover: dns)
@@ -170,30 +175,26 @@ public struct ServiceTable: Sendable, Hashable {
   private static func serves(_ ingress: JSONValue, _ port: JSONValue) -> Bool {
     let listed = ingress["ports"]?.arrayValue ?? []
     return listed.isEmpty
-      || listed.contains { $0["port"] == port["port"] && $0["protocol"] == port["protocol"] ?? "TCP" }
+      || listed.contains {
+        $0["port"] == port["port"] && $0["protocol"] == port["protocol"] ?? "TCP"
+      }
   }
 
-  private static func addresses(_ list: JSONValue?) -> [String]? {
-    (list?.arrayValue).map { unique($0.compactMap(\.stringValue).filter(isIPv4)) }
+  private static func addresses(_ list: JSONValue?, _ family: IPFamily) -> [String]? {
+    (list?.arrayValue).map { unique($0.compactMap(\.stringValue).compactMap(family.address)) }
   }
 
-  /// Nil where there is no range, or one that holds every address.
-  private static func ranges(_ list: JSONValue?) -> [String]? {
+  /// Nil where there is no range, or one that holds every address. Empty, which admits no client,
+  /// if all ranges are of the other family.
+  private static func ranges(_ list: JSONValue?, _ family: IPFamily) -> [String]? {
     let all = (list?.arrayValue ?? []).compactMap(\.stringValue)
       .map { String($0.filter { !$0.isWhitespace }) }
-    if all.isEmpty || all.contains(where: { $0.hasSuffix("/0") && isIPv4Range($0) }) { return nil }
-    return unique(all.filter(isIPv4Range))
+    let own = unique(all.compactMap(family.range))
+    return all.isEmpty || own.contains { $0.hasSuffix("/0") } ? nil : own
   }
 
   private static func unique(_ texts: [String]) -> [String] {
     var seen: Set<String> = []
     return texts.filter { seen.insert($0).inserted }
-  }
-
-  /// Nothing else may reach the ruleset, which is text.
-  static func isIPv4(_ text: String) -> Bool { IPAddress(lenient: text)?.isIPv6 == false }
-
-  static func isIPv4Range(_ text: String) -> Bool {
-    IPRange(lenient: text)?.address.isIPv6 == false
   }
 }

@@ -1,3 +1,5 @@
+import KubernetesCore
+
 /// A UDP flow that the kernel keeps to one endpoint, whatever the rules say by now. Pure.
 struct UDPFlow: Sendable, Hashable {
   struct Place: Sendable, Hashable {
@@ -19,13 +21,15 @@ struct UDPFlow: Sendable, Hashable {
     static let addresses = 1
     static let source = 1
     static let destination = 2
+    /// From the IPv4 source or destination to the IPv6 one.
+    static let ipv6Offset = 2
     static let transport = 2
     static let number = 1
     static let sourcePort = 2
     static let destinationPort = 3
   }
 
-  /// Nil for what is no flow of UDP over IPv4.
+  /// Nil for what is no flow of UDP.
   ///
   /// - Parameter attributes: of one entry of the kernel's table.
   init?(attributes: ArraySlice<UInt8>) {
@@ -42,16 +46,17 @@ struct UDPFlow: Sendable, Hashable {
 
   private static func place(_ tuple: ArraySlice<UInt8>, address: Int, port: Int) -> Place? {
     let parts = Netlink.attributes(tuple)
-    guard let addresses = parts[Attribute.addresses], let transport = parts[Attribute.transport],
-      let host = Netlink.attributes(addresses)[address], host.count == 4
+    guard let addresses = parts[Attribute.addresses], let transport = parts[Attribute.transport]
     else { return nil }
+    let hosts = Netlink.attributes(addresses)
+    guard let host = hosts[address] ?? hosts[address + Attribute.ipv6Offset] else { return nil }
     let ports = Netlink.attributes(transport)
     // The protocol's number, of IANA's registry.
-    guard ports[Attribute.number]?.first == 17, let number = ports[port], number.count == 2 else {
-      return nil
-    }
+    guard ports[Attribute.number]?.first == 17, let number = ports[port], number.count == 2,
+      let text = IPAddress(bytes: Array(host))?.canonicalText
+    else { return nil }
     return Place(
-      address: host.map { "\($0)" }.joined(separator: "."),
+      address: text,
       port: number.reduce(0) { $0 << 8 | Int($1) })
   }
 }

@@ -9,27 +9,10 @@ import Testing
   /// Links a local pod, a remote pod and an external client to the node. For each client and
   /// destination it prints the `endpoint<source` pairs that 40 TCP and 40 UDP flows arrive with.
   static let traffic: String = """
-    unshare -m sh -ec 'mount -t tmpfs tmpfs /run; ip link set lo up
-    echo 1 > /proc/sys/net/ipv4/ip_forward
-    for link in pod:10.244.1 remote:10.244.2 client:192.0.2; do
-      name=${link%:*}; net=${link#*:}
-      ip netns add $name; ip link add $name up type veth peer name eth0 netns $name
-      ip addr add $net.1/24 dev $name; ip -n $name addr add $net.2/24 dev eth0
-      ip -n $name link set eth0 up; ip -n $name route add default via $net.1
-    done
-    ip route add default via 192.0.2.2; python3 -' <<'END'
-    import ctypes, os, select, socket
-    spaces = {n: os.open("/run/netns/" + n, 0) for n in ("pod", "remote", "client")}
-    spaces["node"] = os.open("/proc/self/ns/net", 0)
-    def connection(space, kind):
-        assert ctypes.CDLL(None).setns(spaces[space], 0) == 0
-        made = socket.socket(type=kind)
-        made.settimeout(20)
-        return made
     servers = {}
     for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
         for name in ("pod", "remote"):
-            server = connection(name, kind)
+            server = opened(name, kind)
             server.bind(("", 8080))
             if kind == socket.SOCK_STREAM: server.listen()
             servers[server] = name
@@ -38,20 +21,23 @@ import Testing
             ("client", "192.0.2.1", 30080)]:
         seen = set()
         for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM) * 40:
-            client = connection(space, kind)
+            client = opened(space, kind)
             client.connect(tuple(target))
             client.send(b"x")
             server = select.select(list(servers), [], [], 20)[0][0]
             peer = server.accept() if kind == socket.SOCK_STREAM else server.recvfrom(1)
             seen.add(servers[server] + "<" + peer[1][0])
         print(*sorted(seen))
-    END
     """
 
   @Test(
     .enabled(if: ServiceProxyTests.canRunRules, "needs root, nft and unshare"),
-    arguments: ["Cluster", "Local"], [true, false])
-  func packetsReachTheRightEndpointsFromTheRightSource(policy: String, sharesChains: Bool) throws {
+    arguments: [("Cluster", true), ("Cluster", false), ("Local", true), ("Local", false)],
+    IPFamily.allCases)
+  func packetsReachTheRightEndpointsFromTheRightSource(mode: (String, Bool), family: IPFamily)
+    throws
+  {
+    let (policy, sharesChains) = mode
     let protocols: [JSONValue] = ["TCP", "UDP"]
     var slice = try ServiceProxyTests.slice(
       #"{"addresses":["10.244.1.2"],"nodeName":"here"},{"addresses":["10.244.2.2"]}"#)
@@ -61,19 +47,62 @@ import Testing
     service.set(
       .array(protocols.map { ["protocol": $0, "port": 80, "nodePort": 30_080] }), at: "spec",
       "ports")
-    var ruleset = ServiceProxyTests.ruleset([])
+    var ruleset = ServiceProxyTests.ruleset([], family: family)
     if !sharesChains { ruleset = ruleset.withoutSharedChains }
     let empty = ruleset.takeReplacement()
     ruleset.set(
-      ServiceTable(services: [service], slices: [slice], nodeName: "here").ports,
+      ServiceTable(
+        services: [try family.fixture(json: service)], slices: [try family.fixture(json: slice)],
+        nodeName: "here", family: family
+      ).ports,
       of: ObjectKey(namespace: "demo", name: "web"))
-    let printed = try ServiceProxyTests.print([empty, ruleset.takeUpdate()], then: Self.traffic)
+    let traffic = family.traffic(
+      links: ["pod": "10.244.1", "remote": "10.244.2", "client": "192.0.2"], Self.traffic)
+    let printed = try ServiceProxyTests.print([empty, ruleset.takeUpdate()], then: traffic)
     let (masqueraded, fromPod) = (
       "pod<10.244.1.1 remote<10.244.2.1", "pod<10.244.1.1 remote<10.244.1.2"
     )
     let external =
       policy == "Local"
       ? [fromPod, "pod<192.0.2.2", "pod<192.0.2.2"] : [masqueraded, masqueraded, masqueraded]
-    #expect(printed.split(separator: "\n").map(String.init) == [fromPod, masqueraded] + external)
+    #expect(
+      printed.split(separator: "\n").map(String.init)
+        == ([fromPod, masqueraded] + external).map(family.fixture))
+  }
+
+  @Test(
+    .enabled(if: ServiceProxyTests.canRunRules, "needs root, nft and unshare"),
+    arguments: IPFamily.allCases)
+  func appliesAffinitySourceRangesAndRejections(family: IPFamily) throws {
+    var service = try ServiceProxyTests.service(
+      #""sessionAffinity":"ClientIP","loadBalancerSourceRanges":["192.0.2.0/24"],"#)
+    service["status"] = ["loadBalancer": ["ingress": [["ip": "198.51.100.1"]]]]
+    service.set(
+      [
+        ["name": "http", "port": 80, "nodePort": 30_080],
+        ["name": "unserved", "port": 81, "nodePort": 30_081],
+      ], at: "spec", "ports")
+    let slice = try ServiceProxyTests.slice(
+      #"{"addresses":["10.244.1.2"]},{"addresses":["10.244.2.2"]}"#)
+    let table = ServiceTable(
+      services: [try family.fixture(json: service)], slices: [try family.fixture(json: slice)],
+      nodeName: "here", family: family)
+    var ruleset = ServiceProxyTests.ruleset(table.ports, family: family)
+    let traffic = family.traffic(
+      links: ["one": "10.244.1", "two": "10.244.2", "client": "192.0.2"],
+      """
+      \(IPFamily.probes)
+      listen("one", "two")
+      for _ in range(20): probe("client", "198.51.100.1", 80)
+      for target in ("10.96.0.9", 81), ("10.96.0.9", 82), ("192.0.2.1", 30081): probe("one", *target)
+      probe("one", "198.51.100.1", 80, isDropped=True)
+      \(family == .ipv6 ? #"probe("node", "::1", 30080)"# : "")
+      """)
+    let results = try ServiceProxyTests.print([ruleset.takeReplacement()], then: traffic).split(
+      separator: "\n")
+    #expect(Set(results.prefix(20)).count == 1 && results.first?.contains("<") == true)
+    #expect(
+      results.dropFirst(20).joined(separator: " ") == "refused refused refused dropped"
+        + (family == .ipv6 ? " refused" : ""))
   }
 }

@@ -1,4 +1,5 @@
 import Glibc
+import KubernetesCore
 import Logging
 import Synchronization
 import Testing
@@ -55,8 +56,8 @@ struct HealthServerTests {
       (HealthPorts.statusPort, "/livez", nil), (HealthPorts.proxyPort, "/proxyMode", nil),
     ] as [(Int, String, String?)])
   func tellsWhoIsOnTheNodeHowItForwards(port: Int, path: String, body: String?) {
-    let ports = HealthPorts(node: { nil }, logger: Logger(label: "test"))
-    let answer = ports.answer(port, path)
+    let ports = HealthPorts(families: [.ipv4], node: { nil }, logger: Logger(label: "test"))
+    let answer = ports.answer(port, path, family: .ipv4)
     #expect(answer?.body == body && answer?.isText ?? true)
   }
 }

@@ -7,7 +7,9 @@ import Testing
 
 @Suite struct IncrementalRulesTests {
   /// Returns the ports of a random Service. Addresses come from small pools, so that they collide.
-  static func ports(of name: String, _ random: inout SplitMix64) -> [ServiceTable.Port] {
+  static func ports(of name: String, _ family: IPFamily, _ random: inout SplitMix64) throws
+    -> [ServiceTable.Port]
+  {
     func number(_ limit: Int) -> Int { .random(in: 0..<limit, using: &random) }
     func pick(_ values: JSONValue...) -> JSONValue { values[number(values.count)] }
     guard number(6) > 0 else { return [] }
@@ -37,7 +39,10 @@ import Testing
       "metadata": ["labels": ["kubernetes.io/service-name": .string(name)]], "addressType": "IPv4",
       "ports": .array(ports), "endpoints": .array(endpoints),
     ]
-    return ServiceTable(services: [service], slices: [slice], nodeName: "here").ports
+    return ServiceTable(
+      services: [try family.fixture(json: service)], slices: [try family.fixture(json: slice)],
+      nodeName: "here", family: family
+    ).ports
   }
 
   /// The objects that `nft --json list ruleset` prints, without handles and in a fixed order.
@@ -60,18 +65,19 @@ import Testing
     .enabled(if: ServiceProxyTests.canRunRules, "needs root, nft and unshare"), arguments: 0..<6)
   func updatesLeaveTheKernelAsARebuildDoes(seed: Int) throws {
     var random = SplitMix64(seed: UInt64(seed))
-    var ruleset = ServiceProxyTests.ruleset([])
+    let family = IPFamily.allCases[seed % 2]
+    var ruleset = ServiceProxyTests.ruleset([], family: family)
     var services: [ObjectKey: [ServiceTable.Port]] = [:]
     var transactions = [ruleset.takeReplacement()]
     var rebuilt = ruleset
     for _ in 0..<25 {
       for _ in 0..<Int.random(in: 1...3, using: &random) {
         let key = ObjectKey(namespace: "", name: "s\(Int.random(in: 0..<6, using: &random))")
-        services[key] = Self.ports(of: key.name, &random)
+        services[key] = try Self.ports(of: key.name, family, &random)
         ruleset.set(services[key] ?? [], of: key)
       }
       transactions.append(ruleset.takeUpdate())
-      rebuilt = ServiceProxyTests.ruleset(services.values.flatMap { $0 })
+      rebuilt = ServiceProxyTests.ruleset(services.values.flatMap { $0 }, family: family)
       #expect(ruleset.objects.values == rebuilt.objects.values)
     }
     let expected = try Self.kernelState(after: [rebuilt.takeReplacement()])

@@ -23,7 +23,9 @@ struct NetworkPolicyTests {
          "spec":{"nodeName":"\(node)","containers":[{"ports":[
            {"name":"http","containerPort":\(namespace == "y" ? 81 : 80)},
            {"name":"dns","containerPort":53,"protocol":"UDP"}]}]},
-         "status":{"podIP":"\(address)","phase":"Running"}}
+         "status":{"podIP":"\(address)",
+           "podIPs":[{"ip":"\(address)"},{"ip":"\(IPFamily.ipv6.fixture(address))"}],
+           "phase":"Running"}}
         """)
   }
 
@@ -43,19 +45,21 @@ struct NetworkPolicyTests {
       try JSONValue(parsing: #"{"metadata":{"namespace":"\#(namespace)"},"spec":{\#(spec)}}"#))
   }
 
-  static func rules(_ specs: [String], labels: String = "") throws -> PolicyRules {
+  static func rules(_ specs: [String], labels: String = "", family: IPFamily = .ipv4) throws
+    -> PolicyRules
+  {
     PolicyRules(
-      policies: try specs.map { try policy($0) }, namespaces: namespaces,
-      pods: try pods(labels: labels), node: "here")
+      policies: try specs.map { try policy(family.fixture($0)) }, namespaces: namespaces,
+      pods: try pods(labels: labels), node: "here", family: family)
   }
 
   /// What the rules say to a packet, as the kernel would.
   static func passes(
     _ rules: PolicyRules, _ direction: NetworkPolicy.Direction, _ pod: String, _ peer: String,
-    _ transport: String, _ port: Int
+    _ transport: String, _ port: Int, _ family: IPFamily
   ) throws -> Bool {
-    let own = try #require(IPAddress(ipv4: addresses[pod] ?? "")?.ipv4Value)
-    let other = try #require(IPAddress(ipv4: addresses[peer] ?? "")?.ipv4Value)
+    let own = try #require(IPAddress(family.fixture(addresses[pod] ?? "")))
+    let other = try #require(IPAddress(family.fixture(addresses[peer] ?? "")))
     guard let clauses = rules.clauses[direction]?[own] else { return true }
     return clauses.contains { clause in
       if let wanted = clause.transport, wanted != transport { return false }
@@ -146,13 +150,15 @@ struct NetworkPolicyTests {
       tcp80: "z/a", tcp81: "y/a"),
   ]
 
-  @Test(arguments: cases) func letsThroughWhatPoliciesSay(_ test: Case) throws {
-    let rules = try Self.rules(test.specs)
+  @Test(arguments: cases, IPFamily.allCases) func letsThroughWhatPoliciesSay(
+    _ test: Case, family: IPFamily
+  ) throws {
+    let rules = try Self.rules(test.specs, family: family)
     for (expected, (transport, port)) in zip(
       test.expected, [("tcp", 80), ("tcp", 81), ("udp", 53)])
     {
       let passing = try Self.all.split(separator: " ").filter {
-        try Self.passes(rules, test.direction, "x/a", String($0), transport, port)
+        try Self.passes(rules, test.direction, "x/a", String($0), transport, port, family)
       }
       #expect(passing.joined(separator: " ") == expected, "\(transport) \(port)")
     }
@@ -161,24 +167,25 @@ struct NetworkPolicyTests {
   @Test func concernsOnlyPodsOfItsNode() throws {
     let everywhere = try ["x", "y"].map { try Self.policy(#""podSelector":{}"#, namespace: $0) }
     let rules = PolicyRules(
-      policies: everywhere, namespaces: Self.namespaces, pods: try Self.pods(), node: "here")
+      policies: everywhere, namespaces: Self.namespaces, pods: try Self.pods(), node: "here",
+      family: .ipv4)
     #expect(Set(rules.isolated.map(PolicyTable.text)) == ["10.0.1.1", "10.0.1.2"])
   }
 
   @Test func knowsTheAddressesOfItsOwnPodsBest() throws {
     var known = try Self.pods()
     var own = try #require(known.first)
-    own.setAddress("10.0.1.9")
+    own.setAddresses(["10.0.1.9"])
     own.revision = 4
     own.labels = [:]
     func find(_ pods: [PolicyPod]) -> PolicyPod? { pods.first { $0.uid == own.uid } }
     var joined = PolicyPod.joined(known, own: [own])
-    #expect(joined.count == 4 && find(joined)?.address == own.address)
+    #expect(joined.count == 4 && find(joined)?.addresses == own.addresses)
     #expect(find(joined)?.labels?["pod"] == "a", "the API tells newer labels")
     own.revision = 6
     #expect(find(PolicyPod.joined(known, own: [own]))?.labels == [:])
     // A pod that is gone, but not yet for the API, had the address before.
-    known[1].setAddress("10.0.1.9")
+    known[1].setAddresses(["10.0.1.9"])
     joined = PolicyPod.joined(known, own: [own])
     #expect(!joined.contains { $0.uid == "x/b" })
   }
@@ -187,7 +194,7 @@ struct NetworkPolicyTests {
     var pod = try Self.pod("x/a", "10.0.1.1", node: "here")
     #expect(PolicyPod(PolicyPod.reduced(pod)) == PolicyPod(pod))
     pod.set("Succeeded", at: "status", "phase")
-    #expect(PolicyPod(pod)?.address == nil)
+    #expect(PolicyPod(pod)?.addresses == [])
     pod.set(true, at: "spec", "hostNetwork")
     #expect(PolicyPod(pod) == nil)
   }
@@ -200,16 +207,17 @@ struct NetworkPolicyTests {
   @Test(
     .enabled(
       if: ServiceProxyTests.canRunRules,
-      "needs root, /usr/sbin/nft and unshare: run tools/test as root"))
-  func changesWhatIsOther() throws {
-    var steps = try Self.cases.map { try Self.rules($0.specs) }
+      "needs root, /usr/sbin/nft and unshare: run tools/test as root"), arguments: IPFamily.allCases
+  )
+  func changesWhatIsOther(family: IPFamily) throws {
+    var steps = try Self.cases.map { try Self.rules($0.specs, family: family) }
     let friends = Self.from(#"{"podSelector":{"matchLabels":{"friend":"yes"}}}"#)
-    steps.append(try Self.rules([friends]))
-    steps.append(try Self.rules([friends], labels: #","friend":"yes""#))
-    var table = PolicyTable()
+    steps.append(try Self.rules([friends], family: family))
+    steps.append(try Self.rules([friends], labels: #","friend":"yes""#, family: family))
+    var table = PolicyTable(family: family, podsMayShareLink: true)
     let texts = steps.map { table.change(to: $0) }
     let last = try #require(texts.last)
-    #expect(last.split(separator: "\n").count == 1 && last.contains("{ 10.0.1.2 }"))
+    #expect(last.split(separator: "\n").count == 1 && last.contains(family.fixture("{ 10.0.1.2 }")))
     #expect(table.change(to: try #require(steps.last)).isEmpty)
     func print(_ texts: [String]) throws -> [String] {
       // Names are counted.
@@ -217,7 +225,7 @@ struct NetworkPolicyTests {
         .replacing(#/([a-z])-[0-9]+/#) { $0.output.1 }.split(separator: "\n").map(String.init)
         .sorted()
     }
-    var new = PolicyTable()
+    var new = PolicyTable(family: family, podsMayShareLink: true)
     #expect(try print(texts) == print([new.change(to: try #require(steps.last))]))
     #expect(try print(texts + [table.change(to: PolicyRules())]).isEmpty)
   }

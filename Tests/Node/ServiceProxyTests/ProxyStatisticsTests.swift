@@ -14,7 +14,7 @@ import Testing
   }
 
   @Test func programmingLastsFromTheTriggerToASuccessfulSync() {
-    var statistics = ProxyStatistics(now: time(100))
+    var statistics = ProxyStatistics(family: .ipv4, now: time(100))
     func change(_ name: String, _ old: JSONValue?, _ new: JSONValue?) {
       statistics.sliceChanged(.init(namespace: "n", name: name), old: old, new: new, now: time(111))
     }
@@ -29,7 +29,7 @@ import Testing
     statistics.syncStarted()
     change("during-sync", nil, slice(111))
     statistics.syncEnded(isFull: true, succeeded: true, nanoseconds: 2_000_000_000, now: time(117))
-    let text = MetricFamily.text(statistics.families)
+    let text = MetricFamily.text(ProxyStatistics.metrics([statistics]))
     for line in [
       #"network_programming_duration_seconds_count{ip_family="IPv4"} 1"#,
       #"network_programming_duration_seconds_sum{ip_family="IPv4"} 7"#,

@@ -31,7 +31,7 @@ struct ServiceProxyTests {
     """
 
   func table(_ service: JSONValue, _ slices: [JSONValue]) -> ServiceTable {
-    ServiceTable(services: [service], slices: slices, nodeName: "worker-1")
+    ServiceTable(services: [service], slices: slices, nodeName: "worker-1", family: .ipv4)
   }
 
   @Test func joinsServicesWithTheirEndpoints() throws {
@@ -68,12 +68,16 @@ struct ServiceProxyTests {
     }
     let evil = try JSONValue(
       parsing: #"{"metadata":{"name":"a"},"spec":{"clusterIP":"1.2.3.4; x","ports":[{"port":1}]}}"#)
-    #expect(table(evil, []).ports.first?.clusterIPs == [])
+    #expect(table(evil, []).ports.isEmpty)
   }
 
-  static func ruleset(_ ports: [ServiceTable.Port]) -> Ruleset {
-    var ruleset = Ruleset(.init(podRange: "10.244.0.0/16", nodePodRange: "10.244.1.0/24"))
-    let services = Dictionary(grouping: ports) { ObjectKey(namespace: $0.namespace, name: $0.service) }
+  static func ruleset(_ ports: [ServiceTable.Port], family: IPFamily = .ipv4) -> Ruleset {
+    // Both literals are valid ranges.
+    let ranges = ["10.244.0.0/16", "10.244.1.0/24"].map { IPRange(family.fixture($0))! }
+    var ruleset = Ruleset(.init(podRange: ranges[0], nodePodRange: ranges[1]))
+    let services = Dictionary(grouping: ports) {
+      ObjectKey(namespace: $0.namespace, name: $0.service)
+    }
     for (service, ports) in services { ruleset.set(ports, of: service) }
     return ruleset
   }
@@ -83,9 +87,15 @@ struct ServiceProxyTests {
       && FileManager.default.isExecutableFile(atPath: "/usr/bin/unshare")
   }
 
+  /// The output of `command` after these rules, with spaces between its lines.
+  static func lines(_ rules: [String], then command: String) throws -> String {
+    try print(rules, then: command).split(separator: "\n").joined(separator: " ")
+  }
+
   /// What `nft` prints after it has taken these rules one after the other.
   static func print(_ rules: [String], options: String = "", then command: String? = nil)
-    throws -> String {
+    throws -> String
+  {
     let folder = FileManager.default.temporaryDirectory.appendingPathComponent(
       "rules-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: false)
@@ -113,7 +123,8 @@ struct ServiceProxyTests {
     ruleset.set(
       try ports(#"{"addresses":["10.244.1.2"]}"#), of: ObjectKey(namespace: "demo", name: "web"))
     let printed = try Self.print([
-      before, "add element ip taffrail clients-10800/demo/web/http/tcp/10.244.1.2/8080 { 192.0.2.1 }",
+      before,
+      "add element ip taffrail clients-10800/demo/web/http/tcp/10.244.1.2/8080 { 192.0.2.1 }",
       ruleset.takeUpdate(),
     ])
     #expect(printed.contains("192.0.2.1 expires") && !printed.contains("10.244.2.3"))
@@ -141,7 +152,7 @@ struct ServiceProxyTests {
       }
       return ServiceTable(
         services: [try Self.service()], slices: [try Self.slice(endpoints.joined(separator: ","))],
-        nodeName: "worker-1", zone: zone
+        nodeName: "worker-1", zone: zone, family: .ipv4
       ).ports[0].endpoints.count
     }
     let (a, b) = (#""forZones":[{"name":"a"}]"#, #""forZones":[{"name":"b"}]"#)

@@ -33,7 +33,8 @@ struct TrafficPolicyTests {
     service["status"] = status
     var slice = try ServiceProxyTests.slice("")
     slice["endpoints"] = .array(endpoints)
-    return ServiceTable(services: [service], slices: [slice], nodeName: "worker-1", zone: "a")
+    return ServiceTable(
+      services: [service], slices: [slice], nodeName: "worker-1", zone: "a", family: .ipv4)
   }
 
   @Test(
@@ -102,7 +103,10 @@ struct TrafficPolicyTests {
       ]
     ]
     let table = try Self.table([Self.here], spec, status)
-    #expect(Self.verdicts("guarded", table) == ["198.51.100.1.tcp.80": "goto service/demo/web/http/tcp/sources"])
+    #expect(
+      Self.verdicts("guarded", table) == [
+        "198.51.100.1.tcp.80": "goto service/demo/web/http/tcp/sources"
+      ])
     let services = Self.verdicts("services", table)
     #expect(services["198.51.100.1.tcp.80"] != nil && services["198.51.100.2.tcp.80"] == nil)
     var open = spec
@@ -120,7 +124,8 @@ struct TrafficPolicyTests {
     slice.set("a-thief", at: "metadata", "labels", "kubernetes.io/service-name")
     let table = ServiceTable(
       services: [thief, try ServiceProxyTests.service()],
-      slices: [slice, try ServiceProxyTests.slice(ServiceProxyTests.two)], nodeName: "worker-1")
+      slices: [slice, try ServiceProxyTests.slice(ServiceProxyTests.two)], nodeName: "worker-1",
+      family: .ipv4)
     #expect(Self.verdicts("services", table)["10.96.0.9.tcp.80"] == "goto cluster-ip-2")
   }
 
@@ -148,10 +153,10 @@ struct TrafficPolicyTests {
     func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds * 1_000) }
     var health = ProxyHealth()
     #expect(health.answer(node: nil, at: at(0)).isGood, "it has just begun")
-    health.changed(at: at(0))
-    health.changed(at: at(50))
+    health.changed(.ipv4, at: at(0))
+    health.changed(.ipv4, at: at(50))
     #expect(health.isHealthy(at: at(59)) && !health.isHealthy(at: at(60)))
-    health.updated(at: at(70))
+    health.updated(.ipv4, at: at(70))
     #expect(health.answer(node: .staying, at: at(900)).isGood)
     let tainted: JSONValue = [
       "spec": ["taints": [["key": "ToBeDeletedByClusterAutoscaler", "effect": "NoSchedule"]]]

@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 import Testing
 
 @testable import ServiceProxy
@@ -12,14 +13,16 @@ struct UDPFlowTests {
       -> [UInt8]
     {
       func port(_ number: UInt16) -> [UInt8] { [UInt8(number >> 8), UInt8(number & 0xFF)] }
-      let addresses = Netlink.attribute(1, source.0) + Netlink.attribute(2, destination.0)
+      let first: UInt16 = source.0.count == 4 ? 1 : 3
+      let addresses =
+        Netlink.attribute(first, source.0) + Netlink.attribute(first + 1, destination.0)
       let ports =
         Netlink.attribute(1, [transport]) + Netlink.attribute(2, port(source.1))
         + Netlink.attribute(3, port(destination.1))
       return Netlink.attribute(
         type | 0x8000, Netlink.attribute(0x8001, addresses) + Netlink.attribute(0x8002, ports))
     }
-    let client: ([UInt8], UInt16) = ([10, 244, 1, 9], 5000)
+    let client: ([UInt8], UInt16) = (asked.0.dropLast() + [99], 5000)
     return tuple(1, client, asked) + tuple(2, answers, client)
   }
 
@@ -32,6 +35,14 @@ struct UDPFlowTests {
     #expect(UDPFlow(attributes: tcp[...]) == nil)
     // Whatever comes instead is passed over.
     for end in bytes.indices { #expect(UDPFlow(attributes: bytes[..<end]) == nil || end > 60) }
+  }
+
+  @Test func readsIPv6Flows() throws {
+    let prefix: [UInt8] = [0xFD] + Array(repeating: 0, count: 14)
+    let bytes = Self.entry(asked: (prefix + [9], 53), answers: (prefix + [2], 5353))
+    let flow = try #require(UDPFlow(attributes: bytes[...]))
+    #expect(flow.destination == .init(address: "fd00::9", port: 53))
+    #expect(flow.endpoint == .init(address: "fd00::2", port: 5353))
   }
 
   @Test(arguments: [
@@ -49,7 +60,7 @@ struct UDPFlowTests {
       {"addresses":["10.244.2.2"],\(fields)}
       """)
     slice["ports"] = [["port": 8080, "protocol": "UDP"]]
-    let table = ServiceTable(services: [service], slices: [slice], nodeName: "here")
+    let table = ServiceTable(services: [service], slices: [slice], nodeName: "here", family: .ipv4)
     let bytes = Self.entry(asked: ([10, 96, 0, 9], 80), answers: ([10, 244, 2, 2], 8080))
     let flows = [try #require(UDPFlow(attributes: bytes[...]))]
     #expect(table.ports.first?.endpoints.map(\.address) == ["10.244.1.2"])
@@ -68,7 +79,8 @@ struct UDPFlowTests {
          "labels":{"kubernetes.io/service-name":"dns"}},"ports":[{"port":5353,"protocol":"UDP"}],
          "endpoints":[{"addresses":["10.244.1.2"]}]}
         """)
-    let table = ServiceTable(services: [service], slices: [slice], nodeName: "worker-1")
+    let table = ServiceTable(
+      services: [service], slices: [slice], nodeName: "worker-1", family: .ipv4)
     func isStale(_ asked: ([UInt8], UInt16), _ answers: ([UInt8], UInt16)) throws -> Bool {
       let bytes = Self.entry(asked: asked, answers: answers)
       return !table.stale([try #require(UDPFlow(attributes: bytes[...]))]).isEmpty

@@ -17,11 +17,14 @@ struct PodNetworkService: NodeService {
 
 /// Forwards `hostPort`s.
 final class HostPortService: NodeService {
-  private let ports: HostPorts = HostPorts()
+  private let ports: HostPorts
   private let hasAdopted: Atomic<Bool> = Atomic(false)
   private let logger: Logger
 
-  init(logger: Logger) { self.logger = logger }
+  init(families: [IPFamily], logger: Logger) {
+    ports = HostPorts(families: families)
+    self.logger = logger
+  }
 
   func run() async { await ports.run() }
 
@@ -31,7 +34,7 @@ final class HostPortService: NodeService {
   }
 
   func podChanged(_ pod: CoreV1.Pod, address: String) async {
-    await set(HostPort.of(pod.json, address: address), ofPod: pod.metadata.uid)
+    await set(HostPort.of(pod.json, addresses: [address]), ofPod: pod.metadata.uid)
   }
 
   func podRemoved(_ uid: String) async { await set([], ofPod: uid) }
@@ -63,7 +66,9 @@ struct NetworkPolicyService: NodeService {
     }
   }
 
-  func podChanged(_ pod: CoreV1.Pod, address: String) { policies.set(pod.json, address: address) }
+  func podChanged(_ pod: CoreV1.Pod, address: String) {
+    policies.set(pod.json, addresses: [address])
+  }
 
   func podRemoved(_ uid: String) { policies.remove(pod: uid) }
 }

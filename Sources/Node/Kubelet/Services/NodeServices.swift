@@ -25,13 +25,16 @@ struct NodeServices: Sendable {
     func isEnabled(_ name: NodeServiceName) -> Bool {
       !configuration.disabledServices.contains(name)
     }
+    let families = configuration.clusterPodRanges?.families ?? [.ipv4]
     let proxy = isEnabled(.serviceProxy) ? Self.proxy(configuration, informers) : nil
     if let proxy {
       enabled.append(proxy)
       metrics["kube-proxy"] = { proxy.metrics }
     }
     if isEnabled(.networkPolicy) {
-      let policies = NetworkPolicies(client: client, nodeName: configuration.nodeName)
+      let policies = NetworkPolicies(
+        client: client, nodeName: configuration.nodeName, families: families,
+        podsMayShareLink: !isEnabled(.network))
       enabled.append(NetworkPolicyService(policies: policies))
     }
     let server =
@@ -43,7 +46,7 @@ struct NodeServices: Sendable {
       metrics["coredns"] = { server.metrics }
     }
     guard isEnabled(.network) else { return }
-    enabled.append(HostPortService(logger: logger))
+    enabled.append(HostPortService(families: families, logger: logger))
     if let settings = configuration.network,
       let agent = NodeNetworkAgent(self.configuration, client: client, slices: informers.slices)
     {
@@ -53,13 +56,14 @@ struct NodeServices: Sendable {
   }
 
   private static func proxy(_ configuration: KubeletConfiguration, _ informers: NodeInformers)
-    -> ServiceProxy
+    -> ServiceProxy?
   {
+    guard let podRanges = configuration.clusterPodRanges else { return nil }
     let proxy = ServiceProxy(
       services: informers.services, slices: informers.slices, nodeName: configuration.nodeName,
-      podRange: configuration.clusterPodRange, nodePodRange: configuration.podRange,
+      podRanges: podRanges, nodePodRanges: configuration.podRanges.map(Array.init) ?? [],
       tableName: configuration.network == nil ? "taffrail" : OverlayPlan.serviceTable,
-      node: informers.ownNode)
+      kernelSettingsFile: configuration.network?.kernelSettingsFile, node: informers.ownNode)
     informers.node.addHandler { proxy.nodeChanged(from: $0.old, to: $0.new) }
     return proxy
   }

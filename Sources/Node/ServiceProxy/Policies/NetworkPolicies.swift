@@ -29,11 +29,18 @@ public final class NetworkPolicies: Sendable {
   private let node: String
   private let objects: Informer
   private let changes = Changes()
-  private let flushes: FlushDetector = FlushDetector(table: PolicyTable().name, chain: "forward")
+  private let flushes: FlushDetector
+  /// One table per family, with unknown contents.
+  private let initialTables: [PolicyTable]
   private let state = Mutex(State())
   private let logger = Logger(label: "taffrail.network-policies")
 
-  public init(client: any KubernetesClient, nodeName: String) {
+  /// - Parameter podsMayShareLink: Whether the CNI plugin may attach pods to a bridge.
+  public init(
+    client: any KubernetesClient, nodeName: String, families: [IPFamily], podsMayShareLink: Bool
+  ) {
+    flushes = FlushDetector(families: families, table: ProxyTable.policies.name, chain: "forward")
+    initialTables = families.map { PolicyTable(family: $0, podsMayShareLink: podsMayShareLink) }
     self.client = client
     node = nodeName
     objects = Informer(
@@ -62,10 +69,10 @@ public final class NetworkPolicies: Sendable {
 
   /// Tells of a pod that the node runs. Nothing but a comparison where there is nothing new.
   ///
-  /// - Parameter address: empty while it has none.
-  public func set(_ object: JSONValue, address: String) {
+  /// - Parameter addresses: empty while it has none.
+  public func set(_ object: JSONValue, addresses: [String]) {
     guard var pod = PolicyPod(object) else { return }
-    pod.setAddress(address)
+    pod.setAddresses(addresses)
     pod.node = node
     change { [pod] state in
       let old = state.pods.updateValue(pod, forKey: pod.uid)
@@ -121,7 +128,7 @@ public final class NetworkPolicies: Sendable {
 
   private func reconcile() async {
     guard (try? await objects.waitForSync()) != nil else { return }
-    var table = PolicyTable()
+    var tables = initialTables
     var peers: PolicyPeers?
     defer { peers?.stop() }
     var earliest = ContinuousClock.now
@@ -142,34 +149,43 @@ public final class NetworkPolicies: Sendable {
       }
       // Rules made from half of what there is would cut pods off.
       if peers?.isKnown == false { continue }
-      let wanted = peers.map { rules(state, $0) } ?? PolicyRules()
-      await write(wanted, to: &table, knowing: state.changes)
+      let wanted = peers.map { rules(state, $0) } ?? tables.map { _ in PolicyRules() }
+      await write(wanted, to: &tables, knowing: state.changes)
       // However much changes, the node has most of its time for other things.
       let end = ContinuousClock.now
       earliest = end + min((end - start) * 4, .seconds(1))
     }
   }
 
-  private func rules(_ state: State, _ peers: PolicyPeers) -> PolicyRules {
-    PolicyRules(
-      policies: state.policies.sorted { $0.key < $1.key }.map(\.value),
-      namespaces: peers.namespaces,
-      pods: PolicyPod.joined(peers.pods, own: Array(state.pods.values)), node: node)
+  /// Returns the rules for each of the tables.
+  private func rules(_ state: State, _ peers: PolicyPeers) -> [PolicyRules] {
+    let policies = state.policies.sorted { $0.key < $1.key }.map(\.value)
+    let namespaces = peers.namespaces
+    let pods = PolicyPod.joined(peers.pods, own: Array(state.pods.values))
+    return initialTables.map {
+      PolicyRules(
+        policies: policies, namespaces: namespaces, pods: pods, node: node, family: $0.family)
+    }
   }
 
-  private func write(_ rules: PolicyRules, to table: inout PolicyTable, knowing count: Int) async {
-    if flushes.takeFlush() { table = PolicyTable() }
-    let text = table.change(to: rules)
-    if rules.clauses.isEmpty { flushes.expectRules(false) }
+  /// Writes all families in one transaction, so that no container starts with only one enforced.
+  private func write(_ rules: [PolicyRules], to tables: inout [PolicyTable], knowing count: Int)
+    async
+  {
+    if flushes.takeFlush() { tables = initialTables }
+    let present = tables.filter { !$0.rules.clauses.isEmpty }.map(\.family)
+    let text = tables.indices.map { tables[$0].change(to: rules[$0]) }.joined()
+    let wanted = tables.filter { !$0.rules.clauses.isEmpty }.map(\.family)
+    flushes.expectRules(in: present.filter(wanted.contains))
     do {
       if !text.isEmpty { try await NFT.apply(text) }
-      flushes.expectRules(!rules.clauses.isEmpty)
+      flushes.expectRules(in: wanted)
       state.withLock { $0.enforced = count }
     } catch {
       logger.error("cannot apply network policy rules: \(error)")
       state.withLock { $0.problem = "\(error)" }
       // Perhaps others are in force than those that were written: then all are made anew.
-      table = PolicyTable()
+      tables = initialTables
       changes.mark()
       try? await Task.sleep(for: .seconds(1))
     }

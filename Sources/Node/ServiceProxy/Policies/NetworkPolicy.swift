@@ -20,7 +20,7 @@ struct NetworkPolicy: Sendable, Hashable {
   enum Peer: Sendable, Hashable {
     case pods(PodSelector)
     /// In order, apart from each other.
-    case addresses([ClosedRange<UInt32>])
+    case addresses([ClosedRange<IPAddress>])
   }
 
   struct PodSelector: Sendable, Hashable {
@@ -117,28 +117,38 @@ struct NetworkPolicy: Sendable, Hashable {
     return Port(transport: transport, number: .range(Int(first)...Int(last)))
   }
 
-  /// None for what is not IPv4.
-  static func addresses(_ block: String, except holes: [String]) -> [ClosedRange<UInt32>] {
-    guard let whole = IPRange(lenient: block)?.addresses else { return [] }
-    return holes.compactMap { IPRange(lenient: $0)?.addresses }.reduce([whole]) { left, hole in
-      left.flatMap { $0.without(hole) }
+  /// Returns the addresses of an `ipBlock` of either family; none if it is invalid.
+  static func addresses(_ block: String, except holes: [String]) -> [ClosedRange<IPAddress>] {
+    guard let whole = IPRange(lenient: block) else { return [] }
+    return holes.compactMap(IPRange.init(lenient:)).reduce([whole.first...whole.last]) {
+      left, hole in
+      left.flatMap { $0.without(hole.first...hole.last) }
     }
   }
 }
 
-extension IPRange {
-  fileprivate var addresses: ClosedRange<UInt32>? {
-    guard let lower = first.ipv4Value, let upper = last.ipv4Value else { return nil }
-    return lower...upper
+extension IPAddress {
+  /// Returns the next or the previous address, wrapping around at the ends of the family.
+  fileprivate func neighbor(isNext: Bool) -> IPAddress {
+    var bytes = bytes
+    for index in bytes.indices.reversed() {
+      bytes[index] &+= isNext ? 1 : .max
+      if bytes[index] != (isNext ? 0 : .max) { break }
+    }
+    return IPAddress(bytes: bytes) ?? self
   }
 }
 
-extension ClosedRange<UInt32> {
-  fileprivate func without(_ hole: ClosedRange<UInt32>) -> [ClosedRange<UInt32>] {
+extension ClosedRange<IPAddress> {
+  fileprivate func without(_ hole: ClosedRange<IPAddress>) -> [ClosedRange<IPAddress>] {
     guard overlaps(hole) else { return [self] }
-    var rest: [ClosedRange<UInt32>] = []
-    if lowerBound < hole.lowerBound { rest.append(lowerBound...(hole.lowerBound - 1)) }
-    if upperBound > hole.upperBound { rest.append((hole.upperBound + 1)...upperBound) }
+    var rest: [ClosedRange<IPAddress>] = []
+    if lowerBound < hole.lowerBound {
+      rest.append(lowerBound...hole.lowerBound.neighbor(isNext: false))
+    }
+    if upperBound > hole.upperBound {
+      rest.append(hole.upperBound.neighbor(isNext: true)...upperBound)
+    }
     return rest
   }
 }

@@ -14,7 +14,7 @@ final class PolicyPeers: Sendable {
     pods.addHandler { delta in
       // Who has no address is of no interest yet.
       func pod(_ object: JSONValue?) -> PolicyPod? {
-        object.flatMap(PolicyPod.init).flatMap { $0.address == nil ? nil : $0 }
+        object.flatMap(PolicyPod.init).flatMap { $0.addresses.isEmpty ? nil : $0 }
       }
       let (old, new) = (pod(delta.old), pod(delta.new))
       if let old, let new, old.isAlike(new) { return }

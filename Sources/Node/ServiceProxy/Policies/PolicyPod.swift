@@ -16,8 +16,8 @@ struct PolicyPod: Sendable, Hashable {
   var node: String
   var labels: JSONObject?
   var ports: [Port]
-  /// Nil while it has none of its own: nobody can mean it then.
-  var address: UInt32?
+  /// Empty while it has none of its own: nobody can mean it then.
+  var addresses: [IPAddress] = []
 
   /// Nil for a pod in its node's network, which policies do not concern.
   init?(_ object: JSONValue) {
@@ -43,7 +43,7 @@ struct PolicyPod: Sendable, Hashable {
     }
     // The next pod may have the address of one that has ended.
     if !["Succeeded", "Failed"].contains(status?["phase"]?.stringValue) {
-      address = status?["podIP"]?.stringValue.flatMap { IPAddress(lenient: $0)?.ipv4Value }
+      setAddresses(CoreV1.Pod(object).reportedAddresses)
     }
   }
 
@@ -51,8 +51,9 @@ struct PolicyPod: Sendable, Hashable {
     ports.first { $0.name == name && $0.transport == transport }?.number
   }
 
-  /// - Parameter text: empty: it has none.
-  mutating func setAddress(_ text: String) { address = IPAddress(lenient: text)?.ipv4Value }
+  mutating func setAddresses(_ texts: [String]) {
+    addresses = texts.compactMap(IPAddress.init(lenient:))
+  }
 
   /// Whether rules are the same for both.
   func isAlike(_ other: PolicyPod) -> Bool {
@@ -77,7 +78,7 @@ struct PolicyPod: Sendable, Hashable {
     return [
       "metadata": kept(
         object["metadata"], "name", "namespace", "uid", "resourceVersion", "labels"),
-      "spec": spec, "status": kept(object["status"], "phase", "podIP"),
+      "spec": spec, "status": kept(object["status"], "phase", "podIP", "podIPs"),
     ]
   }
 }
@@ -92,13 +93,13 @@ extension PolicyPod {
     let newest = Dictionary(pods.map { ($0.uid, $0) }, uniquingKeysWith: { $1 })
     let running = own.map { pod in
       guard var newer = newest[pod.uid], newer.revision > pod.revision else { return pod }
-      newer.address = pod.address
+      newer.addresses = pod.addresses
       return newer
     }
-    let (known, taken) = (Set(own.map(\.uid)), Set(own.compactMap(\.address)))
+    let (known, taken) = (Set(own.map(\.uid)), Set(own.flatMap(\.addresses)))
     return running
       + pods.filter { pod in
-        !known.contains(pod.uid) && !(pod.address.map(taken.contains) ?? true)
+        !known.contains(pod.uid) && !pod.addresses.isEmpty && taken.isDisjoint(with: pod.addresses)
       }
   }
 }

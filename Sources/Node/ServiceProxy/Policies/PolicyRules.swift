@@ -1,6 +1,7 @@
 import JSONDocument
+import KubernetesCore
 
-/// What a node lets through to and from its pods, by the policies of the cluster. Pure.
+/// What a node lets through to and from its pods in one IP family, by the cluster's policies. Pure.
 ///
 /// Pods that are treated alike share a chain of clauses. Whom a clause means is a set by itself, so
 /// that a pod that comes or goes changes elements and no rules.
@@ -10,13 +11,13 @@ struct PolicyRules: Sendable, Hashable {
   /// Who is at the other end.
   enum Group: Sendable, Hashable {
     case pods(NetworkPolicy.PodSelector)
-    case addresses([ClosedRange<UInt32>])
+    case addresses([ClosedRange<IPAddress>])
     /// Pods at the port of their own that has this name.
     indirect case ports(name: String, transport: String, of: Group?)
   }
 
   struct Member: Sendable, Hashable, Comparable {
-    var address: UInt32
+    var address: IPAddress
     /// 0: all.
     var port = 0
 
@@ -38,10 +39,10 @@ struct PolicyRules: Sendable, Hashable {
   /// Of all groups that clauses name, except for ranges of addresses.
   private(set) var members: [Group: Set<Member>] = [:]
   /// By the address of an isolated pod; nothing else is let through.
-  private(set) var clauses: [Direction: [UInt32: [Clause]]] = [:]
+  private(set) var clauses: [Direction: [IPAddress: [Clause]]] = [:]
 
   /// The pods that a policy holds something back from.
-  var isolated: Set<UInt32> { Set(clauses.values.flatMap(\.keys)) }
+  var isolated: Set<IPAddress> { Set(clauses.values.flatMap(\.keys)) }
 
   init() {}
 
@@ -50,21 +51,27 @@ struct PolicyRules: Sendable, Hashable {
   ///   - namespaces: the labels of each.
   ///   - node: the one whose pods the rules are for.
   init(
-    policies: [NetworkPolicy], namespaces: [String: JSONObject], pods: [PolicyPod], node: String
+    policies: [NetworkPolicy], namespaces: [String: JSONObject], pods: [PolicyPod], node: String,
+    family: IPFamily
   ) {
+    let pods = pods.compactMap { pod -> PolicyPod? in
+      var pod = pod
+      pod.addresses.removeAll { $0.family != family }
+      return pod.addresses.isEmpty ? nil : pod
+    }
     let policies = Dictionary(grouping: policies, by: \.namespace)
     for pod in pods where pod.node == node {
-      guard let address = pod.address, let near = policies[pod.namespace] else { continue }
+      guard let near = policies[pod.namespace] else { continue }
       let selecting = near.filter { $0.selector.matches(pod.labels) }
       for direction in Direction.allCases {
         let lists = selecting.compactMap { $0.rules[direction] }
         if lists.isEmpty { continue }
         var known: Set<Clause> = []
-        let found = lists.joined().flatMap { Self.clauses($0, direction, pod) }
+        let found = lists.joined().flatMap { Self.clauses($0, direction, pod, family) }
           .filter { known.insert($0).inserted }
         // Who lets everything through isolates nobody.
         if known.contains(Clause()) { continue }
-        clauses[direction, default: [:]][address] = found
+        for address in pod.addresses { clauses[direction, default: [:]][address] = found }
       }
     }
     let groups = Set(clauses.values.flatMap(\.values).joined().compactMap(\.group))
@@ -77,14 +84,14 @@ struct PolicyRules: Sendable, Hashable {
   }
 
   private static func clauses(
-    _ rule: NetworkPolicy.Rule, _ direction: Direction, _ pod: PolicyPod
+    _ rule: NetworkPolicy.Rule, _ direction: Direction, _ pod: PolicyPod, _ family: IPFamily
   ) -> [Clause] {
     let groups: [Group?] =
       rule.peers.map { peers in
         peers.map { peer in
           switch peer {
           case .pods(let selector): .pods(selector)
-          case .addresses(let ranges): .addresses(ranges)
+          case .addresses(let ranges): .addresses(ranges.filter { $0.lowerBound.family == family })
           }
         }
       } ?? [nil]
@@ -133,21 +140,19 @@ private struct Directory {
   var namespaces: [String: JSONObject]
 
   init(pods: [PolicyPod], namespaces: [String: JSONObject]) {
-    self.pods = Dictionary(grouping: pods.filter { $0.address != nil }, by: \.namespace)
+    self.pods = Dictionary(grouping: pods, by: \.namespace)
     self.namespaces = namespaces
   }
 
   func members(of group: PolicyRules.Group) -> Set<PolicyRules.Member> {
     if case .ports(let name, let transport, let group) = group {
       return Set(
-        find(group).compactMap { pod in
-          guard let address = pod.address, let port = pod.number(ofPort: name, transport) else {
-            return nil
-          }
-          return .init(address: address, port: port)
+        find(group).flatMap { pod -> [PolicyRules.Member] in
+          guard let port = pod.number(ofPort: name, transport) else { return [] }
+          return pod.addresses.map { .init(address: $0, port: port) }
         })
     }
-    return Set(find(group).compactMap { pod in pod.address.map { .init(address: $0) } })
+    return Set(find(group).flatMap(\.addresses).map { .init(address: $0) })
   }
 
   private func find(_ group: PolicyRules.Group?) -> [PolicyPod] {
@@ -162,7 +167,7 @@ private struct Directory {
       }
     case .addresses(let ranges):
       return pods.values.joined().filter { pod in
-        pod.address.map { address in ranges.contains { $0.contains(address) } } ?? false
+        pod.addresses.contains { address in ranges.contains { $0.contains(address) } }
       }
     case .ports(_, _, let group): return find(group)
     case nil: return Array(pods.values.joined())

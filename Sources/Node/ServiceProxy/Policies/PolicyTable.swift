@@ -11,7 +11,8 @@ struct PolicyTable: Sendable {
     var clauses: [PolicyRules.Clause]
   }
 
-  var name = "taffrail-policies"
+  let family: IPFamily
+  private let podsMayShareLink: Bool
   private(set) var rules = PolicyRules()
   /// Whether this is what the kernel has; else there may be anything.
   private var isKnown = false
@@ -20,7 +21,14 @@ struct PolicyTable: Sendable {
   /// A name is never used again: what it stood for may still be referred to within a transaction.
   private var count = 0
 
-  init() {}
+  /// - Parameter podsMayShareLink: Whether the CNI plugin may attach pods to a bridge.
+  init(family: IPFamily, podsMayShareLink: Bool) {
+    self.family = family
+    self.podsMayShareLink = podsMayShareLink
+  }
+
+  private var ip: String { family.nftName }
+  private var table: String { "\(ip) \(ProxyTable.policies.name)" }
 
   /// Takes over new rules.
   ///
@@ -29,7 +37,7 @@ struct PolicyTable: Sendable {
     if isKnown, new == rules { return "" }
     guard !new.clauses.isEmpty else {
       self = PolicyTable(emptyOf: self)
-      return "table ip \(name)\ndelete table ip \(name)\n"
+      return "table \(table)\ndelete table \(table)\n"
     }
     var text = ""
     if !isKnown || rules.clauses.isEmpty {
@@ -51,18 +59,18 @@ struct PolicyTable: Sendable {
     text += elements("own", from: own(old), to: own(new))
     // What nothing refers to any more.
     for (chain, name) in chains where !wanted.contains(chain) {
-      text += "flush chain ip \(self.name) \(name)\ndelete chain ip \(self.name) \(name)\n"
+      text += "flush chain \(table) \(name)\ndelete chain \(table) \(name)\n"
       chains[chain] = nil
     }
     for (group, name) in sets where !groups.contains(group) {
-      text += "delete set ip \(self.name) \(name)\n"
+      text += "delete set \(table) \(name)\n"
       sets[group] = nil
     }
     return text
   }
 
   private init(emptyOf old: PolicyTable) {
-    name = old.name
+    self.init(family: old.family, podsMayShareLink: old.podsMayShareLink)
     isKnown = true
   }
 
@@ -71,37 +79,49 @@ struct PolicyTable: Sendable {
   /// translated later.
   private var skeleton: String {
     """
-    table ip \(name)
-    delete table ip \(name)
-    table ip \(name) {
+    table \(table)
+    delete table \(table)
+    table \(table) {
       map ingress {
-        type ipv4_addr : verdict
+        type \(family.nftAddressType) : verdict
       }
 
       map egress {
-        type ipv4_addr : verdict
+        type \(family.nftAddressType) : verdict
       }
 
       # A pod may come back to itself through a service.
       set own {
-        type ipv4_addr . ipv4_addr
+        type \(family.nftAddressType) . \(family.nftAddressType)
       }
 
       chain forward {
         type filter hook forward priority filter + 5; policy accept;
-        ct state established,related accept
-        ip saddr . ip daddr @own accept
+        ct state established,related accept\(linkRules)
+        \(ip) saddr . \(ip) daddr @own accept
         # Cluster DNS stays reachable when another node serves it.
         th dport 53 \(DNSFailover.match) accept
-        ip saddr vmap @egress
-        ip daddr vmap @ingress
+        \(ip) saddr vmap @egress
+        \(ip) daddr vmap @ingress
       }
     }
 
     """
   }
 
-  static func text(_ address: UInt32) -> String { IPAddress(ipv4Value: address).description }
+  /// Rules for IPv6 packets that a bridge passes to the forward hook. The kernel routes neither
+  /// neighbor discovery nor link-local addresses, so pods with a link of their own need none.
+  private var linkRules: String {
+    guard family == .ipv6, podsMayShareLink else { return "" }
+    return [
+      "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 accept",
+      "icmpv6 type { mld-listener-report, mld2-listener-report } ip6 hoplimit 1 accept",
+      // The API does not say which pod has a link-local address, so any may be an isolated one's.
+      "ip6 saddr fe80::/10 drop", "ip6 daddr { fe80::/10, ff02::/16 } drop",
+    ].map { "\n    \($0)" }.joined()
+  }
+
+  static func text(_ address: IPAddress) -> String { address.canonicalText }
 
   private func own(_ rules: PolicyRules) -> Set<String> {
     Set(rules.isolated.map { "\(Self.text($0)) . \(Self.text($0))" })
@@ -122,11 +142,11 @@ struct PolicyTable: Sendable {
       let name = newName("addresses")
       sets[group] = name
       let texts = ranges.map { range in
-        range.count == 1
+        range.lowerBound == range.upperBound
           ? Self.text(range.lowerBound)
           : "\(Self.text(range.lowerBound))-\(Self.text(range.upperBound))"
       }
-      return "add set ip \(self.name) \(name) { type ipv4_addr; flags interval; }\n"
+      return "add set \(table) \(name) { type \(family.nftAddressType); flags interval; }\n"
         + elements(name, from: [], to: Set(texts))
     }
     let members = rules.members[group] ?? []
@@ -137,11 +157,11 @@ struct PolicyTable: Sendable {
       return elements(
         known, from: texts(old.subtracting(members)), to: texts(members.subtracting(old)))
     }
-    var (kind, type) = ("pods", "ipv4_addr")
-    if case .ports = group { (kind, type) = ("ports", "ipv4_addr . inet_service") }
+    var (kind, type) = ("pods", family.nftAddressType)
+    if case .ports = group { (kind, type) = ("ports", "\(family.nftAddressType) . inet_service") }
     let name = newName(kind)
     sets[group] = name
-    return "add set ip \(self.name) \(name) { type \(type); }\n"
+    return "add set \(table) \(name) { type \(type); }\n"
       + elements(name, from: [], to: texts(members))
   }
 
@@ -149,7 +169,7 @@ struct PolicyTable: Sendable {
   private func elements(_ set: String, from old: Set<String>, to new: Set<String>) -> String {
     [("delete", old.subtracting(new)), ("add", new.subtracting(old))]
       .filter { !$0.1.isEmpty }
-      .map { "\($0) element ip \(name) \(set) { \($1.sorted().joined(separator: ", ")) }\n" }
+      .map { "\($0) element \(table) \(set) { \($1.sorted().joined(separator: ", ")) }\n" }
       .joined()
   }
 
@@ -157,12 +177,12 @@ struct PolicyTable: Sendable {
     let name = newName("\(chain.direction)")
     chains[chain] = name
     let rules = chain.clauses.map { match($0, chain.direction) + "return" } + ["drop"]
-    return "add chain ip \(self.name) \(name)\n"
-      + rules.map { "add rule ip \(self.name) \(name) \($0)\n" }.joined()
+    return "add chain \(table) \(name)\n"
+      + rules.map { "add rule \(table) \(name) \($0)\n" }.joined()
   }
 
   private func match(_ clause: PolicyRules.Clause, _ direction: PolicyRules.Direction) -> String {
-    let end = direction == .ingress ? "ip saddr" : "ip daddr"
+    let end = direction == .ingress ? "\(ip) saddr" : "\(ip) daddr"
     var text = clause.transport.map { "meta l4proto \($0) " } ?? ""
     if let group = clause.group {
       if case .ports = group {
@@ -181,7 +201,7 @@ struct PolicyTable: Sendable {
   }
 
   /// Leads the packets of each pod to the chain of its own.
-  private func lead(_ direction: PolicyRules.Direction, from old: [UInt32: [PolicyRules.Clause]])
+  private func lead(_ direction: PolicyRules.Direction, from old: [IPAddress: [PolicyRules.Clause]])
     -> String
   {
     let new = rules.clauses[direction] ?? [:]
@@ -192,7 +212,7 @@ struct PolicyTable: Sendable {
       }
     }
     return [("delete", gone), ("add", come)].filter { !$0.1.isEmpty }
-      .map { "\($0) element ip \(name) \(direction) { \($1.sorted().joined(separator: ", ")) }\n" }
+      .map { "\($0) element \(table) \(direction) { \($1.sorted().joined(separator: ", ")) }\n" }
       .joined()
   }
 }

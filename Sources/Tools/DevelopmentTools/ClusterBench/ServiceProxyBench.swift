@@ -34,9 +34,11 @@ public enum ServiceProxyBench {
       throw HollowCluster.Failure(
         description: "this would change the host's nftables; run bench cluster --scenarios proxy")
     }
+    // The literal is a valid range.
+    let pods = IPRange("10.128.0.0/9")!
     var rules = ServiceRules(
-      tableName: "taffrail-bench", nodeName: "node", podRange: "10.128.0.0/9",
-      nodePodRange: "10.128.0.0/24")
+      tableName: "taffrail-bench", nodeName: "node", podRange: pods,
+      nodePodRange: pods.subrange(0, prefixLength: 24))
     for number in 0..<services { set(number, endpoints: 3, in: &rules) }
     try await rules.write()
     let (start, cpu) = (ContinuousClock.now, cpuMilliseconds)
