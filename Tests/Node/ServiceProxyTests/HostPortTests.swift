@@ -94,4 +94,19 @@ struct HostPortTests {
         == family.fixture("pod<192.0.2.2 pod<192.0.2.1 pod<10.244.1.1 pod<192.0.2.2 refused ")
         + (family == .ipv4 ? "pod<10.244.1.1" : "refused"))
   }
+
+  @Test(.enabled(if: ServiceProxyTests.canRunRules, "needs root, nft and unshare"))
+  func forwardsFromIPv6LoopbackForARoutableSource() throws {
+    let pod = try Self.pod(#"{"containerPort":8080,"hostPort":80,"hostIP":"::1"}"#)
+    let rules = HostPortRules(
+      family: .ipv6, ports: HostPort.of(pod, addresses: ["fd00:10:244:1::2"]))
+    let traffic = IPFamily.ipv6.traffic(
+      links: ["pod": "10.244.1", "client": "192.0.2"],
+      """
+      \(IPFamily.probes)
+      listen("pod")
+      probe("node", "::1", 80, source=("192.0.2.1", 0))
+      """)
+    #expect(try ServiceProxyTests.lines([rules.text], then: traffic) == "pod<fd00:192:0:2::1")
+  }
 }
