@@ -11,8 +11,10 @@ import Supervision
 struct HostArguments: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "IPv4 address at which the other hosts reach this one (default: that of the default route).",
-      valueName: "ip"))
+      """
+      Address at which the other hosts reach this one; in a dual-stack cluster, one per IP family \
+      (default: that of the default route).
+      """, valueName: "ip[,ip]"))
   var address: String?
   @Option(help: "Name of this host and its node (default: the hostname).")
   var name: String?
@@ -82,7 +84,7 @@ struct JoinCommand: AsyncParsableCommand {
       --address, --san or port, and moves the host to a restored or recovered cluster.
       """)
 
-  @Argument(help: "URL of any server: https://HOST:6443.")
+  @Argument(help: "URL of any server: https://HOST:6443 or 'https://[IPV6]:6443'.")
   var url: String
   @Option(help: "Token from `taffrail token create` (default: $TAFFRAIL_TOKEN).")
   var token: String?
@@ -92,7 +94,9 @@ struct JoinCommand: AsyncParsableCommand {
 
   func run() async throws {
     guard let address = HostJoin.server(parsing: url) else {
-      throw ValidationError("\(url.debugDescription) is not a URL such as https://192.0.2.1:6443")
+      throw ValidationError(
+        "\(url.debugDescription) is not a URL such as https://192.0.2.1:6443 or "
+          + "https://[2001:db8::1]:6443")
     }
     guard let text = token ?? ProcessInfo.processInfo.environment["TAFFRAIL_TOKEN"] else {
       throw ValidationError("--token is required; run `taffrail token create` on a server")

@@ -20,13 +20,24 @@ struct InitCommand: AsyncParsableCommand {
       """)
 
   @OptionGroup var host: HostArguments
-  @Option(help: ArgumentHelp("Range of pod IPs (default: 10.244.0.0/16).", valueName: "cidr"))
+  @Option(
+    help: ArgumentHelp(
+      """
+      Range of pod IPs: IPv4, IPv6 such as fd00:10:244::/56, or both; the first is of the primary \
+      family (default: 10.244.0.0/16).
+      """, valueName: "cidr[,cidr]"))
   var podRange: String?
-  @Option(help: ArgumentHelp("Range of cluster IPs (default: 10.96.0.0/16).", valueName: "cidr"))
+  @Option(
+    help: ArgumentHelp(
+      """
+      Range of cluster IPs, such as fd00:10:96::/112, with the families of --pod-range in the same \
+      order (default: 10.96.0.0/16).
+      """, valueName: "cidr[,cidr]"))
   var serviceRange: String?
   @Option(
     help: ArgumentHelp("YAML file with cluster-wide keys of cluster.conf.", valueName: "file"))
   var config: String?
+  @OptionGroup(title: "Cluster settings") var network: ClusterNetworkOptions
   @OptionGroup(title: "Cluster settings") var overrides: SettingsOptions
   @Option(
     help: ArgumentHelp(
@@ -59,7 +70,7 @@ struct InitCommand: AsyncParsableCommand {
       ?? ClusterConfiguration.parse(settings: backup?.settings ?? "", path: "the backup's settings")
     // The store is always chosen explicitly: the backup's etcd may still serve the old cluster.
     if config == nil { requested.settings.etcd = ServerSettings.Etcd() }
-    requested.settings = try overrides.applied(to: requested.settings)
+    requested.settings = try overrides.applied(to: network.applied(to: requested.settings))
     if let error = requested.settings.controllerError { throw ValidationError(error) }
     if let error = requested.settings.backups.s3Error { throw ValidationError(error) }
     for error in requested.settings.accessFileErrors(in: .host()) {

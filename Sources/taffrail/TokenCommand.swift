@@ -34,12 +34,15 @@ struct TokenCommand: AsyncParsableCommand {
       let token = try await tokens.create(
         role: server ? .server : .worker, lifetimeSeconds: seconds == 0 ? nil : seconds)
       guard !quiet else { return print(token.text) }
+      // Brackets are a pattern to the shell.
+      let quote = tokens.server.host.contains(":") ? "'" : ""
+      let url = "\(quote)https://\(tokens.server)\(quote)"
       print(
         """
         Created the \(server ? "server" : "worker") token \(token.id), which \
         \(seconds == 0 ? "does not expire" : "expires in \(ttl)"). On the new host, run:
 
-          taffrail join https://\(tokens.server) --token \(token.text)\(server ? " --server" : "")
+          taffrail join \(url) --token \(token.text)\(server ? " --server" : "")
         """)
     }
   }

@@ -1,7 +1,7 @@
 import ClusterConfiguration
 import KubernetesCore
 
-/// An IPv4 route of a host's main routing table.
+/// A unicast route of a host.
 public struct HostRoute: Sendable, Hashable, Codable {
   /// The destination in CIDR notation.
   public var destination: String
@@ -37,31 +37,58 @@ public struct HostRoute: Sendable, Hashable, Codable {
     return rows.sorted { $0.0 < $1.0 }.map(\.1)
   }
 
-  public var isDefault: Bool { destination == "0.0.0.0/0" }
+  /// Parses `/proc/net/ipv6_route`, without local, link-local, multicast and unreachable
+  /// destinations. Routes are ordered by metric.
+  public static func parse(ipv6Table table: String) -> [HostRoute] {
+    // The `RTF_` flags of linux/ipv6_route.h.
+    let (reject, anycast, cache, local): (UInt32, UInt32, UInt32, UInt32) = (
+      0x200, 0x10_0000, 0x100_0000, 0x8000_0000
+    )
+    let rows = table.split(separator: "\n").compactMap { line -> (UInt32, HostRoute)? in
+      // Columns: destination and its length, source and its length, gateway, metric, references,
+      // use, flags, device.
+      let fields = line.split(whereSeparator: \.isWhitespace)
+      guard fields.count >= 10, let first = IPAddress(ipv6Digits: fields[0]),
+        let length = Int(fields[1], radix: 16), let gateway = IPAddress(ipv6Digits: fields[4]),
+        let metric = UInt32(fields[5], radix: 16), let flags = UInt32(fields[8], radix: 16),
+        flags & (reject | anycast | cache | local) == 0, !first.isLinkLocal, !first.isMulticast
+      else { return nil }
+      let route = HostRoute(
+        destination: "\(first)/\(length)", device: String(fields[9]),
+        gateway: gateway.isUnspecified ? nil : gateway.description)
+      return (metric, route)
+    }
+    return rows.sorted { $0.0 < $1.0 }.map(\.1)
+  }
+
+  public var family: IPFamily { destination.contains(":") ? .ipv6 : .ipv4 }
+  public var isDefault: Bool { destination == "0.0.0.0/0" || destination == "::/0" }
 
   /// Returns whether the destination contains `address`.
   public func covers(_ address: String) -> Bool {
-    guard let network = IPRange(ipv4: destination), let address = IPAddress(ipv4: address) else {
-      return false
-    }
+    guard let network = IPRange(destination), let address = IPAddress(address) else { return false }
     return network.contains(address)
   }
 
-  /// Describes the first overlap of the cluster's ranges with a host's address or routes.
+  /// Describes the first overlap of the cluster's ranges with a host's addresses or routes.
   ///
   /// A route that is wider than a range is no conflict if it leads through a gateway or covers half
-  /// of all addresses, as VPN routes do: the cluster's more specific routes take precedence.
+  /// of all addresses (in IPv6, a /7), as VPN routes do: the cluster's more specific routes take
+  /// precedence.
   public static func overlap(
-    address: String, routes: [HostRoute], with configuration: ClusterConfiguration
+    addresses: [String], routes: [HostRoute], with configuration: ClusterConfiguration
   ) -> String? {
-    let ranges = [("pod", configuration.podRange), ("service", configuration.serviceRange)]
+    let ranges =
+      configuration.podRanges.map { ("pod", $0) }
+      + configuration.serviceRanges.map { ("service", $0) }
     for (name, range) in ranges {
-      if let own = IPAddress(ipv4: address), range.contains(own) {
+      if let address = addresses.compactMap({ IPAddress($0) }).first(where: { range.contains($0) })
+      {
         return "the \(name) range \(range) overlaps this host's address \(address)"
       }
       for route in routes {
-        guard let network = IPRange(ipv4: route.destination), network.overlaps(range),
-          network.prefixLength > 1,
+        guard let network = IPRange(route.destination), network.overlaps(range),
+          network.prefixLength > (network.family == .ipv4 ? 1 : 7),
           route.gateway == nil || network.prefixLength >= range.prefixLength
         else { continue }
         return "the \(name) range \(range) overlaps this host's route to \(network) "

@@ -1,5 +1,6 @@
 import ClusterConfiguration
 import Foundation
+import KubernetesCore
 
 /// Decides whether a host may join. Pure: the leader gathers the state and applies the result.
 public struct JoinPolicy: Sendable {
@@ -69,7 +70,9 @@ public struct JoinPolicy: Sendable {
   /// Admits an authenticated request, or throws the reason to reject it.
   public func admit(_ request: JoinRequest) throws(EnrollmentError) -> Admission {
     var host = request.host
-    if let error = host.validationError { throw EnrollmentError(400, error) }
+    if let error = host.validationError ?? host.familyError(in: configuration.podRanges.families) {
+      throw EnrollmentError(400, error)
+    }
     guard request.hostSecret.utf8.count >= 32, request.isServer || request.keys?.isValid == true
     else { throw EnrollmentError(400, "the request lacks a host secret or valid public keys") }
     let own = records.first { $0.isOwned(bySecret: request.hostSecret) }
@@ -94,9 +97,9 @@ public struct JoinPolicy: Sendable {
   {
     var recorded = own.host
     recorded.serverID = host.serverID
-    guard recorded.address == host.address, recorded.server == host.server else {
+    guard recorded.addresses == host.addresses, recorded.server == host.server else {
       throw EnrollmentError(
-        409, "the cluster knows this host at \(own.host.address); repeat `taffrail join`")
+        409, "the cluster knows this host at \(own.host.addressList); repeat `taffrail join`")
     }
     return try readmit(recorded, isServer: host.serverID != nil, from: cluster.id, routes: [], own)
   }
@@ -120,8 +123,8 @@ public struct JoinPolicy: Sendable {
     record.host.serverID = own.host.serverID
     if !isServer { record.host.alternativeNames = [] }
     var released: [HostRecord] = []
-    if (record.host.address, record.host.alternativeNames)
-      != (own.host.address, own.host.alternativeNames)
+    if (record.host.addresses, record.host.alternativeNames)
+      != (own.host.addresses, own.host.alternativeNames)
     {
       released = try claim(record.host, isServer: isServer, routes: routes, own: own, hasNode: true)
     }
@@ -155,7 +158,9 @@ public struct JoinPolicy: Sendable {
     let holders = rivals.filter { !isAbandoned($0) }
     if !hasNode { try checkName(host.name, holder: holders.first { $0.host.name == host.name }) }
     try checkAddress(of: host, holder: holders.first)
-    if let overlap = HostRoute.overlap(address: host.address, routes: routes, with: configuration) {
+    if let overlap = HostRoute.overlap(
+      addresses: host.addresses, routes: routes, with: configuration)
+    {
       throw EnrollmentError(409, "\(overlap); remove or renumber that network, then join again")
     }
     return rivals
@@ -190,16 +195,16 @@ public struct JoinPolicy: Sendable {
     if let holder {
       throw EnrollmentError(
         409,
-        "duplicate address: host \(holder.host.name) already uses \(host.address) or an address "
-          + "given with --san; choose another. If that host is gone for good, run "
+        "duplicate address: host \(holder.host.name) already uses \(host.addressList) or an "
+          + "address given with --san; choose another. If that host is gone for good, run "
           + release(holder.host.name, holder))
     }
     // Every API server's certificate has 127.0.0.1, so no kubelet's may.
-    let isLocalCluster = configuration.host?.address.hasPrefix("127.") == true
-    guard host.address != "127.0.0.1", host.address.hasPrefix("127.") == isLocalCluster else {
+    let isLocalCluster = configuration.host?.ipAddresses?.primary.isLoopback == true
+    for address in host.addresses.compactMap({ IPAddress($0) })
+    where address == .loopback || address.isLoopback != isLocalCluster {
       throw EnrollmentError(
-        409,
-        "the other hosts cannot reach this one at \(host.address); give another with --address")
+        409, "the other hosts cannot reach this one at \(address); give another with --address")
     }
   }
 
@@ -207,8 +212,10 @@ public struct JoinPolicy: Sendable {
   private func conflicts(_ first: HostConfiguration, isServer: Bool, _ second: HostConfiguration)
     -> Bool
   {
-    first.address == second.address || !isServer && second.alternativeNames.contains(first.address)
-      || second.serverID == nil && first.alternativeNames.contains(second.address)
+    func share(_ left: [String], _ right: [String]) -> Bool { !Set(left).isDisjoint(with: right) }
+    return share(first.addresses, second.addresses)
+      || !isServer && share(first.addresses, second.alternativeNames)
+      || second.serverID == nil && share(first.alternativeNames, second.addresses)
   }
 
   /// Whether a join never completed, or the administrator removed the host's server and Node.

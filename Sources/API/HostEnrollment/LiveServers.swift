@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import KubernetesCore
 
 /// Chooses the endpoints of the `kubernetes` Service from the leader's view of its followers. Pure.
 public struct LiveServers: Sendable {
@@ -21,7 +22,7 @@ public struct LiveServers: Sendable {
     misses = misses.mapValues { $0 + 1 }.filter { $0.value < Self.toleratedMisses }
     for id in responsive { misses[id] = 0 }
     observations = min(observations + 1, Self.toleratedMisses)
-    let live = servers.filter { misses[$0.id] != nil && !$0.address.hasPrefix("127.") }
+    let live = servers.filter { misses[$0.id] != nil && IPAddress($0.address)?.isLoopback != true }
     guard observations == Self.toleratedMisses || live.count == servers.count,
       let port = live.first?.apiPort
     else { return nil }

@@ -32,8 +32,14 @@ public struct AuthorityResponse: Sendable, Codable {
   public var time: Date
   /// Nil from an earlier build.
   public var cluster: ClusterIdentity?
+  /// Nil from an earlier build. It only guides the host's own checks; the join is validated again.
+  public var network: NetworkRequirements?
 
-  public init(certificate: String, time: Date, cluster: ClusterIdentity? = nil) {
+  public init(
+    certificate: String, time: Date, cluster: ClusterIdentity? = nil,
+    network: NetworkRequirements? = nil
+  ) {
+    self.network = network
     self.certificate = certificate
     self.time = time
     self.cluster = cluster
@@ -124,6 +130,8 @@ public struct HostResponse: Sendable, Codable {
   public var member: String?
   /// For `status`: nil if the host's Node is Ready, and otherwise the reason.
   public var nodeNotReady: String?
+  /// For `status`: whether a cloud controller manager has yet to initialize the host's Node.
+  public var nodeAwaitsCloudProvider: Bool?
   public var certificates: NodeCertificates?
   /// For the `rejoin` of a server: its Raft ID in this cluster.
   public var serverID: Int?

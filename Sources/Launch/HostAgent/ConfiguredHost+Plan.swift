@@ -17,12 +17,13 @@ extension ConfiguredHost {
   /// - Throws: If a kubelet setting in the host file or its KubeletConfiguration is invalid.
   func nodePlan() throws -> NodePlan? {
     guard host.runsNode else { return nil }
-    guard let address = IPAddress(ipv4: host.address) else {
-      throw OperationError("a node needs an IPv4 address, not '\(host.address)'")
+    let mismatch = host.familyError(in: configuration.podRanges.families)
+    guard let addresses = host.ipAddresses, mismatch == nil else {
+      throw OperationError(mismatch ?? "\(host.addressList) is not a list of IP addresses")
     }
     let credentials = NodeCredentials(host: host, home: home)
     var plan = NodePlan(
-      runtime: try host.runtime(in: home), addresses: IPAddresses(address),
+      runtime: try host.runtime(in: home), addresses: addresses,
       cluster: configuration, kubeconfig: credentials.kubeconfig,
       serving: (credentials.serving.certificate, credentials.serving.key),
       authority: home.authorityFile)

@@ -32,7 +32,7 @@ final class EnrollmentClient {
   /// secret is sent.
   ///
   /// - Throws: `OperationError` for an unreachable server, another CA, or clock skew.
-  static func discover(_ server: HostPort, token: JoinToken) async throws -> String {
+  static func discover(_ server: HostPort, token: JoinToken) async throws -> AuthorityResponse {
     let client = try HTTPSClient(
       configuration: KubeConfiguration(server: "https://\(server)", skipsVerification: true),
       options: .init(userAgent: "taffrail-host", requestTimeoutSeconds: 10))
@@ -61,7 +61,7 @@ final class EnrollmentClient {
     if let skew = JoinPolicy.clockSkew(server: response.time, sent: sent, received: Date()) {
       throw OperationError(skew)
     }
-    return response.certificate
+    return response
   }
 
   /// Replaces the list of servers, keeping the current one first.

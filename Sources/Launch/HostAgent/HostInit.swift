@@ -1,5 +1,6 @@
 import ClusterConfiguration
 import HostEnrollment
+import KubernetesCore
 import Supervision
 
 /// `taffrail init`: makes this host the first server of a new cluster.
@@ -52,11 +53,13 @@ public struct HostInit: Sendable {
     let repair = HostRepair(home: home, log: progress.note)
     try repair.restoreSpares()
     let existing = try HostConfiguration.load(home: home)
-    let current = try existing ?? options.rebuilding(home, on: .current)
+    let requested = try ClusterConfiguration.parse(settings: settings, path: "the cluster settings")
+    let families = try families(requested: requested, host: existing)
+    let current = try existing ?? options.rebuilding(home, on: .current, families: families)
     guard current.serverID != nil else {
       throw OperationError("this host is the worker of a cluster; repeat `taffrail join` instead")
     }
-    let host = try options.updating(current, isServer: true, on: .current)
+    let host = try options.updating(current, isServer: true, on: .current, families: families)
     for note in try options.node.notes(for: host, isRepeated: true) { progress.note(note) }
     if existing == nil { try JSONFile.write(current, to: home.hostFile) }
     let configured = try repair.load()
@@ -73,7 +76,7 @@ public struct HostInit: Sendable {
         "the other servers must learn the new address; run `taffrail join https://OTHER:6443 "
           + "--server` with the same options and a token")
     }
-    try await progress.step("Reconfiguring \(host.name) at \(host.address)") {
+    try await progress.step("Reconfiguring \(host.name) at \(host.addressList)") {
       try await HostPause.perform(home: home) {
         var view = configured.view
         view.servers = view.servers(including: host)
@@ -85,9 +88,31 @@ public struct HostInit: Sendable {
     }
   }
 
+  /// Returns the IP families of a configured host's cluster.
+  ///
+  /// - Throws: `OperationError` if the user gave other ranges.
+  private func families(requested: ClusterConfiguration, host: HostConfiguration?) throws
+    -> [IPFamily]
+  {
+    guard let view = try? ClusterView.load(home: home),
+      let stored = try? ClusterConfiguration.parse(settings: view.settings, path: "")
+    else { return host?.ipAddresses?.families ?? requested.podRanges.families }
+    if hasCustomSettings,
+      (stored.podRanges, stored.serviceRanges) != (requested.podRanges, requested.serviceRanges)
+    {
+      throw OperationError(
+        "this host is already part of a cluster with other settings. Its pod range "
+          + "\(stored.podRanges), its service range \(stored.serviceRanges) and their IP families "
+          + "cannot change; repeat the command with them, or without any setting")
+    }
+    return stored.podRanges.families
+  }
+
   private func configure() async throws {
     let machine = Machine.current
-    var first = try options.resolve(on: machine)
+    let network = NetworkRequirements(
+      try ClusterConfiguration.parse(settings: settings, path: "the cluster settings"))
+    var first = try options.resolve(on: machine, families: network.families)
     first.serverID = 1
     let host = first
     for note in try options.node.notes(for: host, isRepeated: false) { progress.note(note) }
@@ -95,11 +120,12 @@ public struct HostInit: Sendable {
     let configuration = try ClusterConfiguration(host: host, view: view, home: home)
     try await progress.step("Checking this host") {
       if let overlap = HostRoute.overlap(
-        address: host.address, routes: machine.routes, with: configuration)
+        addresses: host.addresses, routes: machine.routes, with: configuration)
       {
         throw OperationError("\(overlap); choose another with --pod-range or --service-range")
       }
-      try await Preflight.check(host, isServer: true, starts: options.starts, home: home)
+      try await Preflight.check(
+        host, isServer: true, starts: options.starts, network: network, home: home)
     }
     try await progress.step("Writing keys and configuration to \(home.path)") {
       let directory = try HostDirectory(locking: home)

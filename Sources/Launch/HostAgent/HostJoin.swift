@@ -1,6 +1,7 @@
 import ChildProcesses
 import ClusterConfiguration
 import HostEnrollment
+import KubernetesCore
 import Supervision
 
 /// `taffrail join`: adds this host to a cluster as a worker or a server.
@@ -27,7 +28,7 @@ public struct HostJoin: Sendable {
     self.progress = progress
   }
 
-  /// Parses `https://HOST[:PORT]`; the port defaults to 6443.
+  /// Parses `https://HOST[:PORT]`, with an IPv6 address in brackets; the port defaults to 6443.
   public static func server(parsing url: String) -> HostPort? {
     guard url.hasPrefix("https://") else { return nil }
     let authority = url.dropFirst("https://".count).dropLast(url.hasSuffix("/") ? 1 : 0)
@@ -41,27 +42,34 @@ public struct HostJoin: Sendable {
   public func run() async throws {
     let machine = Machine.current
     let directory = HostDirectory.holdsHost(home) ? try HostDirectory(locking: home) : nil
+    try directory == nil ? HostDirectory.checkAvailable(home) : requireSameCluster()
+    // The server comes first, because the host's addresses and checks depend on its settings.
+    let discovered = try await progress.step("Verifying the CA of https://\(server)") {
+      try await EnrollmentClient.discover(server, token: token)
+    }
+    let network = discovered.network ?? NetworkRequirements()
     let host = try await progress.step("Checking this host") {
-      guard directory == nil else { return try repeatedConfiguration(on: machine) }
-      let host = try options.resolve(on: machine)
-      try await Preflight.check(host, isServer: isServer, starts: options.starts, home: home)
+      guard directory == nil else {
+        return try repeatedConfiguration(on: machine, families: network.families)
+      }
+      let host = try options.resolve(on: machine, families: network.families)
+      try await Preflight.check(
+        host, isServer: isServer, starts: options.starts, network: network, home: home)
       return host
     }
     for note in try options.node.notes(for: host, isRepeated: directory != nil) {
       progress.note(note)
     }
-    let authority = try await progress.step("Verifying the CA of https://\(server)") {
-      try await EnrollmentClient.discover(server, token: token)
-    }
     let role = isServer ? "server" : "worker"
-    let retired = try await progress.step("Joining as the \(role) \(host.name) at \(host.address)")
-    {
-      let client = EnrollmentClient(servers: [server], authority: authority)
+    let title = "Joining as the \(role) \(host.name) at \(host.addressList)"
+    let retired = try await progress.step(title) {
+      let client = EnrollmentClient(servers: [server], authority: discovered.certificate)
       var retired: [String] = []
       if let directory {
         retired = try await repeatEnrollment(host, client, directory)
       } else {
-        try await enroll(host, routes: machine.routes, client)
+        let routes = machine.routes.filter { network.families.contains($0.family) }
+        try await enroll(host, routes: routes, client)
       }
       // Makes the reservation permanent. If this fails, the first sync of `taffrail run` does it.
       _ = try? await client.send(ConfiguredHost(home: home).request(.status), retrySeconds: 5)
@@ -72,7 +80,7 @@ public struct HostJoin: Sendable {
       .run(starts: options.starts)
   }
 
-  private func repeatedConfiguration(on machine: Machine) throws -> HostConfiguration {
+  private func requireSameCluster() throws {
     try HostRepair(home: home, log: progress.note).restoreSpares()
     if let pin = (try? AtomicFile.read(home.authorityFile)).flatMap(JoinToken.pin), pin != token.pin
     {
@@ -80,10 +88,15 @@ public struct HostJoin: Sendable {
         "this host already belongs to another cluster; check the URL and the token, or leave that "
           + "cluster with `taffrail reset`, which keeps the volumes")
     }
+  }
+
+  private func repeatedConfiguration(on machine: Machine, families: [IPFamily]) throws
+    -> HostConfiguration
+  {
     if let existing = try HostConfiguration.load(home: home) {
-      return try options.updating(existing, isServer: isServer, on: machine)
+      return try options.updating(existing, isServer: isServer, on: machine, families: families)
     }
-    let host = try options.rebuilding(home, on: machine)
+    let host = try options.rebuilding(home, on: machine, families: families)
     guard isServer || host.serverID == nil else {
       throw OperationError("this host has a replica; repeat the command with --server")
     }
@@ -166,9 +179,10 @@ public struct HostJoin: Sendable {
   {
     // The body of a public route is small, and routes to distant networks can be many.
     let nearest = routes.filter { $0.gateway == nil } + routes.filter { $0.gateway != nil }
+    let limit = routes.contains { $0.family == .ipv6 } ? 300 : 500
     return JoinRequest(
       token: token, hostSecret: secret, host: host, isServer: isServer,
-      routes: Array(nearest.prefix(500)),
+      routes: Array(nearest.prefix(limit)),
       keys: isServer ? nil : try NodeCredentials(host: host, home: home).ensureKeys())
   }
 

@@ -1,11 +1,12 @@
 import ClusterConfiguration
 import Foundation
-import HostEnrollment
+import KubernetesCore
 import Supervision
 
 /// The host's part of the command line of `init` and `join`. Nil selects the default.
 public struct HostOptions: Sendable {
   public var name: String?
+  /// One address, or one of each IP family separated by a comma, in any order.
   public var address: String?
   public var runsNode: Bool = true
   public var alternativeNames: [String] = []
@@ -21,28 +22,32 @@ public struct HostOptions: Sendable {
 
   /// Returns the configuration of a new host.
   ///
+  /// - Parameters:
+  ///   - families: The cluster's IP families, the primary one first.
+  ///   - former: Addresses that are preferred to detected ones.
   /// - Throws: `OperationError` for an invalid value or a default that cannot be determined.
-  func resolve(on machine: Machine) throws -> HostConfiguration {
-    guard let address = address ?? machine.defaultAddress else {
-      throw OperationError("this host has no default route; give its IPv4 address with --address")
-    }
-    var host = try applied(to: HostConfiguration(name: machine.name.lowercased(), address: address))
+  func resolve(on machine: Machine, families: [IPFamily], former: [String] = []) throws
+    -> HostConfiguration
+  {
+    var host = try applied(to: HostConfiguration(name: machine.name.lowercased(), address: ""))
+    try assignAddresses(to: &host, families: families, former: former, on: machine)
     if proxyPort == nil {
       // On 127.0.0.1 the API server and the proxy cannot share a port number.
-      host.ports.proxy = host.ports.api &+ (address == "127.0.0.1" ? 1 : 0)
+      host.ports.proxy = host.ports.api &+ (host.address == "127.0.0.1" ? 1 : 0)
     }
     if let error = host.validationError { throw OperationError(error) }
-    try machine.require(address: address)
+    for address in host.addresses { try machine.require(address: address) }
     return host
   }
 
   /// Returns the configuration of an existing host with the options applied.
   ///
   /// - Throws: `OperationError` if they change its name, role or runtime, or whether it runs a node.
-  func updating(_ existing: HostConfiguration, isServer: Bool, on machine: Machine) throws
-    -> HostConfiguration
-  {
-    let host = try applied(to: existing)
+  func updating(
+    _ existing: HostConfiguration, isServer: Bool, on machine: Machine, families: [IPFamily]
+  ) throws -> HostConfiguration {
+    var host = try applied(to: existing)
+    try assignAddresses(to: &host, families: families, former: existing.addresses, on: machine)
     guard (existing.serverID != nil) == isServer, host.name == existing.name,
       host.runsNode == existing.runsNode
     else {
@@ -58,69 +63,91 @@ public struct HostOptions: Sendable {
           + "--container-runtime-endpoint and --cni-conf-dir")
     }
     if let error = host.validationError { throw OperationError(error) }
-    if host.address != existing.address { try machine.require(address: host.address) }
+    for address in host.addresses where !existing.addresses.contains(address) {
+      try machine.require(address: address)
+    }
     return host
   }
 
   /// Returns the configuration of a host that lost `host.json`, from the options and from its
   /// remaining files.
-  func rebuilding(_ home: TaffrailHome, on machine: Machine) throws -> HostConfiguration {
+  func rebuilding(_ home: TaffrailHome, on machine: Machine, families: [IPFamily]) throws
+    -> HostConfiguration
+  {
     let id = HostData(home: home).replicaIDs.last
     var options = self
+    var former: [String] = []
     if let server = (try? ClusterView.load(home: home))?.servers.first(where: { $0.id == id }) {
-      (options.name, options.address) = (name ?? server.name, address ?? server.address)
+      (options.name, former) = (name ?? server.name, [server.address])
       (options.apiPort, options.peerPort) = (apiPort ?? server.apiPort, peerPort ?? server.peerPort)
     }
-    var host = try options.resolve(on: machine)
+    var host = try options.resolve(on: machine, families: families, former: former)
     host.serverID = id
     return host
+  }
+
+  /// Gives `host` an address of each family: from the options, from `former`, or detected. A host
+  /// without a node needs only the primary one.
+  private func assignAddresses(
+    to host: inout HostConfiguration, families: [IPFamily], former: [String], on machine: Machine
+  ) throws {
+    let known = try givenAddresses(families: families) + former.compactMap { IPAddress($0) }
+    var chosen: [String] = []
+    for family in families {
+      if let address = known.first(where: { $0.family == family }) {
+        chosen.append(address.description)
+      } else if chosen.isEmpty || host.runsNode {
+        let sibling = chosen.first ?? known.first?.description
+        guard let address = machine.defaultAddress(of: family, beside: sibling) else {
+          throw Self.undetected(family, on: machine)
+        }
+        chosen.append(address)
+      }
+    }
+    (host.address, host.secondaryAddress) = (chosen.first ?? "", chosen.dropFirst().first)
+  }
+
+  private func givenAddresses(families: [IPFamily]) throws -> [IPAddress] {
+    guard let address else { return [] }
+    guard let given = IPAddresses(parsing: address) else {
+      throw OperationError(
+        "the address \(address.debugDescription) is invalid; use an IP address of this host, or an "
+          + "IPv4 and an IPv6 address separated by a comma (--address)")
+    }
+    if let extra = given.first(where: { !families.contains($0.family) }) {
+      throw OperationError(
+        "\(extra) is an \(extra.family) address, but the cluster has no \(extra.family) ranges; "
+          + "give an address of its family with --address. \(Self.familiesAdvice)")
+    }
+    return Array(given)
+  }
+
+  private static let familiesAdvice: String =
+    "A new cluster gets its IP families from --pod-range and --service-range of `taffrail init`"
+
+  private static func undetected(_ family: IPFamily, on machine: Machine) -> OperationError {
+    let candidates = machine.usableAddresses(of: family).map(\.address).joined(separator: ", ")
+    return OperationError(
+      candidates.isEmpty
+        ? "the cluster uses \(family), but this host has no \(family) address that others can "
+          + "reach; add one. \(familiesAdvice)"
+        : "this host has no default route with a stable \(family) address; give one of "
+          + "\(candidates) with --address")
   }
 
   private func applied(to base: HostConfiguration) throws -> HostConfiguration {
     var host = base
     host.name = name ?? host.name
-    host.address = address ?? host.address
     if !runsNode { host.runsNode = false }
-    if !alternativeNames.isEmpty { host.alternativeNames = alternativeNames }
+    if !alternativeNames.isEmpty {
+      host.alternativeNames = alternativeNames.map {
+        IPAddress(strict: $0)?.description ?? HostPort.host(parsing: $0) ?? $0
+      }
+    }
     host.ports.api = apiPort ?? host.ports.api
     host.ports.peer = peerPort ?? host.ports.peer
     host.ports.proxy = proxyPort ?? host.ports.proxy
     host.ports.kubelet = kubeletPort ?? host.ports.kubelet
     return try node.applied(to: host)
-  }
-}
-
-/// The name and network of a machine.
-struct Machine: Sendable {
-  var name: String
-  var addresses: [InterfaceAddress]
-  var routes: [HostRoute]
-
-  static var current: Machine {
-    func read(_ path: String) -> String {
-      (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
-    }
-    return Machine(
-      name: read("/proc/sys/kernel/hostname").trimmingCharacters(in: .newlines),
-      addresses: InterfaceAddress.all(), routes: HostRoute.parse(table: read("/proc/net/route")))
-  }
-
-  /// The address of the default route's device, preferably in the gateway's subnet.
-  var defaultAddress: String? {
-    guard let route = routes.first(where: \.isDefault) else { return nil }
-    let candidates = addresses.filter { $0.device == route.device }.map(\.address)
-    let subnet = routes.first { $0.gateway == nil && $0.covers(route.gateway ?? "") }
-    return candidates.first { subnet?.covers($0) == true } ?? candidates.first
-  }
-
-  func hasAddress(_ address: String) -> Bool {
-    address.hasPrefix("127.") || addresses.contains { $0.address == address }
-  }
-
-  func require(address: String) throws {
-    guard !hasAddress(address) else { return }
-    let known = addresses.map(\.address).joined(separator: ", ")
-    throw OperationError(
-      "\(address) is not an address of this host; give one of \(known) with --address")
   }
 }

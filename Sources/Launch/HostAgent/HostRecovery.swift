@@ -49,9 +49,9 @@ public struct HostRecovery: Sendable {
       }
     }
     if let retired { progress.note(HostData.retiredNote(retired)) }
-    guard Machine.current.hasAddress(host.address) else {
+    if let missing = Machine.current.missingAddress(of: host) {
       return progress.note(
-        "This machine no longer has the address \(host.address); run `taffrail init --address IP`.")
+        "This machine no longer has the address \(missing); run `taffrail init --address IP`.")
     }
     let starts = home.supervisor != nil || SystemService(home: home).unavailability == nil
     try await HostStart(host: ConfiguredHost(home: home), progress: progress).run(starts: starts)

@@ -9,13 +9,18 @@ struct HostSession: Sendable {
   let configured: ConfiguredHost
   let log: @Sendable (String) -> Void
 
-  /// Runs until `stop`, until a command asks for a pause, or until a successor cluster admits the
-  /// host. All processes have ended when it returns.
+  /// Runs until `stop`, a command asks for a pause, a successor cluster admits the host, or the
+  /// first sync finds newer network settings. All processes have ended when it returns.
   ///
   /// - Returns: The successor's response, if that ended the session.
   func run(until stop: StopSignal) async throws -> HostResponse? {
     let (host, home) = (configured.host, configured.home)
-    if let error = Preflight.missingPrerequisites(host) { throw OperationError(error) }
+    var network = NetworkRequirements(configured.configuration)
+    // The kubelet reports missing WireGuard tools. They must not stop the host's server.
+    network.usesWireGuard = false
+    if let error = Preflight.missingPrerequisites(host, network: network) {
+      throw OperationError(error)
+    }
     if host.serverID == nil {
       // Picks up an edited proxy port. Missing files are replaced by the first sync.
       try? NodeCredentials(host: host, home: home)
@@ -27,10 +32,10 @@ struct HostSession: Sendable {
       preferred: host.server?.apiAddress, inspection: observations.inspection(for: configured),
       log: log)
     let closeListener = try await listen(proxy)
-    log("starting \(host.name) at \(host.address); process logs are in \(home.logsFolder)")
-    if !Machine.current.hasAddress(host.address) {
+    log("starting \(host.name) at \(host.addressList); process logs are in \(home.logsFolder)")
+    if let missing = Machine.current.missingAddress(of: host) {
       log(
-        "this machine does not have the address \(host.address); if it changed, repeat `taffrail "
+        "this machine does not have the address \(missing); if it changed, repeat `taffrail "
           + "\(configured.isOnlyServer ? "init" : "join")` with --address")
     }
 

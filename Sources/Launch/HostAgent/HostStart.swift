@@ -28,11 +28,13 @@ struct HostStart: Sendable {
         try await SystemService(home: home).enableAndStart(executable: Supervisor.ownExecutable())
       }
     }
-    try await waitUntilReady()
-    var message = "\n\(host.host.name) is ready."
+    let pending = try await waitUntilReady()
+    var message = "\n\(host.host.name) is \(pending.isEmpty ? "ready" : "running")."
+    message += pending.map { "\n\n\($0.advice)" }.joined()
     if host.host.serverID != nil {
+      message += pending.isEmpty ? " " : "\n\n"
       message += """
-         Next:
+        Next:
 
           export KUBECONFIG=\(quoted)/kubeconfig
           kubectl get nodes -o wide
@@ -48,7 +50,8 @@ struct HostStart: Sendable {
       ? home.path : "'" + home.path.split(separator: "'").joined(separator: "'\\''") + "'"
   }
 
-  private func waitUntilReady() async throws {
+  /// - Returns: The add-ons that the node still awaits.
+  private func waitUntilReady() async throws -> [PendingAddOn] {
     let client = host.client()
     if let server = host.serverProcessName {
       let goal = host.configuration.settings.etcd.isEnabled ? "load from etcd" : "catch up and vote"
@@ -65,10 +68,16 @@ struct HostStart: Sendable {
         return try await api.notReadyReason()
       }
     }
-    guard host.host.runsNode else { return }
-    try await wait("Waiting for the node to become Ready", log: "kubelet-\(host.host.name)") {
-      try await client.send(host.request(.status), retrySeconds: 0).nodeNotReady
+    guard host.host.runsNode else { return [] }
+    let network = host.configuration.settings.network
+    let goal = network.disabled.contains(.network) ? "register" : "become Ready"
+    var addOns: [PendingAddOn] = []
+    try await wait("Waiting for the node to \(goal)", log: "kubelet-\(host.host.name)") {
+      let status = try await client.send(host.request(.status), retrySeconds: 0)
+      addOns = PendingAddOn.all(in: status, network: network)
+      return addOns.contains(.networkPlugin) ? nil : status.nodeNotReady
     }
+    return addOns
   }
 
   /// Polls until `pending` returns nil; otherwise it returns the reason to keep waiting.

@@ -41,17 +41,25 @@ final class HostSync {
 
   /// Syncs until the task is cancelled. Without a reachable server, the cached view stays in use.
   ///
-  /// - Returns: The response of a successor cluster that admitted the host; nil if cancelled.
+  /// - Returns: The response of a successor cluster that admitted the host; nil if cancelled, or
+  ///   if the host started with outdated network settings and must restart its processes.
   func run() async -> HostResponse? {
     followServers()
     defer { healthChecks?.cancel() }
     var startupAttempts = Self.startupAttempts
     var lastError: Int?
+    var isFirstSync = true
     while !Task.isCancelled {
       if let response = await rejoinSuccessor() { return response }
       do {
         try refreshAuthority()
         try await sync()
+        if isFirstSync, configuration.settings.network != configured.configuration.settings.network
+        {
+          log("the network settings changed before this start; restarting to apply them")
+          return nil
+        }
+        isFirstSync = false
         if lastError != nil { log("in sync with the cluster again") }
         (startupAttempts, lastError) = (0, nil)
       } catch {
@@ -139,11 +147,14 @@ final class HostSync {
     }
     // A cancelled sync must not overwrite the files of the command that paused the host.
     guard !Task.isCancelled, response.view != view, !response.view.servers.isEmpty else { return }
+    let network = configuration.settings.network
     configuration = try ClusterConfiguration(host: host, view: response.view, home: home)
     followServers()
     try JSONFile.write(response.view, to: home.clusterViewFile)
     if response.view.settings != view.settings, host.serverID != nil {
       log("the cluster settings changed; restart the service to apply them to this server")
+    } else if configuration.settings.network != network {
+      log("the network settings changed; restart the service to apply them to this node")
     }
     (view, hasSavedSpares) = (response.view, false)
   }

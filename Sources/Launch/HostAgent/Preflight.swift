@@ -1,30 +1,41 @@
 import ClusterConfiguration
 import ContainerRuntime
+import HostEnrollment
 import Supervision
 
 /// The checks that `init` and `join` run before they change anything.
 enum Preflight {
   /// - Throws: An error that lists everything that would keep a new host from running.
-  static func check(_ host: HostConfiguration, isServer: Bool, starts: Bool, home: TaffrailHome)
-    async throws
-  {
+  static func check(
+    _ host: HostConfiguration, isServer: Bool, starts: Bool, network: NetworkRequirements,
+    home: TaffrailHome
+  ) async throws {
     try HostDirectory.checkAvailable(home)
     var errors = portConflicts(host, isServer: isServer)
-    if let error = missingPrerequisites(host) { errors.append(error) }
+    if let error = missingPrerequisites(host, network: network) { errors.append(error) }
     if host.runsNode,
       let other = NodeRuntime.host(node: host.name, home: home.path).advertisedRoot?.otherKubelet()
     {
       errors.append("\(other). To run no pods on this host, use --no-node")
     }
-    do { try await host.externalRuntime()?.checkAvailable() } catch { errors.append("\(error)") }
+    do {
+      try await host.externalRuntime()?
+        .checkAvailable(usesBuiltInNetwork: network.usesBuiltInNetwork)
+    } catch { errors.append("\(error)") }
     if starts, let error = SystemService(home: home).unavailability { errors.append(error) }
     guard errors.isEmpty else { throw OperationError(errors.joined(separator: "\n")) }
   }
 
   /// Describes what the host lacks to run a node; nil if nothing, or if it runs none.
-  static func missingPrerequisites(_ host: HostConfiguration) -> String? {
-    let runsContainerd = host.containerRuntimeEndpoint == nil
-    let missing = host.runsNode ? NodeRequirements.missing(runsContainerd: runsContainerd) : []
+  static func missingPrerequisites(_ host: HostConfiguration, network: NetworkRequirements)
+    -> String?
+  {
+    guard host.runsNode else { return nil }
+    let missing =
+      NodeRequirements.missing(
+        runsContainerd: host.containerRuntimeEndpoint == nil,
+        usesBuiltInNetwork: network.usesBuiltInNetwork)
+      + (network.usesWireGuard ? NodeRequirements.missingForWireGuard() : [])
     guard !missing.isEmpty else { return nil }
     return "this host \(NodeRequirements.advice(missing))\nTo run no pods on it, use --no-node."
   }

@@ -14,17 +14,44 @@ public enum NodeRequirements {
 
   /// What is missing, one phrase each; empty where nodes can run containers.
   ///
-  /// - Parameter runsContainerd: False for a node with an external runtime.
-  public static func missing(runsContainerd: Bool = true) -> [String] {
+  /// - Parameters:
+  ///   - runsContainerd: False for a node with an external runtime.
+  ///   - usesBuiltInNetwork: False for a node whose CNI plugins an add-on installs.
+  public static func missing(runsContainerd: Bool = true, usesBuiltInNetwork: Bool = true)
+    -> [String]
+  {
     guard geteuid() == 0 else { return ["root privileges"] }
     let status = FileManager.default.contents(atPath: "/proc/self/status") ?? Data()
     return missing(
       capabilities: capabilities(status: String(decoding: status, as: UTF8.self)),
-      runsContainerd: runsContainerd, isExecutable: { access($0, X_OK) == 0 })
+      runsContainerd: runsContainerd, usesBuiltInNetwork: usesBuiltInNetwork,
+      isExecutable: { access($0, X_OK) == 0 })
+  }
+
+  /// Returns the missing prerequisites of WireGuard, in the form of `missing`.
+  public static func missingForWireGuard() -> [String] {
+    func read(_ path: String) -> String {
+      String(decoding: FileManager.default.contents(atPath: path) ?? Data(), as: UTF8.self)
+    }
+    let release = read("/proc/sys/kernel/osrelease").trimmingCharacters(in: .newlines)
+    let hasModule =
+      access("/sys/module/wireguard", F_OK) == 0
+      || read("/lib/modules/\(release)/modules.dep").contains("/wireguard.ko")
+    return missingForWireGuard(hasModule: hasModule) { access($0, X_OK) == 0 }
+  }
+
+  static func missingForWireGuard(hasModule: Bool, isExecutable: (String) -> Bool) -> [String] {
+    func isInstalled(_ program: String) -> Bool {
+      searchPath.split(separator: ":").contains { isExecutable("\($0)/\(program)") }
+    }
+    return (isInstalled("wg") ? [] : ["the program wg"])
+      + (hasModule || isInstalled("wireguard-go")
+        ? [] : ["the program wireguard-go or the kernel's WireGuard module"])
   }
 
   static func missing(
-    capabilities: UInt64, runsContainerd: Bool = true, isExecutable: (String) -> Bool
+    capabilities: UInt64, runsContainerd: Bool = true, usesBuiltInNetwork: Bool = true,
+    isExecutable: (String) -> Bool
   ) -> [String] {
     var missing: [String] = []
     // Numbers of linux/capability.h.
@@ -38,7 +65,7 @@ public enum NodeRequirements {
       missing.append("the program \(program)")
     }
     // An external runtime has its own plugin directory.
-    guard runsContainerd else { return missing }
+    guard runsContainerd, usesBuiltInNetwork else { return missing }
     let pluginFolder = CNIPlugins.directory(isExecutable: isExecutable)
     for plugin in CNIPlugins.names where !isExecutable("\(pluginFolder)/\(plugin)") {
       missing.append("the CNI plugin \(pluginFolder)/\(plugin)")
@@ -54,6 +81,7 @@ public enum NodeRequirements {
       ("the program nsenter", "util-linux"), ("the program unshare", "util-linux"),
       ("the program bridge", "iproute2"), ("the program ss", "iproute2"),
       ("the program sysctl", "procps"), ("the CNI plugin", "containernetworking-plugins"),
+      ("the program wg", "wireguard-tools"), ("the program wireguard-go", "wireguard-go"),
     ]
     let packages = Set(
       providers.filter { prefix, _ in missing.contains { $0.hasPrefix(prefix) } }.map(\.1))

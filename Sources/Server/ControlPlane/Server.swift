@@ -182,8 +182,8 @@ public struct Server: Sendable {
     if let host = configuration.host {
       // `HostService` maintains the `kubernetes` Service's endpoints.
       result.advertiseAddress = ""
-      let others = Set(host.alternativeNames.filter { IPAddress(ipv4: $0) != nil })
-        .subtracting([host.address, host.proxyAddress.host, "0.0.0.0"])
+      let others = Set(host.addresses + host.alternativeNames.filter { IPAddress($0) != nil })
+        .subtracting([host.address, host.proxyAddress.host, "0.0.0.0", "::"])
       result.floatingAddresses = others.sorted().map { .init(host: $0, port: host.ports.api) }
       result.tunnelsToPods = !host.runsNode
     }

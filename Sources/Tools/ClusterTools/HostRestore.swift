@@ -62,14 +62,29 @@ public struct HostRestore: Sendable {
         "the backup's service range starts at \(address), which \(configuration.serviceRange) "
           + "does not; pass the original range with --service-range")
     }
-    for node in try objects(Key("nodes/")) {
-      guard let text = node.at("spec", "podCIDR")?.stringValue, let range = IPRange(ipv4: text),
-        !configuration.podRange.contains(range)
-      else { continue }
-      throw BackupError(
-        "the backup has a node with the pod range \(text), outside \(configuration.podRange); "
-          + "pass the original range with --pod-range")
+    try checkFamilies(of: configuration.serviceRanges)
+    for node in try objects(Key("nodes/")).map({ CoreV1.Node($0) }) {
+      for range in ([node.spec.podCIDR] + node.spec.podCIDRs).compactMap({ IPRange($0) })
+      where configuration.podRanges[range.family]?.contains(range) != true {
+        throw BackupError(
+          "the backup has a node with the pod range \(range), outside \(configuration.podRanges); "
+            + "pass the original range with --pod-range")
+      }
     }
+  }
+
+  /// - Throws: Unless `ranges` have the families and first addresses of the default ServiceCIDR.
+  private func checkFamilies(of ranges: IPRanges) throws {
+    let key = Key(
+      resource: "servicecidrs", group: "networking.k8s.io", namespace: nil, name: "kubernetes")
+    let stored = try objects(key).map { NetworkingV1.ServiceCIDR($0) }
+      .first { $0.metadata.name == "kubernetes" }?.spec.cidrs
+    guard let stored, stored.compactMap({ IPRange($0)?.first }) != ranges.map(\.first) else {
+      return
+    }
+    throw BackupError(
+      "the backup has the service range \(stored.joined(separator: ",")), not \(ranges); pass the "
+        + "original ranges with --service-range and --pod-range")
   }
 
   /// Writes the cluster ID, the CAs and the replica of server `id` into a new data directory.

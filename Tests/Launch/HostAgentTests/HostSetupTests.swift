@@ -25,15 +25,18 @@ struct HostSetupTests {
       addresses: [("wlan0", "198.51.100.7"), ("eth0", "203.0.113.7"), ("eth0", "192.0.2.7")].map {
         InterfaceAddress(device: $0, address: $1)
       }, routes: HostRoute.parse(table: table))
-    #expect(try HostOptions().resolve(on: machine) == .init(name: "host-1", address: "192.0.2.7"))
+    let host = try HostOptions().resolve(on: machine, families: [.ipv4])
+    #expect(host == .init(name: "host-1", address: "192.0.2.7"))
     machine.routes = []
-    #expect(throws: (any Error).self) { try HostOptions().resolve(on: machine) }
+    #expect(throws: (any Error).self) { try HostOptions().resolve(on: machine, families: [.ipv4]) }
   }
 
   @Test(
     arguments: [
       ("https://one:7443/", "one:7443"), ("https://192.0.2.1", "192.0.2.1:6443"),
       ("http://one:6443", nil), ("one:6443", nil), ("https://one:0", nil), ("https://a/b", nil),
+      ("https://[fd00::1]", "[fd00::1]:6443"), ("https://[fd00::1]:7/", "[fd00::1]:7"),
+      ("https://fd00::1", nil),
     ] as [(String, String?)])
   func joinURLs(url: String, expected: String?) {
     #expect(HostJoin.server(parsing: url)?.description == expected)

@@ -73,7 +73,7 @@ struct NodeOptionsTests {
     options.node.labels = labels
     (options.node.runtimeEndpoint, options.node.cniDirectory) = (endpoint, cni)
     let error = #expect(throws: (any Error).self) {
-      try options.updating(host, isServer: true, on: machine)
+      try options.updating(host, isServer: true, on: machine, families: [.ipv4])
     }
     #expect(String(describing: error).contains(reason))
   }

@@ -26,9 +26,12 @@ extension ClusterPKI {
     if let id = host.serverID {
       // Every host's local proxy relays to this server, hence the loopback names.
       let names =
-        ["localhost", "127.0.0.1", host.address, host.name]
-        + ["\(configuration.kubernetesServiceAddress)"] + CertificateProfile.kubernetesServiceNames
-        + configuration.settings.customDomainNames + host.alternativeNames
+        [
+          ["localhost", "127.0.0.1"], host.addresses,
+          [host.name, "\(configuration.kubernetesServiceAddress)"],
+          CertificateProfile.kubernetesServiceNames, configuration.settings.customDomainNames,
+          host.alternativeNames,
+        ].flatMap { $0 }
       servers.append(
         Server(
           id: id, api: set.add("server-\(id)-api", .apiServer(hosts: names), by: authority),
@@ -80,7 +83,7 @@ extension CertificateProfile {
   /// name, and must not obtain a certificate for a name of the API servers.
   static func kubelet(of host: HostConfiguration) -> CertificateProfile {
     CertificateProfile(
-      commonName: "system:node:\(host.name)", organization: "system:nodes", hosts: [host.address],
+      commonName: "system:node:\(host.name)", organization: "system:nodes", hosts: host.addresses,
       isServer: true)
   }
 }

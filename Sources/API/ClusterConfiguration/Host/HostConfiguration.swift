@@ -18,8 +18,10 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
 
   /// The name of the host and of its Node.
   public var name: String
-  /// The IPv4 address at which other hosts reach this one.
+  /// The address at which other hosts reach this one, of the cluster's primary IP family.
   public var address: String
+  /// The address of the other family in a dual-stack cluster. Optional on a host without a node.
+  public var secondaryAddress: String?
   /// The Raft ID of the host's server; nil on a worker.
   public var serverID: Int?
   public var runsNode: Bool
@@ -52,6 +54,15 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
     self.ports = ports
   }
 
+  /// The primary address, then the secondary one.
+  public var addresses: [String] { [address] + [secondaryAddress].compactMap { $0 } }
+
+  /// The addresses as `--address` takes them.
+  public var addressList: String { addresses.joined(separator: ",") }
+
+  /// Nil if an address is invalid or both have the same family.
+  public var ipAddresses: IPAddresses? { IPAddresses(parsing: addressList) }
+
   public var proxyAddress: HostPort { HostPort(host: "127.0.0.1", port: ports.proxy) }
 
   /// This host's entry in the server list; nil on a worker.
@@ -67,18 +78,41 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
       && name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy(DNSLabel.isValid)
   }
 
+  /// Requires the canonical form, because the cluster compares addresses as text.
+  private static func isValidAddress(_ text: String) -> Bool {
+    guard let address = IPAddress(strict: text), address.description == text else { return false }
+    return address.isIPv6
+      ? address.isGlobalUnicast || address.isLoopback : (1..<224).contains(address.bytes[0])
+  }
+
+  /// Describes the addresses' mismatch with the cluster's IP families; nil if there is none.
+  public func familyError(in families: [IPFamily]) -> String? {
+    let own = ipAddresses?.families ?? []
+    guard own != families, runsNode || own != Array(families.prefix(1)) else { return nil }
+    return "the cluster uses \(families.map(\.rawValue).joined(separator: " and ")), but this host "
+      + "has \(addressList); give one address per family with --address, and "
+      + "upgrade this host if that accepts only IPv4"
+  }
+
   /// Describes the first invalid field; nil if all are valid.
   public var validationError: String? {
     guard Self.isValidName(name) else {
       return "the name \(name.debugDescription) is invalid; use at most 63 lowercase letters, "
         + "digits, hyphens and dots (--name)"
     }
-    guard let first = IPAddress(ipv4: address)?.bytes.first, (1..<224).contains(first) else {
-      return "the address \(address.debugDescription) is invalid; use a unicast IPv4 address of "
-        + "this host (--address)"
+    if let invalid = addresses.first(where: { !Self.isValidAddress($0) }) {
+      return "the address \(invalid.debugDescription) is invalid; use a unicast IP address of this "
+        + "host; for IPv6, one in canonical form that is not link-local (--address)"
     }
-    if let invalid = alternativeNames.first(where: { !HostPort.isHost($0) }) {
-      return "\(invalid.debugDescription) is not a DNS name or an IPv4 address (--san)"
+    guard ipAddresses != nil else {
+      return "the addresses \(addresses.joined(separator: " and ")) have the same IP family; use "
+        + "one IPv4 and one IPv6 address (--address)"
+    }
+    let invalidName = alternativeNames.first {
+      $0.contains(":") ? IPAddress(strict: $0)?.description != $0 : !HostPort.isHost($0)
+    }
+    if let invalidName {
+      return "\(invalidName.debugDescription) is not a DNS name or an IP address (--san)"
     }
     let numbers = [ports.api, ports.peer, ports.proxy, ports.kubelet]
     if let invalid = numbers.first(where: { !(1...65535).contains($0) }) {

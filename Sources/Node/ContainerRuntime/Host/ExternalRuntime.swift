@@ -39,8 +39,9 @@ public struct ExternalRuntime: Sendable, Hashable {
 
   /// Checks that a new node can use the runtime.
   ///
+  /// - Parameter usesBuiltInNetwork: False if another plugin's CNI configuration is intended.
   /// - Throws: `Unusable` if it does not respond, holds pods, or would use another pod network.
-  public func checkAvailable() async throws {
+  public func checkAvailable(usesBuiltInNetwork: Bool = true) async throws {
     let pods = try await withClient { try await $0.listPodSandboxes(podUID: nil) }
     if let pod = pods.first?.metadata {
       throw Unusable(
@@ -48,7 +49,7 @@ public struct ExternalRuntime: Sendable, Hashable {
           + "\(pod.namespace)/\(pod.name), which this node would delete; stop that kubelet and "
           + "remove its pods, or omit --container-runtime-endpoint")
     }
-    if let file = precedingNetworkFile {
+    if usesBuiltInNetwork, let file = precedingNetworkFile {
       throw Unusable(
         description: "the runtime would use \(cniDirectory)/\(file) in place of the cluster's pod "
           + "network; move that file away")

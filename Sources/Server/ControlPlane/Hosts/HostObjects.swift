@@ -102,12 +102,13 @@ struct HostObjects: Sendable {
   }
 
   /// Points the `kubernetes` Service at `addresses`.
-  func publishEndpoints(addresses: [String], port: Int) async throws {
+  func publishEndpoints(addresses: [String], family: IPFamily, port: Int) async throws {
     let ports: JSONValue = [["name": "https", "port": JSONValue(port), "protocol": "TCP"]]
     try await modify(.endpointSlices, "kubernetes", in: "default") { current in
       var slice =
         current ?? [
-          "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
+          "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice",
+          "addressType": .string(family.rawValue),
           "metadata": [
             "name": "kubernetes", "labels": ["kubernetes.io/service-name": "kubernetes"],
           ],

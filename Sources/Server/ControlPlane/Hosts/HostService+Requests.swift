@@ -68,7 +68,7 @@ extension HostService {
     }
     var serverID: Int?
     // A worker's record stays as it is, so any number of them can return at once.
-    if joining.serverID != nil || joining.address != record.host.address {
+    if joining.serverID != nil || joining.addresses != record.host.addresses {
       try requireLeader(try await members())
       serverID = try await admit(objects) { try $0.rejoin(joining, from: former, record) }
         .record.host.serverID
@@ -113,6 +113,9 @@ extension HostService {
     if request.action == .status, record.host.runsNode {
       let node = CoreV1.Node(try await objects.node(name: request.name) ?? .null)
       response.nodeNotReady = node.notReadyReason()
+      response.nodeAwaitsCloudProvider = node.spec.taints.contains {
+        $0.key == "node.cloudprovider.kubernetes.io/uninitialized"
+      }
     }
     if [.status, .sync].contains(request.action) { await labelNode(of: record.host, objects) }
     if request.action == .sync, let keys = request.keys {

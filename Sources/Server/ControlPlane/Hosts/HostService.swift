@@ -19,6 +19,8 @@ final class HostService: Sendable {
     var text: String
     /// The latest text that was checked, valid or not.
     var checked: String
+    /// Derived from `text`.
+    var network: NetworkRequirements
   }
 
   let configuration: ClusterConfiguration
@@ -46,7 +48,8 @@ final class HostService: Sendable {
       try home.replaceClusterIdentifier(by: store.clusterID)
     }
     let text = try ClusterView.load(home: home).settings
-    settings = Mutex(Settings(text: text, checked: text))
+    settings = Mutex(
+      Settings(text: text, checked: text, network: NetworkRequirements(configuration)))
     self.configuration = configuration
     self.host = host
     self.home = home
@@ -59,7 +62,7 @@ final class HostService: Sendable {
       route(.get, Wire.authorityPath) { [self] _ in
         AuthorityResponse(
           certificate: try AtomicFile.read(home.authorityFile) ?? "", time: Date(),
-          cluster: identity)
+          cluster: identity, network: networkRequirements())
       },
       route(.post, Wire.joinPath) { try await self.join(Self.decode($0)) },
       route(.post, Wire.hostPath) { try await self.respond(to: Self.decode($0)) },
@@ -142,6 +145,11 @@ final class HostService: Sendable {
     return store.base.current().get(key).flatMap { try? JSONValue(parsing: $0.value) }
   }
 
+  private func networkRequirements() -> NetworkRequirements {
+    _ = validSettings()
+    return settings.withLock { $0.network }
+  }
+
   /// Returns the settings in the log, or the previous ones if an edit made them invalid.
   private func validSettings() -> String {
     let stored = configMap(ClusterSettingsObject.name)?.at("data", ClusterSettingsObject.key)
@@ -155,10 +163,10 @@ final class HostService: Sendable {
         if etcd.isEnabled != original.isEnabled || etcd.isEnabled && etcd.prefix != original.prefix
         {
           logger.error("ignoring \(source): only a restore can change the store or its prefix")
-        } else if (edited.podRange, edited.serviceRange)
-          == (configuration.podRange, configuration.serviceRange)
+        } else if (edited.podRanges, edited.serviceRanges)
+          == (configuration.podRanges, configuration.serviceRanges)
         {
-          settings.text = text
+          (settings.text, settings.network) = (text, NetworkRequirements(edited))
         } else {
           logger.error("ignoring \(source): podRange and serviceRange cannot change; revert them")
         }
@@ -200,7 +208,9 @@ final class HostService: Sendable {
     guard let endpoints = live.observe(responsive: usable, servers: view(members).servers) else {
       return
     }
-    try await objects.publishEndpoints(addresses: endpoints.addresses, port: endpoints.port)
+    try await objects.publishEndpoints(
+      addresses: endpoints.addresses, family: configuration.serviceRanges.primary.family,
+      port: endpoints.port)
   }
 
   // MARK: HTTP

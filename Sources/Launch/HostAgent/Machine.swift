@@ -1,0 +1,64 @@
+import ChildProcesses
+import ClusterConfiguration
+import Foundation
+import HostEnrollment
+import KubernetesCore
+import Supervision
+
+/// The name and network of a machine.
+struct Machine: Sendable {
+  var name: String
+  var addresses: [InterfaceAddress]
+  var routes: [HostRoute]
+
+  static var current: Machine {
+    func read(_ path: String) -> String {
+      String(decoding: KernelFile.read(path) ?? [], as: UTF8.self)
+    }
+    return Machine(
+      name: read("/proc/sys/kernel/hostname").trimmingCharacters(in: .newlines),
+      addresses: InterfaceAddress.all(),
+      routes: HostRoute.parse(table: read("/proc/net/route"))
+        + HostRoute.parse(ipv6Table: read("/proc/net/ipv6_route")))
+  }
+
+  /// Returns a stable address of `family`, preferably in the subnet of the default gateway.
+  ///
+  /// - Parameter sibling: The host's address of the other family. Its device is preferred to that
+  ///   of the default route.
+  func defaultAddress(of family: IPFamily, beside sibling: String? = nil) -> String? {
+    let route = routes.first { $0.isDefault && $0.family == family }
+    let subnet = routes.first { $0.gateway == nil && $0.covers(route?.gateway ?? "") }
+    let usable = usableAddresses(of: family).filter(\.isStable)
+    for case let device? in [addresses.first { $0.address == sibling }?.device, route?.device] {
+      let candidates = usable.filter { $0.device == device }.map(\.address)
+      if let best = candidates.first(where: { subnet?.covers($0) == true }) ?? candidates.first {
+        return best
+      }
+    }
+    return nil
+  }
+
+  /// Returns the addresses of `family` that are not loopback addresses.
+  func usableAddresses(of family: IPFamily) -> [InterfaceAddress] {
+    addresses.filter {
+      IPAddress($0.address).map { $0.family == family && !$0.isLoopback } ?? false
+    }
+  }
+
+  func hasAddress(_ address: String) -> Bool {
+    address.hasPrefix("127.") || addresses.contains { $0.address == address }
+  }
+
+  /// Returns the first of the host's addresses that the machine does not have.
+  func missingAddress(of host: HostConfiguration) -> String? {
+    host.addresses.first { !hasAddress($0) }
+  }
+
+  func require(address: String) throws {
+    guard !hasAddress(address) else { return }
+    let known = addresses.map(\.address).joined(separator: ", ")
+    throw OperationError(
+      "\(address) is not an address of this host; give one of \(known) with --address")
+  }
+}
