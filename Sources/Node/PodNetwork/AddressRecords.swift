@@ -17,20 +17,22 @@ public struct AddressRecords: Sendable {
   /// Rewrites missing and corrupt records, and removes old ones that name no sandbox.
   ///
   /// - Parameters:
-  ///   - addresses: The address of each running sandbox, by ID.
+  ///   - addresses: The addresses of each running sandbox, by ID.
   ///   - sandboxes: The IDs of all sandboxes, running or not.
   ///   - now: The current time.
-  public func repair(addresses: [String: String], sandboxes: Set<String>, now: Date = Date()) throws
+  public func repair(addresses: [String: [String]], sandboxes: Set<String>, now: Date = Date())
+    throws
   {
     let files = FileManager.default
-    for (id, address) in addresses where IPAddress(ipv4: address) != nil {
+    let used = addresses.flatMap { id, addresses in addresses.map { (id, $0) } }
+    for (id, address) in used where IPAddress(address) != nil {
       // Another sandbox has the address if this one was stopped after it was listed.
       guard !sandboxes.contains(owner(of: address)) else { continue }
       try files.createDirectory(atPath: directory, withIntermediateDirectories: true)
       try Data("\(id)\r\neth0".utf8).write(to: URL(fileURLWithPath: "\(directory)/\(address)"))
     }
     for address in (try? files.contentsOfDirectory(atPath: directory)) ?? []
-    where IPAddress(ipv4: address) != nil && !sandboxes.contains(owner(of: address)) {
+    where IPAddress(address) != nil && !sandboxes.contains(owner(of: address)) {
       let path = "\(directory)/\(address)"
       let written = (try? files.attributesOfItem(atPath: path))?[.modificationDate] as? Date
       if now.timeIntervalSince(written ?? now) > Self.minimumStaleSeconds { unlink(path) }

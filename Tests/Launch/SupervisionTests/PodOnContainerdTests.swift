@@ -55,8 +55,8 @@ struct TestNode {
       try runtime.prepare()
       // The kubelet's part. The plugin turns forwarding on in the node's namespace.
       try CNIConfiguration(
-        name: runtime.networkName, ipamDirectory: runtime.ipamDirectory, podRange: plan.podRange,
-        mtu: 1_500
+        name: runtime.networkName, ipamDirectory: runtime.ipamDirectory,
+        podRanges: .init(plan.podRange), mtu: 1_500
       ).write(to: runtime.cniDirectory)
       try await CommandRunner.check(plan.up)
       try await CommandRunner.check(plan.up)  // Again: nothing to do.

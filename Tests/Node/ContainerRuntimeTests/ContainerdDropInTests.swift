@@ -73,7 +73,7 @@ struct ExternalRuntimeTests {
     let path = directory.path
     let external = try ExternalRuntime(endpoint: "unix://\(path)/c.sock", cniDirectory: path)
     let range = try #require(IPRange(ipv4: "10.1.0.0/24"))
-    try CNIConfiguration(name: "own", ipamDirectory: "/i", podRange: range, mtu: 1450)
+    try CNIConfiguration(name: "own", ipamDirectory: "/i", podRanges: .init(range), mtu: 1450)
       .write(to: path)
     #expect(FileManager.default.createFile(atPath: path + "/87-podman.conflist", contents: nil))
     #expect(external.precedingNetworkFile == nil)

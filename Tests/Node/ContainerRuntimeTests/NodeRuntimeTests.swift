@@ -15,7 +15,7 @@ private func network(_ text: String) throws -> IPRange { try #require(IPRange(ip
     #expect(runtime.containerdConfiguration.contains("root = \"/x/\\\"y/containerd\""))
     let text = CNIConfiguration(
       name: runtime.networkName, ipamDirectory: runtime.ipamDirectory,
-      podRange: try network("10.1.0.0/24"), mtu: 1_450
+      podRanges: .init(try network("10.1.0.0/24")), mtu: 1_450
     ).text
     let network = try JSONValue(parsing: Array(text.utf8))
     #expect(network["name"] == "taffrail-a1b2c3-worker-1")

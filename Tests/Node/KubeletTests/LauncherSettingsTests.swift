@@ -45,6 +45,6 @@ struct LauncherSettingsTests {
     node.metadata.annotations[NodeAnnotation.hostNetwork] = "192.0.2.2/24"
     node.metadata.annotations[NodeAnnotation.fixedPodRange] = reported
     let peer = NodeNetworkAgent.overlayNode(node.json, usesFixedRanges: usesFixedRanges)
-    #expect(peer?.podRange.description == routed)
+    #expect(peer?.podRanges.description == routed)
   }
 }

@@ -37,9 +37,9 @@ import Testing
   @Test(arguments: cases) func cachedNodeIsAPeerWithoutAnAnnotation(_ example: Case) {
     let peer = NodeNetworkAgent.overlayNode(
       NodeNetworkAgent.trimmed(node(example).json), usesFixedRanges: example.usesFixedRanges)
-    #expect(peer?.network.description == example.gateway)
+    #expect(peer?.networks.description == example.gateway)
     #expect(peer?.hasTunnel != true)
-    #expect(peer?.podRange.description == example.gateway.map { _ in example.podRange })
+    #expect(peer?.podRanges.description == example.gateway.map { _ in example.podRange })
   }
 
   @Test func hostNetworkAnnotationTakesPrecedence() {
@@ -47,6 +47,6 @@ import Testing
     node.metadata.annotations[NodeAnnotation.hostNetwork] = "192.0.2.30/24"
     let peer = NodeNetworkAgent.overlayNode(
       NodeNetworkAgent.trimmed(node.json), usesFixedRanges: false)
-    #expect(peer?.network.description == "192.0.2.30/24")
+    #expect(peer?.networks.description == "192.0.2.30/24")
   }
 }

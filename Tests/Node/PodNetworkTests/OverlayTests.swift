@@ -5,19 +5,14 @@ import Testing
 @testable import PodNetwork
 
 @Suite struct OverlayTests {
-  private func node(_ network: String, _ pods: String, tunnel: Bool = false) throws
+  private func node(_ networks: String, _ pods: String, tunnel: Bool = false) throws
     -> OverlayPlan.Node
   {
-    .init(
-      network: try #require(IPRange(network)), podRange: try #require(IPRange(pods)),
-      requiresTunnel: tunnel)
+    try .test(networks, pods, tunnel: tunnel)
   }
 
   private func plan(_ peers: [OverlayPlan.Node]) throws -> OverlayPlan {
-    OverlayPlan(
-      node: try node("192.0.2.1/24", "10.1.0.0/24"), peers: peers,
-      clusterRange: try #require(IPRange("10.1.0.0/16")),
-      serviceRange: try #require(IPRange("10.2.0.0/16")), uplinkMTU: 1_500)
+    try .test(node("192.0.2.1/24", "10.1.0.0/24"), peers)
   }
 
   @Test func peersGetAPlainRouteATunnelOrNothing() throws {
@@ -45,14 +40,11 @@ import Testing
       try upstream("192.0.2.2", "10.1.1.0/24"), try upstream("203.0.113.3", "10.1.2.0/24"),
     ]
     func plan(_ peers: [OverlayPlan.Node]) throws -> OverlayPlan {
-      OverlayPlan(
-        node: try node("192.0.2.1/24", "10.1.0.0/24", tunnel: true), peers: peers,
-        clusterRange: try #require(IPRange("10.1.0.0/16")),
-        serviceRange: try #require(IPRange("10.2.0.0/16")), uplinkMTU: 1_500)
+      try .test(node("192.0.2.1/24", "10.1.0.0/24", tunnel: true), peers)
     }
     try await TestHost.with("") { host in
       let overlay = OverlayHost(launcher: host.launcher)
-      try await overlay.recordSettings()
+      try await overlay.prepare(for: plan([]))
       let warnings = try await overlay.apply(try plan(peers))
       #expect(warnings.count == 1 && warnings.joined().contains("10.1.2.0/24"))
       let routes = try await host.shell("ip -4 route; bridge fdb show dev taffrail-vxlan")
@@ -73,12 +65,16 @@ import Testing
   @Test func listeningPortsAreThoseThatTheNodeAddressReaches() throws {
     let sockets = [
       "tcp 0.0.0.0:22", "tcp [::]:22", "tcp *:80", "tcp 127.0.0.1:25", "tcp 192.0.2.1:6443",
-      "tcp 192.0.2.9:81", "udp 0.0.0.0%eth0:68", "udp 0.0.0.0:40000",
+      "tcp 192.0.2.9:81", "udp 0.0.0.0%eth0:68", "udp 0.0.0.0:40000", "tcp [2001:db8::1]:82",
     ].map { $0.split(separator: " ").joined(separator: " LISTEN 0 128 ") + " *:*\n" }
-    let address = try #require(IPAddress("192.0.2.1"))
+    let addresses = try #require(IPAddresses(parsing: "192.0.2.1"))
     #expect(
-      OverlayHost.listeningPorts(in: sockets.joined(), address: address)
+      OverlayHost.listeningPorts(in: sockets.joined(), addresses: addresses)
         == ["TCP/22", "TCP/6443", "TCP/80", "UDP/68"])
+    let ipv6 = try #require(IPAddresses(parsing: "2001:db8::1"))
+    #expect(
+      OverlayHost.listeningPorts(in: sockets.joined(), addresses: ipv6)
+        == ["TCP/22", "TCP/80", "TCP/82"])
   }
 
   @Test(
@@ -97,7 +93,7 @@ import Testing
       let state = "ip -4 route; ip -4 neigh show nud permanent; bridge fdb show dev taffrail-vxlan"
       var states: [String] = []
       for count in [0, 2, 2, 0] {
-        try await overlay.recordSettings()
+        try await overlay.prepare(for: plan([]))
         #expect(try await overlay.apply(try plan(Array(peers.prefix(count)))) == [])
         states.append(try await host.shell(state))
       }

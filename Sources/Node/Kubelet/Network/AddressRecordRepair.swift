@@ -6,8 +6,8 @@ import PodNetwork
 actor AddressRecordRepair {
   private let records: AddressRecords
   private let runtime: any RuntimeService
-  /// The address of each ready sandbox, by ID; empty in the host's network.
-  private var addresses: [String: String] = [:]
+  /// The addresses of each ready sandbox, by ID; empty in the host's network.
+  private var addresses: [String: [String]] = [:]
 
   init(_ settings: NodeNetworkSettings, runtime: any RuntimeService) {
     records = AddressRecords(ipamDirectory: settings.ipamDirectory, network: settings.cniNetwork)
@@ -17,12 +17,14 @@ actor AddressRecordRepair {
   /// Call it before creating a sandbox.
   func repair() async throws {
     let sandboxes = try await runtime.listPodSandboxes(podUID: nil)
-    var ready: [String: String] = [:]
+    var ready: [String: [String]] = [:]
     for sandbox in sandboxes where sandbox.state == .sandboxReady {
-      var address = addresses[sandbox.id]
+      ready[sandbox.id] = addresses[sandbox.id]
       // The sandbox may have been removed since it was listed.
-      if address == nil { address = try? await runtime.podSandboxStatus(id: sandbox.id).network.ip }
-      ready[sandbox.id] = address
+      guard ready[sandbox.id] == nil,
+        let network = try? await runtime.podSandboxStatus(id: sandbox.id).network
+      else { continue }
+      ready[sandbox.id] = [network.ip] + network.additionalIps.map(\.ip)
     }
     addresses = ready
     try records.repair(addresses: ready, sandboxes: Set(sandboxes.map(\.id)))

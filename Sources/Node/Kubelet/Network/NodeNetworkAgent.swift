@@ -1,3 +1,5 @@
+import ClusterConfiguration
+import Glibc
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -13,7 +15,9 @@ struct NodeNetworkAgent: Sendable {
 
   private let settings: NodeNetworkSettings
   private let nodeName: String
-  private let podRange: IPRange
+  private let podRanges: IPRanges
+  /// Nil without encryption.
+  private let wireGuardDevice: String?
   private let servesDNS: Bool
   private let client: any KubernetesClient
   private let slices: Informer
@@ -24,12 +28,15 @@ struct NodeNetworkAgent: Sendable {
   ///
   /// - Parameter slices: All EndpointSlices; the caller runs this informer.
   init?(_ configuration: KubeletConfiguration, client: any KubernetesClient, slices: Informer) {
-    guard let settings = configuration.network, let range = IPRange(ipv4: configuration.podRange)
+    guard let settings = configuration.network, let ranges = configuration.podRanges
     else { return nil }
     self.settings = settings
     host = OverlayHost(settingsPath: settings.kernelSettingsFile)
     nodeName = configuration.nodeName
-    podRange = range
+    podRanges = ranges
+    let node = settings.fixedPodRanges == nil ? nil : settings.kernelSettingsFile
+    wireGuardDevice =
+      configuration.networkEncryption == .wireguard ? WireGuardDevice.name(node: node) : nil
     servesDNS = configuration.servesDNS
     self.client = client
     self.slices = slices
@@ -47,10 +54,12 @@ struct NodeNetworkAgent: Sendable {
         changed.yield()
       }
     }
-    let flushes = FlushDetector(table: OverlayPlan.table, chain: "postrouting")
+    let flushes = FlushDetector(
+      families: podRanges.families, table: OverlayPlan.table, chain: "postrouting")
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await nodes.run() }
       group.addTask { await flushes.run { changed.yield() } }
+      group.addTask { await watchDevice { changed.yield() } }
       group.addTask {
         repeat { changed.yield() } while (try? await Task.sleep(for: Self.resyncInterval)) != nil
       }
@@ -60,9 +69,8 @@ struct NodeNetworkAgent: Sendable {
       else { return }
       var reported: [String] = []
       for await _ in changes {
-        let allocated = nodes.get(name: nodeName).map { CoreV1.Node($0).spec.podCIDR } ?? ""
-        guard settings.fixedPodRanges != nil || ["", podRange.description].contains(allocated)
-        else {
+        let allocated = nodes.get(name: nodeName).flatMap { CoreV1.Node($0).allocatedPodRanges }
+        if settings.fixedPodRanges == nil, let allocated, allocated != podRanges {
           return logger.error("the node's pod range changed to \(allocated); the kubelet stops")
         }
         var warnings: [String]
@@ -80,48 +88,89 @@ struct NodeNetworkAgent: Sendable {
     }
   }
 
-  private func reconcile(_ nodes: [JSONValue]) async throws -> [String] {
-    let uplink = try await host.uplink(address: settings.addresses.primary)
-    let own = nodes.first { $0.meta.name == nodeName }
-    var plan = OverlayPlan(
-      node: .init(
-        network: uplink.network, podRange: podRange,
-        requiresTunnel: own.map(Self.requiresTunnel) ?? true),
-      peers: nodes.filter { $0.meta.name != nodeName }
-        .sorted { ($0.meta.creationText, $0.meta.name) < ($1.meta.creationText, $1.meta.name) }
-        .compactMap(overlayNode),
-      clusterRange: settings.clusterRanges.primary, serviceRange: settings.serviceRanges.primary,
-      uplinkMTU: uplink.mtu)
-    plan.servesDNS = servesDNS
-    if let json = slices.get(namespace: "default", name: "kubernetes") {
-      let servers = DiscoveryV1.EndpointSlice(json)
-      plan.serverAddresses = servers.endpoints.flatMap(\.addresses).compactMap(
-        IPAddress.init(ipv4:))
-      plan.serverPorts = servers.ports.compactMap { $0.port.map { Int($0) } }
+  /// Calls `restore` once a second while the WireGuard device is missing, as it is after
+  /// `wireguard-go` has died.
+  private func watchDevice(restore: () -> Void) async {
+    guard let wireGuardDevice else { return }
+    while (try? await Task.sleep(for: .seconds(1))) != nil {
+      if if_nametoindex(wireGuardDevice) == 0 { restore() }
     }
-    var warnings = try await host.apply(plan)
+  }
+
+  private func reconcile(_ nodes: [JSONValue]) async throws -> [String] {
+    var uplinks: [OverlayHost.Uplink] = []
+    for address in settings.addresses { uplinks.append(try await host.uplink(address: address)) }
+    guard let networks = IPRanges(uplinks.map(\.network)) else { return [] }
+    let own = nodes.first { $0.meta.name == nodeName }
+    var node = OverlayPlan.Node(
+      networks: networks, podRanges: podRanges, requiresTunnel: own.map(Self.requiresTunnel) ?? true
+    )
+    let plan: OverlayPlan
+    var warnings: [String]
+    do {
+      if wireGuardDevice != nil { node.wireGuardKey = try await host.wireGuardKey() }
+      plan = self.plan(node, uplinks: uplinks, nodes: nodes)
+      warnings = try await host.apply(plan)
+    } catch {
+      // Peers that know this node's addresses send no clear traffic to its hostNetwork pods.
+      if wireGuardDevice != nil, let own { try? await annotate(own, as: node) }
+      throw error
+    }
     // The store may reject writes. That holds back only a node that its peers cannot know yet.
     do {
-      if let own { try await annotate(own, uplink: uplink) }
+      if let own { try await annotate(own, as: node) }
     } catch  where own.map(Self.isNew) == false {
       warnings.append("cannot update the node's network annotations: \(error)")
     }
     // Last, because the node becomes ready once the runtime finds this file.
     let cni = CNIConfiguration(
-      name: settings.cniNetwork, ipamDirectory: settings.ipamDirectory, podRange: podRange,
+      name: settings.cniNetwork, ipamDirectory: settings.ipamDirectory, podRanges: podRanges,
       mtu: plan.mtu)
     try cni.write(to: settings.cniDirectory)
     return warnings
   }
 
-  /// Publishes the node's subnet for its peers, and its ports for the `loadbalancer` controller.
-  private func annotate(_ node: JSONValue, uplink: OverlayHost.Uplink) async throws {
-    let ports = try await host.listeningPorts(address: settings.addresses.primary)
-    var annotations = [
-      NodeAnnotation.hostNetwork: uplink.network.description,
+  private func plan(_ node: OverlayPlan.Node, uplinks: [OverlayHost.Uplink], nodes: [JSONValue])
+    -> OverlayPlan
+  {
+    var plan = OverlayPlan(
+      node: node,
+      peers: nodes.filter { $0.meta.name != nodeName }
+        .sorted { ($0.meta.creationText, $0.meta.name) < ($1.meta.creationText, $1.meta.name) }
+        .compactMap(overlayNode),
+      clusterRanges: settings.clusterRanges, serviceRanges: settings.serviceRanges,
+      uplinkMTU: uplinks.map(\.mtu).min() ?? 1_500, wireGuardDevice: wireGuardDevice)
+    plan.servesDNS = servesDNS
+    for uplink in uplinks { plan.uplinks[uplink.network.family] = uplink.name }
+    if let json = slices.get(namespace: "default", name: "kubernetes") {
+      let servers = DiscoveryV1.EndpointSlice(json)
+      plan.serverPorts = servers.ports.compactMap { $0.port.map { Int($0) } }
+      // A server without a node is no WireGuard peer, and reaches pods through their kubelets.
+      if wireGuardDevice == nil || settings.fixedPodRanges != nil {
+        plan.serverAddresses = servers.endpoints.flatMap(\.addresses).compactMap { IPAddress($0) }
+      }
+    }
+    // The machine that runs the nodes has the first address of each of their subnets.
+    if settings.fixedPodRanges != nil, let machine = node.networks.secondary?.address(at: 1) {
+      plan.serverAddresses.append(machine)
+    }
+    return plan
+  }
+
+  /// Publishes the node's subnets and key for its peers, and its ports for the `loadbalancer`
+  /// controller.
+  private func annotate(_ node: JSONValue, as own: OverlayPlan.Node) async throws {
+    let ports = try await host.listeningPorts(addresses: settings.addresses)
+    // Nil removes an annotation.
+    var annotations: [String: String?] = [
+      NodeAnnotation.hostNetwork: own.networks.primary.description,
+      NodeAnnotation.secondaryHostNetwork: own.networks.secondary?.description,
+      NodeAnnotation.wireGuardKey: own.wireGuardKey?.description,
       NodeAnnotation.listeningPorts: ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
     ]
-    annotations[NodeAnnotation.fixedPodRange] = settings.fixedPodRanges?.description
+    if let ranges = settings.fixedPodRanges {
+      annotations[NodeAnnotation.fixedPodRange] = ranges.description
+    }
     // Only the default is written: repeating a cached value could undo the user's change.
     // Nodes with fixed ranges share a bridge that carries pod addresses, so they need no tunnel.
     if settings.fixedPodRanges == nil, Self.isNew(node),
@@ -130,10 +179,13 @@ struct NodeNetworkAgent: Sendable {
       annotations[NodeAnnotation.forcesVXLAN] = "true"
     }
     guard annotations.contains(where: { node.meta.annotation($0.key) != $0.value }) else { return }
+    var patch: JSONValue = [:]
+    for (key, value) in annotations {
+      patch[key] = value.map { JSONValue.string($0) } ?? JSONValue.null
+    }
     _ = try await client.patch(
-      .nodes, namespace: nil, name: nodeName,
-      patch: ["metadata": ["annotations": JSONValue(strings: annotations)]], type: .merge,
-      subresource: nil)
+      .nodes, namespace: nil, name: nodeName, patch: ["metadata": ["annotations": patch]],
+      type: .merge, subresource: nil)
   }
 
   private func overlayNode(_ node: JSONValue) -> OverlayPlan.Node? {
@@ -147,13 +199,16 @@ struct NodeNetworkAgent: Sendable {
   ///   such as the hosts in a restored backup.
   static func overlayNode(_ node: JSONValue, usesFixedRanges: Bool) -> OverlayPlan.Node? {
     if !usesFixedRanges, isNew(node) { return UpstreamNode.peer(CoreV1.Node(node)) }
-    let range =
+    let ranges =
       usesFixedRanges
-      ? node.meta.annotation(NodeAnnotation.fixedPodRange) ?? "" : CoreV1.Node(node).spec.podCIDR
-    guard let network = node.meta.annotation(NodeAnnotation.hostNetwork).flatMap({ IPRange($0) }),
-      !network.address.isIPv6, let podRange = IPRange(ipv4: range)
-    else { return nil }
-    return .init(network: network, podRange: podRange, requiresTunnel: requiresTunnel(node))
+      ? node.meta.annotation(NodeAnnotation.fixedPodRange).flatMap { IPRanges(parsing: $0) }
+      : CoreV1.Node(node).allocatedPodRanges
+    let networks = [NodeAnnotation.hostNetwork, NodeAnnotation.secondaryHostNetwork]
+      .compactMap { node.meta.annotation($0).flatMap { IPRange($0) } }
+    guard let ranges, let networks = IPRanges(networks) else { return nil }
+    return .init(
+      networks: networks, podRanges: ranges, requiresTunnel: requiresTunnel(node),
+      wireGuardKey: node.meta.annotation(NodeAnnotation.wireGuardKey).flatMap { WireGuardKey($0) })
   }
 
   /// Whether the node has not announced itself to its peers yet.

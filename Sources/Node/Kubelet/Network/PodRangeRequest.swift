@@ -1,4 +1,5 @@
 import ChildProcesses
+import ClusterConfiguration
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -10,14 +11,16 @@ extension KubeletConfiguration {
   /// unless the range is fixed. Does nothing without `network`.
   ///
   /// - Returns: The configuration with that range.
-  /// - Throws: `CancellationError`, or an error for an unusable kubeconfig.
+  /// - Throws: `CancellationError`, or an error for an unusable kubeconfig or host network.
   public func requestingPodRange() async throws -> KubeletConfiguration {
     guard let settings = network else { return self }
     let client = try HTTPSClient(
       configuration: try KubeConfiguration.load(path: kubeconfig),
       options: HTTPSClient.Options(userAgent: "kubelet/\(nodeName)"))
     defer { client.shutDown() }
-    try await OverlayHost(settingsPath: settings.kernelSettingsFile).recordSettings()
+    try await OverlayHost(settingsPath: settings.kernelSettingsFile).prepare(
+      addresses: settings.addresses, clusterRanges: settings.clusterRanges,
+      serviceRanges: settings.serviceRanges, isEncrypted: networkEncryption != .none)
     var result = self
     let cache = "\(rootDirectory)/pod-range"
     var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 1_000)
@@ -26,7 +29,12 @@ extension KubeletConfiguration {
       var cause = "it has no spec.podCIDR; check `kubectl describe node \(nodeName)`"
       do {
         let node = try await registeredNode(client)
-        if let range = settings.fixedPodRanges?.primary ?? IPRange(ipv4: node.spec.podCIDR) {
+        let allocated = settings.fixedPodRanges ?? node.allocatedPodRanges
+        if let allocated, allocated.families != settings.clusterRanges.families {
+          cause =
+            "its ranges \(allocated) are not of the IP families of \(settings.clusterRanges); "
+            + "run `kubectl delete node \(nodeName)` to get new ones"
+        } else if let range = allocated {
           result.podRange = range.description
           CNIConfiguration.remove(from: settings.cniDirectory, unlessFor: range)
           if staticPodPath != nil { try? AtomicFile.write(result.podRange, to: cache, mode: 0o644) }
@@ -36,8 +44,8 @@ extension KubeletConfiguration {
         cause = "\(error)"
         // Static pods must start without the API. If the range has changed, the kubelet restarts.
         if staticPodPath != nil, (error as? APIStatus)?.code == 503,
-          let range = settings.fixedPodRanges?.primary
-            ?? (try? AtomicFile.read(cache)).flatMap({ IPRange($0) })
+          let range = settings.fixedPodRanges
+            ?? (try? AtomicFile.read(cache)).flatMap({ IPRanges(parsing: $0) })
         {
           result.podRange = range.description
           return result
@@ -59,5 +67,12 @@ extension KubeletConfiguration {
         configuration: self, facts: .read(storagePath: "/"), runtimeVersion: "", now: .now)
       return CoreV1.Node(try await client.create(.nodes, namespace: nil, object: node.object))
     }
+  }
+}
+
+extension CoreV1.Node {
+  /// `spec.podCIDRs`, or else `spec.podCIDR`; nil if there is no valid range.
+  var allocatedPodRanges: IPRanges? {
+    IPRanges(parsing: spec.podCIDRs.isEmpty ? spec.podCIDR : spec.podCIDRs.joined(separator: ","))
   }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import KubernetesCore
 
 /// A base chain of the host's own firewall.
 ///
@@ -92,10 +93,10 @@ extension FirewallChain {
     }
   }
 
-  /// The IPv4 filter chains of an nftables ruleset, those of iptables-nft included.
-  static func all(in ruleset: NFTRuleset) -> [FirewallChain] {
+  /// The filter chains of an nftables ruleset for one IP family, those of iptables-nft included.
+  static func all(in ruleset: NFTRuleset, family ipFamily: IPFamily = .ipv4) -> [FirewallChain] {
     ruleset.chains.compactMap { chain in
-      guard let family = chain["family"]?.stringValue, ["ip", "inet"].contains(family),
+      guard let family = chain["family"]?.stringValue, [ipFamily.nftName, "inet"].contains(family),
         let table = chain["table"]?.stringValue, let name = chain["name"]?.stringValue,
         let hook = chain["hook"]?.stringValue, hooks.contains(hook), chain["type"] != "nat"
       else { return nil }
@@ -118,5 +119,14 @@ extension FirewallChain {
       comment: json["comment"]?.stringValue,
       isCatchAll: statements.count == 1
         && (statements[0]["drop"] != nil || statements[0]["reject"] != nil))
+  }
+}
+
+extension FirewallException {
+  /// IPv6 neighbor solicitations and advertisements. Unlike ARP, they pass the input and output
+  /// chains.
+  static let neighborDiscovery: [FirewallException] = [135, 136].map {
+    FirewallException(
+      iptables: ["-p", "ipv6-icmp", "--icmpv6-type", "\($0)"], nft: "icmpv6 type \($0)")
   }
 }

@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// Reads and changes the host's network through `ip`, `nft` and `iptables`.
 struct HostInspector: Sendable {
@@ -30,20 +31,23 @@ struct HostInspector: Sendable {
 
   /// The base chains of nftables, iptables-nft and iptables-legacy, and a warning for each table
   /// that cannot be read. Only existing tables are listed, because listing one can create it.
-  func firewall(_ ruleset: NFTRuleset) async -> (chains: [FirewallChain], warnings: [String]) {
-    var chains = FirewallChain.all(in: ruleset)
+  func firewall(_ ruleset: NFTRuleset, family: IPFamily = .ipv4) async -> (
+    chains: [FirewallChain], warnings: [String]
+  ) {
+    let name = family.nftName
+    var chains = FirewallChain.all(in: ruleset, family: family)
     var warnings: [String] = []
-    let legacy = (try? await run(Command(["cat", "/proc/net/ip_tables_names"]))) ?? ""
+    let legacy = (try? await run(Command(["cat", "/proc/net/\(name)_tables_names"]))) ?? ""
     for table in ["filter", "mangle", "security"] {
       // iptables-nft cannot read its tables once nft has added a rule that it does not know.
       func isOfIPTables(_ chain: FirewallChain) -> Bool {
-        chain.tool == .nft(family: "ip", table: table) && chain.name == chain.hook.uppercased()
+        chain.tool == .nft(family: name, table: table) && chain.name == chain.hook.uppercased()
       }
-      if chains.contains(where: isOfIPTables), let listed = await list(table, "iptables-nft") {
+      if chains.contains(where: isOfIPTables), let listed = await list(table, "\(name)tables-nft") {
         chains = chains.filter { !isOfIPTables($0) } + listed
       }
       guard legacy.split(separator: "\n").contains(table[...]) else { continue }
-      if let listed = await list(table, "iptables-legacy") {
+      if let listed = await list(table, "\(name)tables-legacy") {
         chains += listed
       } else {
         warnings.append(
@@ -62,10 +66,10 @@ struct HostInspector: Sendable {
   ///   - advice: The warning for a host with firewalld.
   /// - Returns: A warning for each firewall that may still drop the cluster's traffic.
   func openFirewall(
-    _ ruleset: NFTRuleset, comment: String, exceptions: (String) -> [FirewallException],
-    traffic: String, firewalld advice: String
+    _ ruleset: NFTRuleset, family: IPFamily = .ipv4, comment: String,
+    exceptions: (String) -> [FirewallException], traffic: String, firewalld advice: String
   ) async -> [String] {
-    var (chains, warnings) = await firewall(ruleset)
+    var (chains, warnings) = await firewall(ruleset, family: family)
     // firewalld rejects packets within its zones, and lets no other program change its table.
     let firewalld = FirewallChain.Tool.nft(family: "inet", table: "firewalld")
     if chains.contains(where: { $0.tool == firewalld }) {

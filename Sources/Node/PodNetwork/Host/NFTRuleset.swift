@@ -1,13 +1,16 @@
 import JSONDocument
+import KubernetesCore
 
 /// The host's nftables ruleset, parsed from `nft --json list ruleset`.
 struct NFTRuleset: Sendable {
-  /// A base chain of one of Taffrail's own tables, named after its hook.
+  /// A base chain of one of Taffrail's own tables.
   struct Chain: Sendable {
     var name: String
     var type: String
     var priority: String
     var rules: [String]
+    /// Nil if the chain is named after its hook.
+    var hook: String?
   }
 
   let tables: [JSONValue]
@@ -21,28 +24,33 @@ struct NFTRuleset: Sendable {
     rules = objects.compactMap { $0["rule"] }
   }
 
-  /// The command that replaces an `ip` table atomically; none if the table is up to date, which a
+  /// The command that replaces a table atomically; none if the table is up to date, which a
   /// digest in the comments of its rules shows.
-  func ensure(table: String, chains: [Chain]) -> [Command] {
+  func ensure(table: String, family: IPFamily = .ipv4, chains: [Chain]) -> [Command] {
     let wanted = chains.flatMap(\.rules)
     let digest = ClusterIdentifier.make(home: wanted.joined(separator: "\n"))
     let present = rules.filter {
-      $0["table"]?.stringValue == table && $0["comment"]?.stringValue == digest
+      $0["family"]?.stringValue == family.nftName && $0["table"]?.stringValue == table
+        && $0["comment"]?.stringValue == digest
     }
     if present.count == wanted.count { return [] }
-    var lines = ["table ip \(table)", "delete table ip \(table)", "table ip \(table) {"]
+    let name = "\(family.nftName) \(table)"
+    var lines = ["table \(name)", "delete table \(name)", "table \(name) {"]
     for chain in chains {
       lines.append("chain \(chain.name) {")
-      lines.append("type \(chain.type) hook \(chain.name) priority \(chain.priority);")
+      let hook = chain.hook ?? chain.name
+      lines.append("type \(chain.type) hook \(hook) priority \(chain.priority);")
       lines += chain.rules.map { "\($0) comment \"\(digest)\"" }
       lines.append("}")
     }
     return [Command(["nft", "-f", "-"], input: (lines + ["}", ""]).joined(separator: "\n"))]
   }
 
-  /// The command that deletes an `ip` table; none if it is absent.
-  func remove(table: String) -> [Command] {
-    tables.contains { $0["family"] == "ip" && $0["name"]?.stringValue == table }
-      ? [.removing("nft delete table ip \(table)")] : []
+  /// The command that deletes a table; none if it is absent.
+  func remove(table: String, family: IPFamily = .ipv4) -> [Command] {
+    tables.contains {
+      $0["family"]?.stringValue == family.nftName && $0["name"]?.stringValue == table
+    }
+      ? [.removing("nft delete table \(family.nftName) \(table)")] : []
   }
 }

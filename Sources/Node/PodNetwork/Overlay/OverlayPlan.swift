@@ -1,4 +1,3 @@
-import JSONDocument
 import KubernetesCore
 
 /// The routes that connect the pods of a real host to those of the other hosts.
@@ -7,42 +6,76 @@ import KubernetesCore
 /// and neither side requires the tunnel. A peer without a tunnel gets a plain route or none.
 /// Each end of a tunnel has the first address of its node's pod range and an Ethernet address
 /// derived from it, so nodes exchange nothing but their addresses and pod ranges.
+///
+/// With encryption, a WireGuard device is the only path. Either tunnel runs between the primary
+/// addresses and carries both IP families.
 public struct OverlayPlan: Sendable, Hashable {
   /// A node of the overlay.
   public struct Node: Sendable, Hashable {
-    /// The node's address with the prefix length of its subnet, such as `192.0.2.11/24`.
-    public var network: IPRange
-    /// The node's `spec.podCIDR`.
-    public var podRange: IPRange
+    /// The node's addresses with the prefix lengths of their subnets, such as `192.0.2.11/24`.
+    public var networks: IPRanges
+    /// The node's `spec.podCIDRs`.
+    public var podRanges: IPRanges
     /// Whether the node's subnet drops packets with pod addresses, as most clouds do.
     public var requiresTunnel: Bool
     /// False for a node with an upstream kubelet, which has no VXLAN device and does not publish
     /// its subnet.
     public var hasTunnel: Bool
+    /// Set for a node that accepts only encrypted traffic.
+    public var wireGuardKey: WireGuardKey?
 
     /// Creates a node.
     public init(
-      network: IPRange, podRange: IPRange, requiresTunnel: Bool = false, hasTunnel: Bool = true
+      networks: IPRanges, podRanges: IPRanges, requiresTunnel: Bool = false, hasTunnel: Bool = true,
+      wireGuardKey: WireGuardKey? = nil
     ) {
       self.hasTunnel = hasTunnel
-      self.network = network
-      self.podRange = podRange
+      self.networks = networks
+      self.podRanges = podRanges
       self.requiresTunnel = requiresTunnel
+      self.wireGuardKey = wireGuardKey
     }
 
-    var address: IPAddress { network.address }
+    var address: IPAddress { networks.primary.address }
+
+    /// The primary pod range folded to 32 bits. It is unique in a cluster, where those ranges
+    /// differ only in 32 adjacent bits or fewer.
+    private var tunnelID: [UInt8] {
+      podRanges.primary.first.bytes.enumerated().reduce(into: [0, 0, 0, 0]) {
+        $0[$1.offset % 4] ^= $1.element
+      }
+    }
 
     var tunnelEthernetAddress: String {
-      ([0x02, 0x7A] + podRange.first.bytes).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
+      ([0x02, 0x7A] + tunnelID).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
         .joined(separator: ":")
     }
 
-    /// Symmetric, because reverse path filters drop a reply that takes the other path.
-    func hasPlainRoute(to other: Node) -> Bool {
-      guard other.hasTunnel else { return network.contains(other.address) }
-      return !requiresTunnel && !other.requiresTunnel && network.contains(other.address)
-        && other.network.contains(address)
+    /// The next hop of the VXLAN route to this node, which only selects a neighbour entry. Linux
+    /// rejects an `onlink` IPv6 gateway that another route covers, but never a link-local one.
+    func tunnelGateway(_ family: IPFamily) -> IPAddress? {
+      guard family == .ipv6 else { return podRanges[family]?.first }
+      return IPAddress(bytes: [0xFE, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x7A] + tunnelID)
     }
+
+    /// Symmetric, because reverse path filters drop a reply that takes the other path.
+    func hasPlainRoute(to other: Node, _ family: IPFamily) -> Bool {
+      guard let own = networks[family], let theirs = other.networks[family],
+        own.contains(theirs.address)
+      else { return false }
+      return !other.hasTunnel
+        || (!requiresTunnel && !other.requiresTunnel && theirs.contains(own.address))
+    }
+  }
+
+  /// The ranges of one IP family.
+  struct Stack: Sendable, Hashable {
+    var address: IPAddress
+    var podRange: IPRange
+    var clusterRange: IPRange
+    var serviceRange: IPRange
+
+    var family: IPFamily { address.family }
   }
 
   /// The UDP port of VXLAN traffic between hosts.
@@ -52,15 +85,18 @@ public struct OverlayPlan: Sendable, Hashable {
   static let device: String = "taffrail-vxlan"
   /// The `proto` number that marks Taffrail's routes.
   static let routeProtocol: String = "77"
-  /// The outer IP and UDP headers, the VXLAN header and the inner Ethernet header.
-  private static let tunnelOverheadBytes: Int = 50
 
   let node: Node
   let peers: [Node]
-  let clusterRange: IPRange
-  let serviceRange: IPRange
-  /// The MTU of pods and of the tunnel. It always leaves space for VXLAN, because a running pod
-  /// keeps its MTU when a host on another subnet joins.
+  /// The addresses of all other nodes, including the ignored ones, with the number of nodes that
+  /// report each.
+  let peerAddresses: [IPAddress: Int]
+  /// One per IP family, the primary one first.
+  let stacks: [Stack]
+  /// The name of the WireGuard device; nil without encryption.
+  let wireGuardDevice: String?
+  /// The MTU of pods and of the tunnel. It always leaves space for the tunnel, because a running
+  /// pod keeps its MTU when a host on another subnet joins.
   public let mtu: Int
   /// The addresses of the API servers, which may connect to pods even if they are not nodes.
   public var serverAddresses: [IPAddress] = []
@@ -68,98 +104,89 @@ public struct OverlayPlan: Sendable, Hashable {
   public var serverPorts: [Int] = []
   /// Whether port 53 of the node's address is the cluster's DNS server.
   public var servesDNS: Bool = false
+  /// The interfaces that have the node's addresses.
+  public var uplinks: [IPFamily: String] = [:]
 
   /// Creates a plan.
   ///
-  /// A peer is ignored if its pod range is outside `clusterRange` or overlaps that of `node` or of
-  /// an earlier peer, or if it has the address of `node`.
+  /// A peer is ignored if one of its pod ranges is outside `clusterRanges` or overlaps that of
+  /// `node` or of an earlier peer, or if its primary address is that of `node` or is unusable.
   public init(
-    node: Node, peers: [Node], clusterRange: IPRange, serviceRange: IPRange, uplinkMTU: Int
+    node: Node, peers: [Node], clusterRanges: IPRanges, serviceRanges: IPRanges, uplinkMTU: Int,
+    wireGuardDevice: String? = nil
   ) {
     self.node = node
-    self.peers = peers.reduce(into: []) { accepted, peer in
-      if clusterRange.strictlyContains(peer.podRange), peer.address != node.address,
-        !peer.podRange.overlaps(node.podRange),
-        !accepted.contains(where: { $0.podRange.overlaps(peer.podRange) })
-      {
-        accepted.append(peer)
-      }
+    self.wireGuardDevice = wireGuardDevice
+    stacks = clusterRanges.compactMap { cluster in
+      guard let network = node.networks[cluster.family], let pods = node.podRanges[cluster.family],
+        let services = serviceRanges[cluster.family]
+      else { return nil }
+      return Stack(
+        address: network.address, podRange: pods, clusterRange: cluster, serviceRange: services)
     }
-    self.clusterRange = clusterRange
-    self.serviceRange = serviceRange
-    mtu = uplinkMTU - Self.tunnelOverheadBytes
+    let reserved = Array(clusterRanges) + Array(serviceRanges)
+    func isUsable(_ address: IPAddress) -> Bool {
+      !address.isUnspecified && !address.isLoopback && !address.isMulticast
+        && clusterRanges[address.family] != nil && !reserved.contains { $0.contains(address) }
+        && address != node.networks[address.family]?.address
+    }
+    peerAddresses = Dictionary(
+      peers.flatMap(\.networks).map(\.address).filter(isUsable).map { ($0, 1) }, uniquingKeysWith: +
+    )
+    var taken = DisjointRanges()
+    taken.insert(node.podRanges)
+    self.peers = peers.filter { peer in
+      peer.address.family == node.address.family && isUsable(peer.address)
+        && peer.podRanges.allSatisfy { clusterRanges[$0.family]?.strictlyContains($0) == true }
+        && taken.insert(peer.podRanges)
+    }
+    // The outer IP and UDP headers, and then either VXLAN's header and the inner Ethernet header,
+    // or WireGuard's header and authentication tag.
+    mtu = uplinkMTU - (node.address.isIPv6 ? 48 : 28) - (wireGuardDevice == nil ? 22 : 32)
   }
 
-  var tunneledPeers: [Node] { peers.filter { $0.hasTunnel && !node.hasPlainRoute(to: $0) } }
+  /// The device through which tunneled peers are reached.
+  var tunnelDevice: String { wireGuardDevice ?? Self.device }
 
-  private var routedPeers: [Node] { peers.filter { $0.hasTunnel || node.hasPlainRoute(to: $0) } }
+  /// How the pods of a peer are reached.
+  enum Path: Sendable, Hashable {
+    case plain(via: IPAddress)
+    case vxlan(via: IPAddress)
+    case wireGuard
+  }
+
+  /// Returns nil if there is no path. In particular, there is none between a node that encrypts
+  /// and one that does not.
+  func path(to peer: Node, _ family: IPFamily) -> Path? {
+    guard peer.podRanges[family] != nil, (wireGuardDevice == nil) == (peer.wireGuardKey == nil)
+    else { return nil }
+    if wireGuardDevice != nil { return .wireGuard }
+    if node.hasPlainRoute(to: peer, family), let network = peer.networks[family] {
+      return .plain(via: network.address)
+    }
+    return peer.hasTunnel ? peer.tunnelGateway(family).map { .vxlan(via: $0) } : nil
+  }
+
+  /// The peers that VXLAN reaches in any family.
+  var tunneledPeers: [Node] {
+    peers.filter { peer in
+      stacks.contains { if case .vxlan = path(to: peer, $0.family) { true } else { false } }
+    }
+  }
 
   /// A warning for each of the first ten peers that neither a plain route nor the tunnel reaches.
   var routeWarnings: [String] {
-    peers.filter { !$0.hasTunnel && !node.hasPlainRoute(to: $0) }.prefix(10).map {
-      "the node \($0.address) runs an upstream kubelet outside this host's subnet, so its pods get "
-        + "no route; add one to \($0.podRange) on this host and on the routers in between"
-    }
-  }
-
-  /// Commands that create the VXLAN device or correct it.
-  ///
-  /// - Parameter link: The device's entry in `ip -json -details link`; nil if it is absent.
-  func deviceCommands(link: JSONValue?) -> [Command] {
-    let isCurrent =
-      link?["address"]?.stringValue == node.tunnelEthernetAddress
-      && link?.at("linkinfo", "info_data", "local")?.stringValue == "\(node.address)"
-    var lines: [String] = []
-    if !isCurrent {
-      if link != nil { lines.append("link delete \(Self.device)") }
-      lines.append(
-        "link add \(Self.device) address \(node.tunnelEthernetAddress) type vxlan id 1 "
-          + "local \(node.address) dstport \(Self.tunnelPort) nolearning")
-    }
-    lines.append("link set \(Self.device) mtu \(mtu) up")
-    lines.append("address replace \(node.podRange.first)/32 dev \(Self.device)")
-    return [Command(["ip", "-batch", "-"], input: Self.script(lines))]
-  }
-
-  /// Commands that write all routes, neighbours and forwarding entries, and delete stale ones.
-  ///
-  /// The arguments are the current entries as `ip -json` and `bridge -json` list them.
-  func routeCommands(routes: [JSONValue], neighbours: [JSONValue], forwarding: [JSONValue])
-    -> [Command]
-  {
-    let device = "dev \(Self.device)"
-    let owner = "proto \(Self.routeProtocol)"
-    let (routed, tunneled) = (routedPeers, tunneledPeers)
-    func stale(_ entries: [JSONValue], _ key: String, wanted: [String]) -> [String] {
-      Set(entries.compactMap { $0[key]?.stringValue }).subtracting(wanted).sorted()
-    }
-    var bridge = stale(forwarding, "mac", wanted: tunneled.map(\.tunnelEthernetAddress))
-      .map { "fdb delete \($0) \(device)" }
-    let destinations = [clusterRange, serviceRange] + routed.map(\.podRange)
-    var ip =
-      stale(routes, "dst", wanted: destinations.map(\.description))
-      .map { "route flush exact \($0) \(owner)" }
-      + stale(neighbours, "dst", wanted: tunneled.map { "\($0.podRange.first)" })
-      .map { "neighbour delete \($0) \(device)" }
-    // Unallocated pod addresses must not follow the default route.
-    ip.append("route replace unreachable \(clusterRange) \(owner)")
-    // The host's own connections to a Service need a route before they are translated.
-    ip.append("route replace \(serviceRange) \(device) src \(node.address) \(owner)")
-    for peer in routed {
-      if node.hasPlainRoute(to: peer) {
-        ip.append("route replace \(peer.podRange) via \(peer.address) \(owner)")
-        continue
+    peers.compactMap { peer -> String? in
+      guard let range = peer.podRanges.first(where: { path(to: peer, $0.family) == nil }) else {
+        return nil
       }
-      let (gateway, ethernet) = (peer.podRange.first, peer.tunnelEthernetAddress)
-      bridge.append("fdb replace \(ethernet) \(device) dst \(peer.address)")
-      ip.append("neighbour replace \(gateway) lladdr \(ethernet) \(device) nud permanent")
-      ip.append("route replace \(peer.podRange) via \(gateway) \(device) onlink \(owner)")
-    }
-    // With -force, one unusable peer does not keep the others unreachable.
-    return [("bridge", bridge), ("ip", ip)].filter { !$0.1.isEmpty }.map { tool, lines in
-      Command([tool, "-force", "-batch", "-"], input: Self.script(lines))
-    }
+      guard wireGuardDevice != nil || peer.wireGuardKey != nil else {
+        return "the node \(peer.address) runs an upstream kubelet outside this host's subnet, so "
+          + "its pods get no route; add one to \(range) on this host and on the routers in between"
+      }
+      return "the node \(peer.address) has \(peer.wireGuardKey == nil ? "no" : "a") WireGuard key, "
+        + "unlike this node, so its pods are unreachable; if networkEncryption has changed, "
+        + "restart the service on each host"
+    }.prefix(10).map { $0 }
   }
-
-  private static func script(_ lines: [String]) -> String { lines.joined(separator: "\n") + "\n" }
 }

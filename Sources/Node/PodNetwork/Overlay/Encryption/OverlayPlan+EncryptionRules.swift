@@ -1,0 +1,53 @@
+import KubernetesCore
+
+extension OverlayPlan {
+  private static let nodePorts: String = "30000-32767"
+
+  /// The addresses of the other nodes in one family, sorted.
+  func peerAddresses(_ family: IPFamily) -> [IPAddress] {
+    peerAddresses.keys.filter { $0.family == family }.sorted()
+  }
+
+  /// Marks packets for `EncryptedRouting`, and drops pod and Service traffic that another node
+  /// sends outside the tunnel. Empty without encryption.
+  ///
+  /// Every connection through the tunnel has a source in the cluster's pod range, because hosts
+  /// masquerade to their tunnel address. Its replies therefore need no mark.
+  func encryptionChains(_ stack: Stack) -> [NFTRuleset.Chain] {
+    let addresses = peerAddresses(stack.family)
+    guard let device = wireGuardDevice, !addresses.isEmpty else { return [] }
+    let (ip, pods) = (stack.family.nftName, stack.clusterRange)
+    let peers = Self.set(addresses.map(\.description))
+    let clear = "\(ip) saddr \(peers) iifname != \"\(device)\""
+    let toPeer = "\(ip) daddr \(peers) \(ip) saddr != \(pods) ct direction original"
+    let dns = servesDNS && stack.family == node.address.family ? ["53"] : []
+    // A node needs the API to learn the keys of its peers.
+    let exempt = serverPorts.isEmpty ? "" : " th dport != \(Self.set(serverPorts.map { "\($0)" }))"
+    let servicePort =
+      "meta l4proto { tcp, udp, sctp } th dport \(Self.set(dns + [Self.nodePorts]))\(exempt)"
+    let encrypt = "meta mark set meta mark | \(EncryptedRouting.serviceMark)"
+    let bypass = "meta mark set meta mark | \(EncryptedRouting.bypassMark)"
+    let arriving = [
+      "\(ip) saddr \(peers) iifname \"\(device)\" ct state new drop",
+      "\(clear) \(ip) daddr { \(pods), \(stack.serviceRange) } drop",
+      "\(clear) ct state new \(servicePort) fib daddr type local drop",
+    ]
+    let translated = [
+      "\(toPeer) ct status dnat \(encrypt)",
+      "\(clear) \(ip) daddr \(pods) \(bypass)",
+      "\(ip) daddr \(peers) ct direction reply ct status dnat \(bypass)",
+    ]
+    let local = ["\(toPeer) ct status dnat \(encrypt)", "\(toPeer) \(servicePort) \(encrypt)"]
+    // Pods from before encryption was turned on have a larger MTU than the device.
+    let clamp = "oifname \"\(device)\" tcp flags & syn != 0 tcp option maxseg size set rt mtu"
+    // The priority of destination NAT is -100.
+    return [
+      .init(
+        name: "arriving", type: "filter", priority: "-120", rules: arriving, hook: "prerouting"),
+      .init(
+        name: "translated", type: "filter", priority: "-90", rules: translated, hook: "prerouting"),
+      .init(name: "local", type: "route", priority: "-90", rules: local, hook: "output"),
+      .init(name: "segments", type: "filter", priority: "mangle", rules: [clamp], hook: "forward"),
+    ]
+  }
+}
