@@ -235,8 +235,8 @@ let modules: [Target] = [
   module(
     "Node/ClusterDNS",
     [
-      "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies",
-      "PodNetwork", nio, nioPosix,
+      "ClusterConfiguration", "ConnectionSupport", "JSONDocument", "KubernetesClient",
+      "KubernetesCore", "MetricFamilies", "PodNetwork", nio, nioPosix,
     ]),
   module(
     "Node/ContainerRuntime",
@@ -430,7 +430,10 @@ let testTargets: [Target] = [
 
   tests(
     "Node/ClusterDNSTests",
-    ["ClusterDNS", "JSONDocument", "MetricFamilies", "PodNetwork", "TestSupport", nio, nioPosix]),
+    [
+      "ClusterConfiguration", "ClusterDNS", "JSONDocument", "KubernetesCore", "MetricFamilies",
+      "PodNetwork", "TestSupport", nio, nioPosix,
+    ]),
   tests(
     "Node/ContainerRuntimeTests",
     [

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import ConnectionSupport
 import KubernetesClient
 import MetricFamilies
@@ -17,14 +18,16 @@ public final class ClusterDNS: Sendable {
     public var domain: String
     /// The cluster IP where clients reach DNS, or empty.
     public var clusterIP: String
-    /// Of the whole cluster, in CIDR notation.
+    /// Of the whole cluster, in CIDR notation; two ranges are separated by a comma.
     public var podRange: String
     /// Where the machine's own resolvers stand.
     public var resolverPath: String
+    /// Stub domains, upstream resolvers and host entries.
+    public var settings: DNSSettings
 
     public init(
       address: String, port: Int = 53, domain: String, clusterIP: String, podRange: String,
-      resolverPath: String = ResolverConfiguration.path
+      resolverPath: String = ResolverConfiguration.path, settings: DNSSettings = DNSSettings()
     ) {
       self.address = address
       self.port = port
@@ -32,6 +35,7 @@ public final class ClusterDNS: Sendable {
       self.clusterIP = clusterIP
       self.podRange = podRange
       self.resolverPath = resolverPath
+      self.settings = settings
     }
   }
 
@@ -76,11 +80,14 @@ public final class ClusterDNS: Sendable {
     let zone = ClusterZone(
       domain: domain, directory: InformerDirectory(services: services, slices: slices),
       serverAddress: configuration.clusterIP, podRange: configuration.podRange,
-      searchDomains: ResolverConfiguration.read(path: configuration.resolverPath).searchDomains)
+      searchDomains: ResolverConfiguration.read(path: configuration.resolverPath).searchDomains,
+      hosts: configuration.settings.hosts)
     let group = MultiThreadedEventLoopGroup.singleton
     let responder = DNSResponder(
       zone: zone,
-      forwarder: DNSForwarder(resolvers: { resolvers(configuration) }, group: group),
+      forwarder: DNSForwarder(
+        resolvers: UpstreamResolvers(configuration).resolvers(for:),
+        group: group),
       isReady: { services.isSynced && slices.isSynced },
       waitUntilReady: {
         let synced = Task<Void, Never> {
@@ -164,16 +171,6 @@ public final class ClusterDNS: Sendable {
         }
       }
       .bind(host: address, port: port).get()
-  }
-
-  /// Those of the machine, apart from this server itself: it would ask itself for ever.
-  private static func resolvers(_ configuration: Configuration) -> [SocketAddress] {
-    let file = ResolverConfiguration.read(path: configuration.resolverPath)
-    // Where a loopback resolver was replaced, its address leads back to this server.
-    let isReplaced = configuration.resolverPath != ResolverConfiguration.path
-    return (isReplaced ? file.routableNameServers : file.nameServers)
-      .filter { $0 != configuration.address && $0 != configuration.clusterIP }
-      .compactMap { try? SocketAddress(ipAddress: $0, port: 53) }
   }
 
   /// Releases the lease, so that new queries go to other nodes, gives queries in flight up to half

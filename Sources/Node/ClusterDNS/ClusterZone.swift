@@ -24,7 +24,8 @@ public struct ClusterZone: Sendable {
   /// Where clients reach this service, for the zone's own name server; nil: it has none.
   let serverAddress: IPAddress?
   /// Nobody else knows the names of its addresses.
-  let podRange: IPRange?
+  let podRanges: IPRanges?
+  private let hosts: HostEntries
   /// The cluster's domain within each of the machine's search domains. Clients with a full name try
   /// these first, and some give up where nobody can answer.
   private let lengthenedDomains: [DNSName]
@@ -35,20 +36,20 @@ public struct ClusterZone: Sendable {
   ///   - searchDomains: what pods have from the machine besides the cluster's own.
   public init(
     domain: DNSName, directory: any ServiceDirectory, serverAddress: String, podRange: String,
-    searchDomains: [String] = []
+    searchDomains: [String] = [], hosts: [String: [IPAddress]] = [:]
   ) {
     self.domain = domain
     lengthenedDomains = searchDomains.compactMap { DNSName($0).flatMap(domain.below) }
     self.directory = directory
     self.serverAddress = IPAddress(serverAddress)
-    self.podRange = IPRange(podRange)
+    podRanges = IPRanges(parsing: podRange)
+    self.hosts = HostEntries(hosts)
   }
 
   func find(_ question: DNSQuestion) -> Finding {
     if let path = question.name.relative(to: domain) { return find(question, path) }
-    if let path = question.name.relative(to: Self.reverseDomain) {
-      return findAddress(question, path)
-    }
+    if let reverse = ReverseName(question.name) { return findAddress(question, reverse.address) }
+    if let found = hosts.addresses[question.name] { return addresses(question, found) }
     return lengthenedDomain(of: question) == nil ? .elsewhere : .noSuchName
   }
 
@@ -101,7 +102,8 @@ public struct ClusterZone: Sendable {
   /// Goes with every answer that something is not there (RFC 2308, section 2).
   func authority(of question: DNSQuestion) -> DNSRecord {
     if question.name.relative(to: domain) != nil { return authority(of: domain) }
-    return authority(of: lengthenedDomain(of: question) ?? Self.reverseDomain)
+    return authority(
+      of: lengthenedDomain(of: question) ?? ReverseName(question.name)?.zone ?? question.name)
   }
 
   /// Times are for secondary servers, of which there are none.
@@ -127,8 +129,8 @@ public struct ClusterZone: Sendable {
     switch path.count {
     case 0, 1: return .records([])
     case 2:
-      let text = String(path[0].map { $0 == "-" ? "." : $0 })
-      guard let address = IPAddress(text) else { return .noSuchName }
+      let texts = [".", ":"].map { path[0].replacing("-", with: $0) }
+      guard let address = texts.lazy.compactMap({ IPAddress($0) }).first else { return .noSuchName }
       return addresses(question, [address])
     default: return .noSuchName
     }
@@ -136,18 +138,16 @@ public struct ClusterZone: Sendable {
 
   // MARK: Addresses
 
-  static let reverseDomain = DNSName(labels: [Array("in-addr".utf8), Array("arpa".utf8)]) ?? .root
-
-  private func findAddress(_ question: DNSQuestion, _ path: [String]) -> Finding {
-    guard path.count == 4, let address = IPAddress(path.reversed().joined(separator: ".")) else {
-      return .elsewhere
-    }
-    let text = path.reversed().joined(separator: ".")
+  private func findAddress(_ question: DNSQuestion, _ address: IPAddress) -> Finding {
+    let text = address.canonicalText
     var names = directory.services(clusterIP: text).compactMap { service in
       Self.name([service.meta.name, service.meta.namespace, "svc"], below: domain)
     }
     if names.isEmpty { names = endpointNames(address, text) }
-    if names.isEmpty { return podRange?.contains(address) ?? false ? .noSuchName : .elsewhere }
+    if names.isEmpty { names = hosts.names[address] ?? [] }
+    if names.isEmpty {
+      return podRanges?[address.family]?.contains(address) ?? false ? .noSuchName : .elsewhere
+    }
     guard question.type == .ptr else { return .records([]) }
     let sorted = Set(names).sorted { $0.description < $1.description }
     return .records(sorted.map { record(question, .pointer($0)) })
@@ -173,15 +173,5 @@ public struct ClusterZone: Sendable {
       }
     }
     return given.isEmpty ? made : given
-  }
-}
-
-extension IPRange {
-  func contains(_ other: IPAddress) -> Bool {
-    guard address.isIPv6 == other.isIPv6 else { return false }
-    return zip(address.bytes, other.bytes).enumerated().allSatisfy { index, pair in
-      let bits = min(max(prefixLength - index * 8, 0), 8)
-      return (pair.0 ^ pair.1) & ~UInt8(truncatingIfNeeded: 0xFF >> bits) == 0
-    }
   }
 }

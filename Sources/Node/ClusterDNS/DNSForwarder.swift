@@ -3,7 +3,7 @@ import NIOPosix
 
 /// Asks the resolvers of this machine.
 struct DNSForwarder: Sendable {
-  var resolvers: @Sendable () -> [SocketAddress]
+  var resolvers: @Sendable (DNSName) -> [SocketAddress]
   var group: any EventLoopGroup
   /// For each try.
   var timeout = TimeAmount.seconds(2)
@@ -18,7 +18,7 @@ struct DNSForwarder: Sendable {
     -> DNSAnswer?
   {
     var last: DNSAnswer?
-    let known = resolvers()
+    let known = resolvers(question.name)
     for resolver in (known + known).prefix(max(Self.maximumTries, min(known.count, 3))) {
       let query = DNSExchange(question: question, edns: edns, timeout: timeout)
       guard var answer = try? await query.overUDP(to: resolver, on: group.next()) else { continue }

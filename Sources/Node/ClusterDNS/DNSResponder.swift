@@ -10,7 +10,9 @@ final class DNSResponder: Sendable {
   private let forwarder: DNSForwarder
   let isReady: @Sendable () -> Bool
   private let waitUntilReady: @Sendable () async -> Void
+  private let now: @Sendable () -> Int64
   private let waiting = Atomic(0)
+  private let cache: Mutex<DNSCache> = Mutex(DNSCache())
   let statistics: Mutex<DNSStatistics> = Mutex(DNSStatistics())
 
   /// Queries that wait for others at one time. What comes on top gets SERVFAIL.
@@ -19,13 +21,16 @@ final class DNSResponder: Sendable {
   /// - Parameters:
   ///   - isReady: whether all services are known.
   ///   - waitUntilReady: returns then, or when it has lasted too long.
+  ///   - now: The cache's monotonic clock, in nanoseconds.
   init(
     zone: ClusterZone, forwarder: DNSForwarder, isReady: @escaping @Sendable () -> Bool,
-    waitUntilReady: @escaping @Sendable () async -> Void
+    waitUntilReady: @escaping @Sendable () async -> Void,
+    now: @escaping @Sendable () -> Int64 = { MonotonicClock.nowNanoseconds }
   ) {
     self.zone = zone
     self.forwarder = forwarder
     self.isReady = isReady
+    self.now = now
     self.waitUntilReady = waitUntilReady
   }
 
@@ -50,8 +55,13 @@ final class DNSResponder: Sendable {
     }
     let limit = transport == .udp ? query.maximumDatagramBytes : Int(UInt16.max)
     let isReady = isReady()
-    if isReady, case .answer(let response) = DNSDecision(query, zone: zone) {
-      return send(response.bytes(to: query, limit: limit))
+    switch isReady ? DNSDecision(query, zone: zone) : nil {
+    case .answer(let response): return send(response.bytes(to: query, limit: limit))
+    case .forward(let question):
+      guard let answer = cached(question, edns: query.edns) else { break }
+      let fitting = answer.bytes.count > limit ? answer.truncated(to: question) : answer
+      return send(fitting.bytes(id: query.id), from: .forward)
+    case .follow, nil: break
     }
     let before = waiting.add(1, ordering: .relaxed).oldValue
     guard before < Self.maximumWaiting else {
@@ -67,6 +77,19 @@ final class DNSResponder: Sendable {
     }
   }
 
+  private func cached(_ question: DNSQuestion, edns: DNSQuery.Extension?) -> DNSAnswer? {
+    cache.withLock { $0.response(to: question, edns: edns, now: now()) }
+  }
+
+  private func forward(_ question: DNSQuestion, edns: DNSQuery.Extension?, takesTruncated: Bool)
+    async -> DNSAnswer?
+  {
+    guard let answer = await forwarder.ask(question, edns: edns, takesTruncated: takesTruncated)
+    else { return nil }
+    cache.withLock { $0.store(answer, to: question, edns: edns, now: now()) }
+    return answer
+  }
+
   private func answer(
     _ query: DNSQuery, _ decision: DNSDecision, over transport: Transport, limit: Int
   ) async -> [UInt8] {
@@ -76,11 +99,11 @@ final class DNSResponder: Sendable {
       // "There is no such name" must not be said by who knows nothing yet.
       return (isReady() ? response : failure).bytes(to: query, limit: limit)
     case .forward(let question):
-      let answer = await forwarder.ask(
-        question, edns: query.edns, takesTruncated: transport == .udp)
+      let answer = await forward(question, edns: query.edns, takesTruncated: transport == .udp)
       return answer?.bytes(id: query.id) ?? failure.bytes(to: query, limit: limit)
     case .follow(var response, let question):
-      let answer = await forwarder.ask(question, edns: query.edns, takesTruncated: false)
+      var answer = cached(question, edns: query.edns)
+      if answer == nil { answer = await forward(question, edns: query.edns, takesTruncated: false) }
       response.answers += answer?.records ?? []
       // The rest is another's word.
       response.isAuthoritative = false

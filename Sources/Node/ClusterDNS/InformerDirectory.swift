@@ -17,7 +17,8 @@ struct InformerDirectory: ServiceDirectory {
     services.addIndex(Self.namespace, StandardIndex.namespace)
     services.addIndex(Self.address) { service in
       let all = service.at("spec", "clusterIPs")?.arrayValue?.compactMap(\.stringValue) ?? []
-      return all.isEmpty ? [service.at("spec", "clusterIP")?.stringValue ?? ""] : all
+      return all.isEmpty
+        ? [service.at("spec", "clusterIP")?.stringValue ?? ""] : all.map(Self.canonical)
     }
     slices.addIndex(Self.service) { slice in
       guard
@@ -28,8 +29,13 @@ struct InformerDirectory: ServiceDirectory {
     slices.addIndex(Self.address) { slice in
       (slice["endpoints"]?.arrayValue ?? []).flatMap {
         $0["addresses"]?.arrayValue?.compactMap(\.stringValue) ?? []
-      }
+      }.map(Self.canonical)
     }
+  }
+
+  /// An IPv6 address has many spellings, and lookups use the canonical one.
+  private static func canonical(_ address: String) -> String {
+    address.utf8.contains(UInt8(ascii: ":")) ? IPAddress(address)?.canonicalText ?? address : address
   }
 
   func service(namespace: String, name: String) -> JSONValue? {

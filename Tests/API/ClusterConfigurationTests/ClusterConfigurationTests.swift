@@ -57,7 +57,7 @@ struct ClusterConfigurationTests {
     #expect(configuration.settings.controllers == ["none"])
     #expect(configuration.nodes.map(\.address.description) == ["172.29.66.11", "172.29.66.12"])
     // worker-2 named 10.244.1.0/24, so worker-1 gets the next one.
-    #expect(configuration.nodes.map(\.podRange.description) == ["10.244.2.0/24", "10.244.1.0/24"])
+    #expect(configuration.nodes.map(\.podRanges.description) == ["10.244.2.0/24", "10.244.1.0/24"])
     #expect(
       configuration.node(named: "worker-2")?.labels
         == ["disk": "fast", "topology.kubernetes.io/zone": "a"])
@@ -73,7 +73,7 @@ struct ClusterConfigurationTests {
     #expect(!configuration.leaseReads)
     #expect(configuration.settings == ServerSettings())
     #expect(configuration.nodes.map(\.name) == ["worker-1", "worker-2"])
-    #expect(configuration.nodes.map(\.podRange.description) == ["10.244.1.0/24", "10.244.2.0/24"])
+    #expect(configuration.nodes.map(\.podRanges.description) == ["10.244.1.0/24", "10.244.2.0/24"])
     #expect(configuration.warnings.isEmpty)
   }
 

@@ -1,6 +1,8 @@
 import JSONDocument
+import KubernetesCore
 import NIOCore
 import NIOPosix
+import Synchronization
 import Testing
 
 @testable import ClusterDNS
@@ -19,7 +21,7 @@ struct ClusterDNSTests {
     let responder = DNSResponder(
       zone: zone,
       forwarder: DNSForwarder(
-        resolvers: { resolvers }, group: Self.group, timeout: Self.patience),
+        resolvers: { _ in resolvers }, group: Self.group, timeout: Self.patience),
       isReady: { isReady }, waitUntilReady: {})
     let server = try await ClusterDNS.listen(
       "127.0.0.1", port: 0, responder, on: Self.group, idleTimeout: Self.patience)
@@ -40,7 +42,7 @@ struct ClusterDNSTests {
   ) async throws -> DNSAnswer {
     let question = DNSQuestion(name: try #require(DNSName(name)), type: type)
     let client = DNSForwarder(
-      resolvers: { [server] }, group: Self.group, timeout: Self.patience)
+      resolvers: { _ in [server] }, group: Self.group, timeout: Self.patience)
     return try #require(
       await client.ask(question, edns: nil, takesTruncated: takesTruncated))
   }
@@ -89,7 +91,7 @@ struct ClusterDNSTests {
         let whole = try await ask(name, of: second)
         #expect(whole.records.count == 200)
         // Over UDP, a response of about 3,300 bytes arrives whole or has the TC flag.
-        let client = DNSForwarder(resolvers: { [second] }, group: Self.group, timeout: Self.patience)
+        let client = DNSForwarder(resolvers: { _ in [second] }, group: Self.group, timeout: Self.patience)
         for (payload, isWhole) in [(UInt16(4_096), true), (65_535, true), (3_000, false)] {
           let answer = await client.ask(
             DNSQuestion(name: try #require(DNSName(name)), type: .a),
@@ -98,6 +100,35 @@ struct ClusterDNSTests {
           #expect(answer?.isTruncated == !isWhole && (answer?.records.count == 200) == isWhole)
         }
       }
+    }
+  }
+
+  @Test func aCachedResponseOutlivesItsResolverAndFitsTheClient() async throws {
+    let asked = DNSQuestion(name: try #require(DNSName("big.example")), type: .a)
+    let addresses = (1...200).map { IPAddress(ipv4Value: 0xC000_0200 + $0) }
+    let zone = ClusterZone(
+      domain: try #require(DNSName("cluster.local")), directory: KnownServices(), serverAddress: "",
+      podRange: "", hosts: ["big.example": addresses])
+    try await serve(zone) { first in
+      // Only the first query finds a resolver.
+      let resolvers = Mutex([first])
+      let forwarder = DNSForwarder(
+        resolvers: { _ in resolvers.withLock { known in known.popLast().map { [$0] } ?? [] } },
+        group: Self.group, timeout: Self.patience)
+      let responder = DNSResponder(
+        zone: try otherZone(), forwarder: forwarder, isReady: { true }, waitUntilReady: {},
+        now: { 0 })
+      var answers: [DNSAnswer] = []
+      for transport in [DNSResponder.Transport.tcp, .tcp, .udp] {
+        let bytes = await withCheckedContinuation { continuation in
+          responder.respond(to: ByteBuffer(bytes: asked.query(id: 9, edns: nil)), over: transport) {
+            continuation.resume(returning: $0)
+          }
+        }
+        answers.append(try #require(DNSAnswer(bytes, id: 9, question: asked)))
+      }
+      #expect(answers.map(\.records.count) == [200, 200, 0])
+      #expect(answers.map(\.isTruncated) == [false, false, true])
     }
   }
 

@@ -9,7 +9,7 @@ import Testing
   @Test func countsQueriesUnderCoreDNSLabels() async throws {
     let responder = DNSResponder(
       zone: try KnownServices.zone(),
-      forwarder: DNSForwarder(resolvers: { [] }, group: MultiThreadedEventLoopGroup.singleton),
+      forwarder: DNSForwarder(resolvers: { _ in [] }, group: MultiThreadedEventLoopGroup.singleton),
       isReady: { true }, waitUntilReady: {})
     func ask(_ name: String, type: UInt16, over transport: DNSResponder.Transport) async throws
       -> (query: Int, response: Int)

@@ -30,7 +30,7 @@ public struct DNSSettings: Sendable, Hashable {
   /// The most bytes in the text of one setting, which is passed to the kubelet as an argument.
   static let maximumTextBytes: Int = 64 << 10
   /// The most resolvers of one domain. A query tries them in turn.
-  static let maximumResolvers: Int = 8
+  static let maximumResolvers: Int = 3
 
   /// Replaces the nameservers of the host's resolv.conf, unless it is empty.
   public var upstreams: [Resolver] = []

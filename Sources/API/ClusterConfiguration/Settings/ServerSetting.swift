@@ -81,11 +81,11 @@ struct ServerSetting: Sendable {
     scalar(
       "dns.upstreams", \.network.dns.upstreams,
       "Resolvers for names outside the cluster, in place of the host's.",
-      expected: "a list of at most 8 resolvers, such as [192.0.2.53, '192.0.2.54:5353']",
+      expected: "a list of at most 3 resolvers, such as [192.0.2.53, '192.0.2.54:5353']",
       form: .list, parse: { DNSSettings.resolvers(parsing: $0) }, format: { DNSSettings.text($0) }),
     scalar(
       "dns.stubDomains", \.network.dns.stubDomains, "Domains that have resolvers of their own.",
-      expected: "a mapping of domains to at most 8 resolvers each, such as "
+      expected: "a mapping of domains to at most 3 resolvers each, such as "
         + "{corp.example: [192.0.2.53]}, of at most 64 KiB",
       form: .table, parse: { DNSSettings.stubDomains(parsing: $0) },
       format: { DNSSettings.text($0) }),

@@ -77,7 +77,7 @@ struct NodeServices: Sendable {
         ClusterDNS.Configuration(
           address: configuration.address, domain: configuration.clusterDomain,
           clusterIP: configuration.clusterDNS, podRange: configuration.clusterPodRange,
-          resolverPath: configuration.resolverPath),
+          resolverPath: configuration.resolverPath, settings: configuration.dns),
         services: informers.services, slices: informers.slices)
     } catch {
       logger.error(
