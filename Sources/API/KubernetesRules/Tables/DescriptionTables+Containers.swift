@@ -72,7 +72,7 @@ extension DescriptionTables {
     core.v1.ContainerRestartRuleOnExitCodes.operator	In matches the listed exit codes; NotIn matches all others.
     core.v1.ContainerRestartRuleOnExitCodes.values	Up to 255 exit codes to compare with.
     core.v1.ResourceRequirements	Resources to reserve (requests) and not to exceed (limits). CPU is in cores, such as 250m; memory and ephemeral-storage are in bytes, such as 512Mi.
-    core.v1.ResourceRequirements.claims	Entries of the pod's spec.resourceClaims that this container uses. Taffrail's kubelet does not pass their devices into the container.
+    core.v1.ResourceRequirements.claims	Entries of the pod's spec.resourceClaims that this container uses.
     core.v1.ResourceRequirements.limits	Upper bounds by resource name. Exceeding cpu throttles the container, exceeding memory gets it killed (OOMKilled), and exceeding ephemeral-storage evicts the pod. Default: no limit, unless a LimitRange supplies one.
     core.v1.ResourceRequirements.requests	Amounts that the scheduler reserves on the node, by resource name; cpu also sets the share under contention. A request cannot exceed its limit. Default in a pod: the limit, if one is set.
     core.v1.ResourceClaim	Use of one of the pod's resource claims by a container.

@@ -9,14 +9,14 @@ extension DescriptionTables {
     core.v1.ServiceSpec	Backends, ports and exposure of a Service.
     core.v1.ServiceSpec.allocateLoadBalancerNodePorts	False skips automatic node ports, for load balancers that reach pods directly; explicit nodePort values still apply. For type LoadBalancer only. Default: true.
     core.v1.ServiceSpec.clusterIP	Virtual IP address inside the cluster. "None" makes the Service headless: DNS then returns the pods' addresses and nothing is proxied. Immutable, except when switching to or from ExternalName. Default: allocated from the service range.
-    core.v1.ServiceSpec.clusterIPs	Virtual IP addresses, one per IP family, starting with clusterIP. Taffrail allocates IPv4 only, so there is one.
+    core.v1.ServiceSpec.clusterIPs	Virtual IP addresses, one per IP family, starting with clusterIP.
     core.v1.ServiceSpec.externalIPs	Additional addresses for which nodes forward traffic to this Service. You must route them to the nodes yourself.
     core.v1.ServiceSpec.externalName	DNS name that cluster DNS returns as a CNAME for this Service; nothing is proxied. Required for type ExternalName.
     core.v1.ServiceSpec.externalTrafficPolicy	Routing of traffic to node ports, external IPs and load balancers. Cluster uses any endpoint and hides the client's address. Local keeps the address, but uses only the receiving node's endpoints and drops traffic if there are none. Default: Cluster.
     core.v1.ServiceSpec.healthCheckNodePort	Port on which each node tells a load balancer over HTTP whether it has local endpoints. Only for type LoadBalancer with externalTrafficPolicy Local. Default: allocated from the node port range.
     core.v1.ServiceSpec.internalTrafficPolicy	Routing of traffic to the cluster IP. Cluster uses any endpoint; Local uses only those on the client's node and drops traffic if there are none. Default: Cluster.
-    core.v1.ServiceSpec.ipFamilies	Families of the cluster IPs, in order. Taffrail rejects IPv6, except for headless Services without a selector. Default: IPv4.
-    core.v1.ServiceSpec.ipFamilyPolicy	SingleStack, PreferDualStack or RequireDualStack. Taffrail is IPv4 only: PreferDualStack yields one address, and RequireDualStack is accepted only for headless Services without a selector, where it is the default. Default otherwise: SingleStack.
+    core.v1.ServiceSpec.ipFamilies	Families of the cluster IPs, in order. Each must be a family of the cluster's service range, except for headless Services without a selector. Default: the primary family, and both under a dual-stack policy.
+    core.v1.ServiceSpec.ipFamilyPolicy	SingleStack, PreferDualStack or RequireDualStack. On a single-stack cluster, PreferDualStack yields one address and RequireDualStack is rejected. Headless Services without a selector accept RequireDualStack everywhere and default to it. Default otherwise: SingleStack.
     core.v1.ServiceSpec.loadBalancerClass	Load balancer implementation that should handle this Service, such as "example.com/internal". For type LoadBalancer only, and immutable while it has that type.
     core.v1.ServiceSpec.loadBalancerIP	Deprecated request for a particular load balancer address. Only an external load balancer controller reads it.
     core.v1.ServiceSpec.loadBalancerSourceRanges	Client CIDR ranges that may connect to the load balancer's IP; node ports are not restricted. Default: all clients.
@@ -26,7 +26,7 @@ extension DescriptionTables {
     core.v1.ServiceSpec.sessionAffinity	ClientIP sends all connections from one client address to the same pod; None picks a pod for each connection. Default: None.
     core.v1.ServiceSpec.sessionAffinityConfig	Duration of ClientIP affinity. The server clears it when sessionAffinity is None.
     core.v1.ServiceSpec.trafficDistribution	PreferSameZone or PreferSameNode favors endpoints near the client and falls back to the others; PreferClose is a deprecated name for PreferSameZone. Default: no preference.
-    core.v1.ServiceSpec.type	ClusterIP is reachable inside the cluster. NodePort also opens a port on every node. LoadBalancer also asks for an external address, from a controller that Taffrail does not include. ExternalName is only a DNS alias. Default: ClusterIP.
+    core.v1.ServiceSpec.type	ClusterIP is reachable inside the cluster. NodePort also opens a port on every node. LoadBalancer also asks for an external address. ExternalName is only a DNS alias. Default: ClusterIP.
     core.v1.ServicePort	Mapping from a port of a Service to a port of its pods.
     core.v1.ServicePort.appProtocol	Hint about the application protocol for ingress controllers and meshes, such as "http" or "kubernetes.io/h2c". It is copied to the endpoints and does not affect forwarding.
     core.v1.ServicePort.name	DNS label, unique in the Service, that appears in SRV records and EndpointSlices. Required if there is more than one port.
@@ -39,7 +39,7 @@ extension DescriptionTables {
     core.v1.ClientIPConfig	Tuning of sticky sessions that are keyed on the client's address.
     core.v1.ClientIPConfig.timeoutSeconds	Seconds without a new connection after which a client may get another pod, from 1 to 86400. Default: 10800, which is three hours.
     core.v1.ServiceStatus	State of a Service, as reported by external load balancer controllers.
-    core.v1.ServiceStatus.conditions	Observations added by external controllers; Taffrail sets none.
+    core.v1.ServiceStatus.conditions	Observations by controllers, such as taffrail.dev/LoadBalancerReady.
     core.v1.ServiceStatus.loadBalancer	External addresses of a LoadBalancer Service. While it is empty, kubectl shows the external IP as <pending>.
     core.v1.LoadBalancerStatus	Result of provisioning an external load balancer.
     core.v1.LoadBalancerStatus.ingress	Addresses at which clients outside the cluster reach the Service.
@@ -69,7 +69,7 @@ extension DescriptionTables {
     networking.v1.NetworkPolicyPeer.ipBlock	Range of addresses, typically outside the cluster. Cannot be combined with a selector in the same entry.
     networking.v1.NetworkPolicyPeer.namespaceSelector	Namespaces, by label, whose pods match; {} means all namespaces. With podSelector in the same entry, a pod must satisfy both. Default: the policy's namespace.
     networking.v1.NetworkPolicyPeer.podSelector	Pods, by label, within the namespaces that namespaceSelector gives. Default: all pods there.
-    networking.v1.IPBlock	Address range with optional gaps. In Taffrail an IPv6 range matches nothing.
+    networking.v1.IPBlock	Address range with optional gaps.
     networking.v1.IPBlock.cidr	Network in prefix notation, such as "203.0.113.0/24"; "0.0.0.0/0" covers every IPv4 address.
     networking.v1.IPBlock.except	Smaller networks within cidr that this entry does not allow. Another rule can still allow them.
     networking.v1.NetworkPolicyPort	Destination port or port range of a connection.

@@ -37,7 +37,7 @@ extension DescriptionTables {
     core.v1.PodSpec.priority	Rank for scheduling order and preemption; higher goes first. Admission computes it from priorityClassName and rejects a different value.
     core.v1.PodSpec.priorityClassName	PriorityClass that supplies priority and preemptionPolicy; system-cluster-critical and system-node-critical are built in. Default: the class marked globalDefault, or priority 0 if there is none.
     core.v1.PodSpec.readinessGates	Extra conditions, set by external controllers, that must be True before the pod counts as Ready.
-    core.v1.PodSpec.resourceClaims	Dynamic resource allocation claims that must be allocated before the pod is bound; containers refer to them in resources.claims. Taffrail allocates the devices, but its kubelet does not call drivers to prepare them.
+    core.v1.PodSpec.resourceClaims	Dynamic resource allocation claims that must be allocated before the pod is bound; containers refer to them in resources.claims.
     core.v1.PodSpec.resources	Requests and limits for the pod as a whole, shared by its containers. Only cpu, memory and hugepages-* are allowed.
     core.v1.PodSpec.restartPolicy	When the kubelet restarts a container that has exited: Always, OnFailure (non-zero exit code) or Never. Repeated restarts back off exponentially. Jobs need OnFailure or Never; other workloads need Always. Default: Always.
     core.v1.PodSpec.runtimeClassName	RuntimeClass whose handler containerd uses for this pod. The class must exist; if the node lacks the handler, the pod stays Pending. Default: the node's standard runtime, runc.
@@ -100,7 +100,7 @@ extension DescriptionTables {
     core.v1.PodStatus.ephemeralContainerStatuses	State of each debugging container in spec.ephemeralContainers, matched by name.
     core.v1.PodStatus.extendedResourceClaimStatus	ResourceClaim that the scheduler generated to satisfy extended resource requests, such as example.com/gpu, with dynamically allocated devices.
     core.v1.PodStatus.hostIP	Address of the node that runs the pod. Empty until the kubelet has reported on the pod.
-    core.v1.PodStatus.hostIPs	Addresses of the node, one per IP family, starting with hostIP. Taffrail reports IPv4 only.
+    core.v1.PodStatus.hostIPs	Addresses of the node, one per IP family, starting with hostIP.
     core.v1.PodStatus.initContainerStatuses	State of each entry in spec.initContainers, including sidecars, matched by name.
     core.v1.PodStatus.message	Explanation for people that accompanies reason, such as why the pod was evicted.
     core.v1.PodStatus.nodeAllocatableResourceClaimStatuses	Node resources, such as CPU, that the pod obtained through ResourceClaims. This feature is disabled: the server drops the field.
@@ -108,7 +108,7 @@ extension DescriptionTables {
     core.v1.PodStatus.observedGeneration	The pod's metadata.generation that the kubelet had seen when it wrote this status.
     core.v1.PodStatus.phase	Pending (not scheduled, or containers not started), Running, Succeeded (all containers exited with 0), Failed (all stopped, at least one unsuccessfully) or Unknown. Running does not imply Ready.
     core.v1.PodStatus.podIP	Address at which other pods reach this one; the node's address with hostNetwork. Empty until the pod's network is set up.
-    core.v1.PodStatus.podIPs	Addresses of the pod, one per IP family, starting with podIP. Taffrail assigns IPv4 only.
+    core.v1.PodStatus.podIPs	Addresses of the pod, one per IP family, starting with podIP.
     core.v1.PodStatus.qosClass	Guaranteed if every container has CPU and memory limits equal to its requests, BestEffort if none has either, otherwise Burstable. It sets the order of out-of-memory kills and never changes.
     core.v1.PodStatus.reason	CamelCase code for a pod-level failure, such as Evicted, DeadlineExceeded or OutOfcpu.
     core.v1.PodStatus.resize	Deprecated and not set by Taffrail. See the PodResizePending and PodResizeInProgress conditions.

@@ -3,17 +3,17 @@
 extension DescriptionTables {
   /// Descriptions from storage.tsv.
   static let topicStorage: StaticString = #"""
-    core.v1.PersistentVolume	Cluster-scoped piece of storage that outlives pods and is bound to at most one claim. Taffrail's kubelet mounts local and hostPath volumes only.
+    core.v1.PersistentVolume	Cluster-scoped piece of storage that outlives pods and is bound to at most one claim. Taffrail's kubelet mounts csi, nfs, local and hostPath volumes.
     core.v1.PersistentVolume.spec	Size, access modes, reclaim policy and exactly one storage backend. The backend cannot be changed later.
     core.v1.PersistentVolume.status	Whether the volume is free, bound or released, as reported by the volume binder. Read-only.
     core.v1.PersistentVolumeSpec	Storage that a volume offers, and the properties by which claims are matched to it.
     core.v1.PersistentVolumeSpec.accessModes	Modes that the volume supports: ReadWriteOnce (one node), ReadWriteOncePod (one pod), ReadOnlyMany or ReadWriteMany. A claim binds only if all of its modes are listed.
     core.v1.PersistentVolumeSpec.capacity	Size in bytes under the key "storage", such as 10Gi. It is used to match claims; Taffrail does not enforce it on disk.
     core.v1.PersistentVolumeSpec.claimRef	Claim that the volume is bound to, set by the binder. Give a namespace and name in advance to reserve the volume; remove the field to make a Released volume Available again.
-    core.v1.PersistentVolumeSpec.csi	Volume that a CSI driver manages. Claims bind to it, but Taffrail's kubelet cannot mount it.
+    core.v1.PersistentVolumeSpec.csi	Volume that a CSI driver manages.
     core.v1.PersistentVolumeSpec.hostPath	Directory on whichever node runs the pod. Without nodeAffinity, pods on different nodes see different data; prefer local.
     core.v1.PersistentVolumeSpec.local	Directory or block device on one particular node. Needs nodeAffinity, which brings the pods to that node.
-    core.v1.PersistentVolumeSpec.mountOptions	Options for mount(8), such as "noatime". Taffrail's kubelet ignores them.
+    core.v1.PersistentVolumeSpec.mountOptions	Options for mount(8), such as "noatime". Taffrail's kubelet applies them to csi and nfs volumes.
     core.v1.PersistentVolumeSpec.nodeAffinity	Nodes from which the volume is reachable; pods that use it are scheduled only there. Required for local volumes.
     core.v1.PersistentVolumeSpec.persistentVolumeReclaimPolicy	Action when the claim is deleted. Retain keeps the volume and its data; Delete has the provisioner remove both. Recycle, and Delete without a provisioner, leave the volume Failed in Taffrail. Default: Retain; provisioned volumes follow their StorageClass.
     core.v1.PersistentVolumeSpec.storageClassName	Class that a claim must name to bind to this volume. If empty, only claims without a class match.

@@ -25,8 +25,8 @@ extension DescriptionTables {
     core.v1.PersistentVolumeSpec.glusterfs	Volume of a Gluster cluster (deprecated). Taffrail's kubelet cannot mount it.
     core.v1.Volume.iscsi	LUN of an iSCSI target. Taffrail's kubelet cannot mount it.
     core.v1.PersistentVolumeSpec.iscsi	LUN of an iSCSI target. Taffrail's kubelet cannot mount it.
-    core.v1.Volume.nfs	Directory exported by an NFS server. Taffrail's kubelet cannot mount it; mount the export on the node and use hostPath instead.
-    core.v1.PersistentVolumeSpec.nfs	Directory exported by an NFS server. Taffrail's kubelet cannot mount it; mount the export on the node and use hostPath instead.
+    core.v1.Volume.nfs	Directory exported by an NFS server. The node needs mount.nfs.
+    core.v1.PersistentVolumeSpec.nfs	Directory exported by an NFS server. The node needs mount.nfs.
     core.v1.Volume.photonPersistentDisk	Disk of VMware Photon Controller (deprecated). Taffrail's kubelet cannot mount it.
     core.v1.PersistentVolumeSpec.photonPersistentDisk	Disk of VMware Photon Controller (deprecated). Taffrail's kubelet cannot mount it.
     core.v1.Volume.portworxVolume	Block volume of a Portworx cluster (deprecated). Taffrail's kubelet cannot mount it.

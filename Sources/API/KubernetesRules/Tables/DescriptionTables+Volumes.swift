@@ -5,7 +5,7 @@ extension DescriptionTables {
   static let topicVolumes: StaticString = #"""
     core.v1.Volume	Named storage that the containers of a pod can mount. Set one source; without any, it is an emptyDir.
     core.v1.Volume.configMap	Presents the keys of a ConfigMap as read-only files, which follow changes to it within seconds.
-    core.v1.Volume.csi	Inline volume from a CSI driver, which lives as long as the pod. Taffrail's kubelet cannot mount it.
+    core.v1.Volume.csi	Inline volume from a CSI driver, which lives as long as the pod.
     core.v1.Volume.downwardAPI	Presents the pod's own metadata and resource amounts as read-only files.
     core.v1.Volume.emptyDir	Scratch directory that starts empty, survives container restarts and is deleted with the pod.
     core.v1.Volume.ephemeral	Creates a PersistentVolumeClaim named POD-VOLUME for this pod alone, which is deleted with the pod.
