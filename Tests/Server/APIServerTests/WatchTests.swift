@@ -32,6 +32,25 @@ import Testing
     }
   }
 
+  @Test func aWatchWithoutAVersionSeesEachWriteAfterItsResponseBegins() async throws {
+    try await TestServer.run { server in
+      let admin = server.admin
+      for number in 0..<20 {
+        _ = try await admin.send(.POST, Self.path, ObjectTests.configMap("n\(number)"))
+        let watch = try await admin.open(.GET, Self.path + "?watch=true")
+        defer { watch.close() }
+        _ = try await admin.send(.DELETE, Self.path + "/n\(number)")
+        _ = try await admin.send(.POST, Self.path, ObjectTests.configMap("end"))
+        var seen: [String] = []
+        while let event = try await watch.event(), event.object.name != "end" {
+          if event.object.name == "n\(number)" { seen.append(event.type) }
+        }
+        #expect(seen == ["ADDED", "DELETED"])
+        _ = try await admin.send(.DELETE, Self.path + "/end")
+      }
+    }
+  }
+
   @Test func anObjectThatComesToBeSelectedIsAdded() async throws {
     try await TestServer.run { server in
       let admin = server.admin

@@ -9,18 +9,13 @@ extension WatchHandler {
 
   /// Runs a watch whose events pass a conversion webhook, in order, before the selectors apply.
   func runConverted(
-    _ call: ResourceCall, _ request: WatchRequest, _ custom: CustomResource,
-    _ webhook: ConversionWebhook, _ session: WatchSession, timeoutSeconds: Int64,
-    on stream: ResponseStream
+    _ call: ResourceCall, _ request: WatchRequest, from start: Result<WatchStart, APIStatus>,
+    _ custom: CustomResource, _ webhook: ConversionWebhook, _ session: WatchSession,
+    timeoutSeconds: Int64, on stream: ResponseStream
   ) async {
     let info = call.resource
-    var everything = request
-    everything.selection.labels = nil
-    everything.selection.fields = nil
     do throws(APIStatus) {
-      let start = try await registry.watchStart(
-        info, namespace: call.namespace, name: call.info.name.isEmpty ? nil : call.info.name,
-        request: everything)
+      let start = try start.get()
       var position: Key? = start.reader == nil ? nil : start.prefix
       while let key = position {
         let (objects, next) = try start.objects(from: key, limit: ListPieces.objects)

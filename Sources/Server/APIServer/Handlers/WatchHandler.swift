@@ -10,7 +10,7 @@ struct WatchHandler: Sendable {
   let registry: Registry
   let metrics: Metrics
 
-  func respond(to call: ResourceCall) throws(APIStatus) -> HTTPResponse {
+  func respond(to call: ResourceCall) async throws(APIStatus) -> HTTPResponse {
     let query = call.request.query
     let selection = try RequestDecoder.selection(call)
     var sendInitialEvents = query["sendInitialEvents"].map { $0 != "false" && $0 != "0" }
@@ -30,17 +30,38 @@ struct WatchHandler: Sendable {
     let seconds = max(0, min(timeout, 24 * 3600))
     let socket = try WebSocketOutput(
       eventsFor: call.request.headers, isText: call.representation.format != .protobuf)
+    // The start is fixed before the response begins, so a client that then writes sees its change.
+    let start = await start(call, request)
     let run: @Sendable (ResponseStream) async -> Void = { stream in
       let session = WatchSession(registry: registry, call: call, stream: stream, socket: socket)
-      await self.run(call, request, session, timeoutSeconds: seconds, on: stream)
+      await self.run(call, request, from: start, session, timeoutSeconds: seconds, on: stream)
     }
     return socket?.response(run)
       ?? HTTPResponse(contentType: call.representation.streamContentType, stream: run)
   }
 
+  private func start(_ call: ResourceCall, _ request: WatchRequest) async
+    -> Result<WatchStart, APIStatus>
+  {
+    var request = request
+    if call.resource.custom?.conversion != nil {
+      // Selectors apply to the converted objects.
+      request.selection.labels = nil
+      request.selection.fields = nil
+    }
+    do {
+      return .success(
+        try await registry.watchStart(
+          call.resource, namespace: call.namespace,
+          name: call.info.name.isEmpty ? nil : call.info.name, request: request))
+    } catch {
+      return .failure(error)
+    }
+  }
+
   private func run(
-    _ call: ResourceCall, _ request: WatchRequest, _ session: WatchSession, timeoutSeconds: Int64,
-    on stream: ResponseStream
+    _ call: ResourceCall, _ request: WatchRequest, from start: Result<WatchStart, APIStatus>,
+    _ session: WatchSession, timeoutSeconds: Int64, on stream: ResponseStream
   ) async {
     // Events are delivered on the connection's event loop, which saves a thread hop.
     let loop = stream.eventLoop
@@ -50,12 +71,11 @@ struct WatchHandler: Sendable {
     defer { ending.cancel() }
     if let custom = call.resource.custom, let webhook = custom.conversion {
       return await runConverted(
-        call, request, custom, webhook, session, timeoutSeconds: timeoutSeconds, on: stream)
+        call, request, from: start, custom, webhook, session, timeoutSeconds: timeoutSeconds,
+        on: stream)
     }
     do throws(APIStatus) {
-      let start = try await registry.watchStart(
-        call.resource, namespace: call.namespace,
-        name: call.info.name.isEmpty ? nil : call.info.name, request: request)
+      let start = try start.get()
       guard try await sendState(start, to: session, on: stream) else { return }
       if request.sendInitialEvents == true, request.allowBookmarks {
         session.receive(.initialEventsEnd(start.after))

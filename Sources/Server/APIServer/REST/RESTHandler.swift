@@ -61,7 +61,7 @@ final class RESTHandler: Sendable {
     async throws(APIStatus) -> HTTPResponse
   {
     if endpoint == .log { return try await logs.respond(to: call) }
-    if call.info.verb == "watch" { return try watches.respond(to: call) }
+    if call.info.verb == "watch" { return try await watches.respond(to: call) }
     let operation = try await decoder.operation(of: &call, endpoint)
     call.request.audit?.record(operation, of: call)
     if case .list(let selection) = operation, endpoint == .object,

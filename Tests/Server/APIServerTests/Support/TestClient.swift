@@ -81,6 +81,8 @@ struct TestClient: Sendable {
         HTTPClientRequestPart.body(.byteBuffer(ByteBuffer(bytes: bytes))), promise: nil)
     }
     channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
+    // Until its response begins, a watch may miss the writes that the test makes next.
+    if path.contains("watch=true") { _ = try await stream.head() }
     return stream
   }
 
@@ -136,6 +138,7 @@ final class TestStream: Sendable {
     .makeStream()
   private let (chunks, chunkContinuation) = AsyncThrowingStream<[UInt8], any Error>.makeStream()
   private let channel = LockedBox<(any Channel)?>(nil)
+  private let receivedHead = LockedBox<HTTPResponseHead?>(nil)
   private let rest = LockedBox<[UInt8]>([])
 
   func attach(_ channel: any Channel) { self.channel.value = channel }
@@ -154,8 +157,10 @@ final class TestStream: Sendable {
   }
 
   func head() async throws -> HTTPResponseHead {
+    if let head = receivedHead.value { return head }
     var iterator = heads.makeAsyncIterator()
     guard let head = try await iterator.next() else { throw ChannelError.eof }
+    receivedHead.value = head
     return head
   }
 
