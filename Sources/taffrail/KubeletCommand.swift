@@ -35,6 +35,10 @@ struct KubeletCommand: AsyncParsableCommand {
   @Option(help: "Taints for the Node when it is created: KEY=VALUE:EFFECT,KEY:EFFECT.")
   var registerWithTaints: String?
   @Option(
+    name: .customLong("provider-id"),
+    help: "The machine's ID at its cloud provider, for the Node when it is created.")
+  var providerID: String?
+  @Option(
     help: "Node services to switch off: any of network,service-proxy,network-policy,dns.",
     transform: { try NodeServiceName.set(parsing: $0) })
   var disable: Set<NodeServiceName>?
@@ -74,6 +78,10 @@ struct KubeletCommand: AsyncParsableCommand {
   @OptionGroup var clusterNetwork: KubeletNetworkSettingsOptions
 
   func validate() throws {
+    guard IPRanges(parsing: clusterPodRange) != nil else {
+      throw ValidationError(
+        "--cluster-cidr must be a range such as 10.244.0.0/16, or an IPv4 and an IPv6 range")
+    }
     if let hollow {
       guard (1...10_000).contains(hollow) else {
         throw ValidationError("--hollow must be 1 to 10000")
@@ -82,7 +90,7 @@ struct KubeletCommand: AsyncParsableCommand {
     }
     for (option, value) in [
       ("--name", name), ("--root", root), ("--runtime", runtime),
-      ("--pod-cidr", podRange ?? network.cniDir),
+      ("--pod-cidr", disable?.contains(.network) == true ? "" : podRange ?? network.cniDir),
       ("--serving-cert", servingCert), ("--serving-key", servingKey), ("--client-ca", clientCa),
     ] where value == nil {
       throw ValidationError("\(option) is required unless --hollow is set")
@@ -102,6 +110,14 @@ struct KubeletCommand: AsyncParsableCommand {
     _ = try labels()
     _ = try taints()
     _ = try network.settings(address: address, clusterRange: clusterPodRange, podRange: podRange)
+  }
+
+  /// `--address`, whose default stands for the loopback address of each family of the cluster.
+  private var hollowAddress: String {
+    guard address == "127.0.0.1", let ranges = IPRanges(parsing: clusterPodRange) else {
+      return address
+    }
+    return ranges.families.map { $0 == .ipv4 ? address : "::1" }.joined(separator: ",")
   }
 
   private func labels() throws -> [String: String] {
@@ -145,6 +161,7 @@ struct KubeletCommand: AsyncParsableCommand {
     configuration.kubeReserved = kubeReserved ?? configuration.kubeReserved
     configuration.evictionThresholds = evictionHard ?? configuration.evictionThresholds
     configuration.taints = try taints() ?? configuration.taints
+    configuration.providerID = providerID ?? configuration.providerID
     configuration.disabledServices = disable ?? []
     let settings = try clusterNetwork.settings()
     configuration.usesExternalCloudProvider = settings.externalCloudProvider
@@ -161,7 +178,7 @@ struct KubeletCommand: AsyncParsableCommand {
     if let hollow {
       let nodes = try HollowNodes(
         kubeconfig: KubeConfiguration.load(path: kubeconfig),
-        configuration: .init(count: hollow, namePrefix: namePrefix, address: address))
+        configuration: .init(count: hollow, namePrefix: namePrefix, address: hollowAddress))
       try await Signals.untilStopped { await nodes.run() }
       return
     }
@@ -185,7 +202,10 @@ struct KubeletCommand: AsyncParsableCommand {
     configuration.network = try network.settings(
       address: address, clusterRange: clusterPodRange, podRange: podRange)
     try await Signals.untilStopped { [configuration] in
-      let kubelet = try await Kubelet(configuration: configuration.requestingPodRange())
+      // Other network plugins may not use the node's pod range.
+      let kubelet = try await Kubelet(
+        configuration: configuration.ownsPodNetwork
+          ? configuration.requestingPodRange() : configuration)
       shutdown.setAction { await kubelet.stopPodsForShutdown() }
       try await kubelet.run()
     }

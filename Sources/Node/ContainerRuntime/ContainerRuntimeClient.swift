@@ -1,6 +1,7 @@
 import ConnectionSupport
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
+import GRPCProtobuf
 import NIOCore
 
 /// The runtime at the other end of a Unix socket.
@@ -124,8 +125,22 @@ public final class ContainerRuntimeClient: RuntimeService {
   public func readiness() async throws(ContainerRuntimeError) -> String? {
     try await idempotent("Status") {
       let answer = try await runtime.status(.init(), options: options(.seconds(10)))
-      return answer.status.conditions.first { !$0.status }
-        .map { "\($0.type) is false: \($0.reason): \($0.message)" }
+      return answer.status.failure
+    }
+  }
+
+  public func updatePodRanges(_ ranges: [String]) async throws(ContainerRuntimeError) {
+    try await idempotent("UpdateRuntimeConfig") {
+      var message = Runtime_V1_UpdateRuntimeConfigRequest()
+      message.runtimeConfig.networkConfig.podCidr = ranges.joined(separator: ",")
+      try await client.unary(
+        request: ClientRequest(message: message),
+        descriptor: MethodDescriptor(
+          service: .runtime_v1_RuntimeService, method: "UpdateRuntimeConfig"),
+        serializer: ProtobufSerializer(),
+        deserializer: ProtobufDeserializer<Runtime_V1_UpdateRuntimeConfigResponse>(),
+        options: options(.seconds(10))
+      ) { _ = try $0.message }
     }
   }
 

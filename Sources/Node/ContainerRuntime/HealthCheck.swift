@@ -20,14 +20,18 @@ public struct HealthCheck: Sendable {
   static let method = MethodDescriptor(
     service: ServiceDescriptor(fullyQualifiedService: "grpc.health.v1.Health"), method: "Check")
 
+  private var isIPv6: Bool { address.contains(":") }
+  private var authority: String { isIPv6 ? "[\(address)]:\(port)" : "\(address):\(port)" }
+
   /// - Returns: nil when it is serving, otherwise what is wrong.
   public func run() async -> String? {
     var options = CallOptions.defaults
     options.timeout = .seconds(timeoutSeconds)
     options.waitForReady = false
     do {
-      let transport = try HTTP2ClientTransport.Posix(
-        target: .ipv4(address: address, port: port), transportSecurity: .plaintext)
+      let target: any ResolvableTarget =
+        isIPv6 ? .ipv6(address: address, port: port) : .ipv4(address: address, port: port)
+      let transport = try HTTP2ClientTransport.Posix(target: target, transportSecurity: .plaintext)
       var message = Grpc_Health_V1_HealthCheckRequest()
       message.service = service
       let request = ClientRequest(message: message)
@@ -47,7 +51,7 @@ public struct HealthCheck: Sendable {
       case .deadlineExceeded:
         return "timeout: health rpc did not complete within \(timeoutSeconds)s"
       case .unavailable:
-        return "timeout: failed to connect service \"\(address):\(port)\" within "
+        return "timeout: failed to connect service \"\(authority)\" within "
           + "\(timeoutSeconds)s: context deadline exceeded"
       default: return "error: health rpc probe failed: \(error.message)"
       }

@@ -8,6 +8,9 @@ public protocol RuntimeService: Sendable {
   /// Nil when the runtime and its network are ready; otherwise what is missing.
   func readiness() async throws -> String?
 
+  /// Reports the node's `spec.podCIDRs`, from which a runtime may generate a CNI configuration.
+  func updatePodRanges(_ ranges: [String]) async throws
+
   /// Whether the runtime uses the systemd cgroup driver. Nil if it does not implement
   /// `RuntimeConfig`, like containerd before 2.0.
   func usesSystemdCgroups() async throws -> Bool?

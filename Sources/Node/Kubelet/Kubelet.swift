@@ -52,12 +52,18 @@ public final class Kubelet: Sendable {
     let facts = MachineFacts.read(storagePath: configuration.rootDirectory)
     try configuration.paths.createDirectories()
     try NodeAllocatable(facts: facts, configuration: configuration).validate()
+    await DisabledServices(configuration: configuration, logger: logger).removeLeftovers()
     let services = await NodeServices(
       configuration, client: client, runtime: runtime, informers: informers, logger: logger)
     let node = context(facts, services)
     let manager = PodManager(node: node)
     shutdown.withLock { $0 = NodeShutdown(policy: configuration.shutdown, pods: manager) }
     informers.pods.addHandler { manager.enqueue($0.key, pod: $0.new.map(CoreV1.Pod.init(_:))) }
+    informers.node.addHandler { [addresses = NodeAddresses(configuration)] delta in
+      let (old, new) = (delta.old.map(CoreV1.Node.init(_:)), delta.new.map(CoreV1.Node.init(_:)))
+      guard addresses.hostAddresses(of: old) != addresses.hostAddresses(of: new) else { return }
+      Task { for runner in await manager.allRunners { runner.wakeup.wake() } }
+    }
     let folders = LocalFolders(
       configuration: configuration, client: client, node: informers.node, logger: logger)
     let pressure = PressureMonitor(
@@ -72,7 +78,8 @@ public final class Kubelet: Sendable {
       configuration: services.configuration, client: heartbeatClient, runtime: runtime,
       facts: facts,
       sandboxCheck: SandboxCheck(
-        runtime: runtime, cgroups: cgroups, remedy: configuration.runtimeRemedy),
+        runtime: runtime, cgroups: cgroups, remedy: configuration.runtimeRemedy,
+        usesHostNetwork: !configuration.ownsPodNetwork),
       pressure: pressure, devices: node.devices.plugins, knownNode: informers.ownNode,
       isShuttingDown: { self.isShuttingDown.load(ordering: .acquiring) }, logger: logger)
     await withTaskGroup(of: Void.self) { group in
@@ -175,7 +182,10 @@ public final class Kubelet: Sendable {
       puller: ImagePuller(runtime: runtime, folder: configuration.rootDirectory), objects: objects,
       volumes: VolumeManager(operations: operations, events: events), storage: storage,
       devices: devices, services: services.enabled,
-      serviceObjects: { [informers] in informers.services.list() })
+      serviceObjects: { [informers] in informers.services.list() },
+      hostAddresses: { [addresses = NodeAddresses(configuration), informers] in
+        addresses.hostAddresses(of: informers.ownNode().map(CoreV1.Node.init(_:)))
+      })
   }
 
   /// Answers at the agent's port.
@@ -201,6 +211,6 @@ public final class Kubelet: Sendable {
       sources: KubeletServer.Sources(
         log: { await access.log(namespace: $0, pod: $1, container: $2, previous: $3) },
         stream: { stream throws(PodStream.Failure) in try await access.open(stream) },
-        page: { try await pages.text($0) }, podRange: IPRange(ipv4: configuration.podRange)))
+        page: { try await pages.text($0) }, isPodAddress: { await access.isPodAddress($0) }))
   }
 }

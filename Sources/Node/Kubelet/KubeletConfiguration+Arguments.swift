@@ -25,6 +25,7 @@ extension KubeletConfiguration {
       ("--register-with-taints", taints == file?.taints ?? [] ? nil : Self.list(taints)),
       ("--disable", disabled.isEmpty ? nil : disabled.joined(separator: ",")),
       ("--cloud-provider", usesExternalCloudProvider ? "external" : nil),
+      ("--provider-id", providerID == file?.providerID ?? "" ? nil : providerID),
       ("--network-encryption", networkEncryption == .none ? nil : networkEncryption.rawValue),
       ("--dns-upstreams", dns.upstreams.isEmpty ? nil : DNSSettings.text(dns.upstreams)),
       ("--dns-stub-domains", dns.stubDomains.isEmpty ? nil : DNSSettings.text(dns.stubDomains)),

@@ -51,6 +51,8 @@ public struct KubeletConfiguration: Sendable {
   public var disabledServices: Set<NodeServiceName> = []
   /// Whether a cloud controller manager initializes the Node and reports its addresses.
   public var usesExternalCloudProvider: Bool = false
+  /// The `spec.providerID` of a Node that this kubelet creates; empty for none.
+  public var providerID: String = ""
   public var networkEncryption: NetworkEncryption = .none
   /// The forwarding settings of the node's DNS server.
   public var dns: DNSSettings = DNSSettings()
@@ -110,10 +112,14 @@ public struct KubeletConfiguration: Sendable {
   /// Holds the folders that are persistent volumes.
   var volumesDirectory: String { "\(rootDirectory)/volumes" }
 
-  /// Nil without `network`, when the kubelet does not control pod addresses.
+  /// Whether this kubelet writes the CNI configuration.
+  public var ownsPodNetwork: Bool { network != nil && !disabledServices.contains(.network) }
+
+  /// Nil without `network`, when no launcher manages the host.
   var sandboxAddresses: SandboxAddresses? {
-    guard network != nil, let range = IPRange(ipv4: podRange) else { return nil }
-    return SandboxAddresses(nodeAddress: address, podRange: range)
+    guard network != nil, podRanges != nil || !ownsPodNetwork else { return nil }
+    return SandboxAddresses(
+      nodeAddress: addresses.joined(separator: ","), podRanges: ownsPodNetwork ? podRanges : nil)
   }
 
   /// The end of a message about a runtime error that corrupt files may cause; empty without

@@ -122,10 +122,13 @@ struct SimulatedNodes: Sendable {
         about: .init(apiVersion: "v1", kind: "Pod", object: pod.json),
         .warning, reason: obstacle.reason, message: obstacle.message)
     }
-    let hostIP = node?.status.addresses.first { $0.type == "InternalIP" }?.address ?? "192.0.2.1"
+    let internalIPs = node?.status.addresses.filter { $0.type == "InternalIP" }.map(\.address) ?? []
+    let hostIP =
+      IPAddresses(internalIPs.compactMap { IPAddress($0) })?.description ?? internalIPs.first
+      ?? "192.0.2.1"
     let status = SimulatedPod(pod).nextStatus(
       now: .now, minReadySeconds: isPending ? minReadySeconds(of: pod, in: state) : 0,
-      hostIP: hostIP, address: addresses.take)
+      hostIP: hostIP, address: { addresses.take(hostIP: hostIP) })
     if let status { try await report(status, of: pod) }
   }
 

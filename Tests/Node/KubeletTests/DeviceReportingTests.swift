@@ -88,7 +88,7 @@ import Testing
     func health() -> [String] {
       let builder = PodStatusBuilder(
         pod: pod, observed: Sample.observed(Sample.running("c0")),
-        deviceHealth: state.health(of: "u"), hostAddress: "", now: Sample.at(5))
+        deviceHealth: state.health(of: "u"), hostAddresses: [], now: Sample.at(5))
       return CoreV1.PodStatus(builder.status()).containerStatuses
         .flatMap(\.allocatedResourcesStatus).flatMap(\.resources)
         .map { "\($0.resourceID) \($0.health)" }

@@ -33,7 +33,7 @@ import Testing
   @Test func labelsComeInTheOrderOfTheirNames() throws {
     let pod = CoreV1.Pod(["metadata": ["labels": ["a-b": "2", "a": "1 \"x\""]]])
     let text = try DownwardFields.value(
-      "metadata.labels", pod: pod, hostAddress: "", podAddress: "")
+      "metadata.labels", pod: pod, hostAddresses: [], podAddresses: [])
     #expect(text == "a=\"1 \\\"x\\\"\"\na-b=\"2\"")
   }
 
@@ -43,7 +43,7 @@ import Testing
       "metadata": ["annotations": ["z": "1\n\u{1}"], "creationTimestamp": "2026-01-01T00:00:00Z"]
     ])
     func value(_ path: String) throws -> String {
-      try DownwardFields.value(path, pod: pod, hostAddress: "", podAddress: "")
+      try DownwardFields.value(path, pod: pod, hostAddresses: [], podAddresses: [])
     }
     #expect(
       try value("metadata.annotations") == #"""

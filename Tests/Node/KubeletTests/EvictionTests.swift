@@ -108,7 +108,7 @@ import Testing
       failure.message.hasPrefix("The node was low on resource: memory. Threshold quantity: 100Mi"))
     let status = PodStatusBuilder(
       pod: Sample.pod(["containers": [["name": "a"]]]),
-      observed: Sample.observed(Sample.exited("a", 137)), failure: failure, hostAddress: "",
+      observed: Sample.observed(Sample.exited("a", 137)), failure: failure, hostAddresses: [],
       now: Sample.at(3)
     ).status()
     let condition = status["conditions"]?.arrayValue?.first { $0["type"] == "DisruptionTarget" }

@@ -59,8 +59,8 @@ import Testing
       "hostNetwork": .bool(hostNetwork), "containers": [["name": "c", "env": [variable]]],
     ])
     let node = SandboxAddresses(
-      nodeAddress: "192.0.2.1", podRange: try #require(IPRange("10.1.1.0/24")))
-    #expect((node.mismatch(of: pod, address: address, createdOn: createdOn) != nil) == isStale)
+      nodeAddress: "192.0.2.1", podRanges: IPRanges(parsing: "10.1.1.0/24"))
+    #expect((node.mismatch(of: pod, addresses: [address], createdOn: createdOn) != nil) == isStale)
   }
 
   @Test(arguments: [("Always", true), ("OnFailure", true), ("Never", false)])

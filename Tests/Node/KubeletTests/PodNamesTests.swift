@@ -66,7 +66,7 @@ struct PodNamesTests {
     func text(_ spec: String) throws -> String {
       let pod = try pod(spec)
       return HostsFile.text(
-        pod, names: PodHostname(pod, configuration: Self.configuration()), address: "10.244.1.2",
+        pod, names: PodHostname(pod, configuration: Self.configuration()), addresses: ["10.244.1.2"],
         machine: "127.0.0.1 localhost\n")
     }
     let aliases = #""hostAliases":[{"ip":"123.45.67.89","hostnames":["foo","bar"]}]"#

@@ -162,7 +162,7 @@ import Testing
     ]
     #expect(steps(observed) == [])
     let status = CoreV1.PodStatus(
-      PodStatusBuilder(pod: pod, observed: observed, hostAddress: "", now: Sample.at(20)).status())
+      PodStatusBuilder(pod: pod, observed: observed, hostAddresses: [], now: Sample.at(20)).status())
     #expect(
       (status.initContainerStatuses + status.containerStatuses).map(\.lastState.terminated.exitCode)
         == [0, 42, 137])

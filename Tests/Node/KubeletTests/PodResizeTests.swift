@@ -174,7 +174,7 @@ import Testing
     var builder = PodStatusBuilder(
       pod: Sample.pod(["containers": [["name": "a"]]]),
       observed: Sample.observed(Sample.running("a")),
-      hostAddress: "172.29.0.11", now: Sample.at(100))
+      hostAddresses: ["172.29.0.11"], now: Sample.at(100))
     builder.resize.pending = .init(reason: "Deferred", message: "no room", generation: 3)
     builder.resize.inProgress = .init(generation: 2, error: "too small")
     let status = builder.status()

@@ -27,7 +27,7 @@ import Testing
       let builder = PodStatusBuilder(
         pod: PodSpecification(pod.json),
         observed: ObservedPod(sandboxes: [Sample.sandbox("s")], containers: instances),
-        ready: isReady ? ["c"] : [], started: ["c"], hostAddress: "", now: Sample.at(20))
+        ready: isReady ? ["c"] : [], started: ["c"], hostAddresses: [], now: Sample.at(20))
       let status = CoreV1.PodStatus(builder.status())
       let cause = causes.cause(of: status, pod: pod, failure: failure)
       change { $0.status = status }

@@ -20,7 +20,7 @@ import Testing
       pod: Sample.pod(spec),
       observed: isRunning
         ? Sample.observed(Sample.running("a"), Sample.running("b")) : Sample.observed(),
-      hostAddress: "172.29.0.11", now: Sample.at(100))
+      hostAddresses: ["172.29.0.11"], now: Sample.at(100))
     builder.bounds = bounds
     return builder.status()
   }

@@ -22,7 +22,7 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
       observed: ObservedPod(
         sandboxes: [
           .init(id: "s", isReady: true, attempt: 0, createdAt: at(0), address: "10.0.0.2")
-        ], containers: containers), hostAddress: "172.29.0.11", now: at(100))
+        ], containers: containers), hostAddresses: ["172.29.0.11"], now: at(100))
   }
 
   private func container(
@@ -265,7 +265,7 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
         "metadata": [
           "name": "web", "namespace": "default", "uid": "u", "labels": ["app": "x"],
         ], "spec": ["nodeName": "worker-1"],
-      ]), hostAddress: "172.29.0.11", podAddress: "10.0.0.2",
+      ]), hostAddresses: ["172.29.0.11"], podAddresses: ["10.0.0.2"],
       allocatable: ["cpu": Quantity(2)], configMaps: ["conf": ["data": ["k": "v", "l": "w"]]],
       secrets: ["sec": ["data": ["p": "czNjcmV0"]]], services: services)
   }

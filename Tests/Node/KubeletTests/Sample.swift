@@ -25,7 +25,7 @@ enum Sample {
   }
 
   static func sandbox(_ id: String, ready: Bool = true, attempt: Int = 0) -> ObservedPod.Sandbox {
-    .init(id: id, isReady: ready, attempt: attempt, createdAt: at(0), address: "10.0.0.2")
+    .init(id: id, isReady: ready, attempt: attempt, createdAt: at(0), addresses: ["10.0.0.2"])
   }
 
   static func running(

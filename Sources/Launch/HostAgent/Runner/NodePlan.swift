@@ -25,6 +25,8 @@ public struct NodePlan: Sendable {
     runtime: NodeRuntime, addresses: IPAddresses, cluster: ClusterConfiguration, kubeconfig: String,
     serving: (certificate: String, key: String), authority: String
   ) {
+    var runtime = runtime
+    if cluster.settings.network.disabled.contains(.network) { runtime.hostCNI = HostCNI() }
     self.runtime = runtime
     restrictsLabels = !cluster.settings.disabledAdmissionPlugins.contains("NodeRestriction")
     let hosts =

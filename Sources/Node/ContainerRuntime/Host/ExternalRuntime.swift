@@ -10,7 +10,7 @@ public struct ExternalRuntime: Sendable, Hashable {
   /// The directory from which containerd and CRI-O read CNI configuration by default.
   public static let defaultCNIDirectory: String = "/etc/cni/net.d"
   /// The file that the kubelet writes to `cniDirectory`.
-  static let networkFileName: String = "10-taffrail.conflist"
+  public static let networkFileName: String = "10-taffrail.conflist"
   private static let responseSeconds: Int = 10
 
   public let socketPath: String

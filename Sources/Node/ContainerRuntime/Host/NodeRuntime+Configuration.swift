@@ -6,7 +6,8 @@ extension NodeRuntime {
   ///
   /// `restrict_oom_score_adj` is for a root without CAP_SYS_RESOURCE; the snapshotters that are
   /// off need kernel parts that few machines have, and only log that they miss them. The network
-  /// namespaces of pods are mounted below the state folder, where `destroy()` finds them. In them
+  /// namespaces of pods are mounted below the state folder, where `destroy()` finds them, or
+  /// with `hostCNI` in /var/run/netns, where plugins look for them. In them
   /// everybody may listen on ports below 1024 and send pings, as from containerd 2.0 on.
   ///
   /// containerd 1.6, 1.7 and 2.x all read version 2. Three settings are for 2.x, which otherwise
@@ -45,7 +46,7 @@ extension NodeRuntime {
         restrict_oom_score_adj = \(!canLowerOOMScores)
         disable_apparmor = \(!AppArmor.isEnabled)
         disable_hugetlb_controller = false
-        netns_mounts_under_state_dir = true
+        netns_mounts_under_state_dir = \(hostCNI == nil)
         enable_unprivileged_ports = true
         enable_unprivileged_icmp = true
         enable_cdi = true
@@ -54,8 +55,8 @@ extension NodeRuntime {
         config_path = \(ConfigurationFile.quoted(registryFolders.joined(separator: ":")))
 
       [\(cri).cni]
-        bin_dir = \(ConfigurationFile.quoted(CNIPlugins.directory()))
-        conf_dir = \(ConfigurationFile.quoted(cniDirectory))
+        bin_dir = \(ConfigurationFile.quoted(hostCNI?.pluginDirectory ?? CNIPlugins.directory()))
+        conf_dir = \(ConfigurationFile.quoted(hostCNI?.configurationDirectory ?? cniDirectory))
 
       [\(runc)]
         runtime_type = "io.containerd.runc.v2"

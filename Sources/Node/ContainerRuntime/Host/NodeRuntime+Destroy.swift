@@ -24,6 +24,7 @@ extension NodeRuntime {
     end(cgroupProcesses())
     end(processes(withArguments: ["-address", ownSocketPath]))
     removeShimSockets()
+    SandboxNamespaces(runtime: self).remove()
     try unmount()
     try advertisedRoot?.withdraw()
     removeSlices()
@@ -37,6 +38,7 @@ extension NodeRuntime {
     // records of containers and snapshots would point to nothing that runs.
     if removingState {
       PodLogs().remove(pods: podUIDs)
+      HostCNI.removeCopiedPlugin(record: copiedPluginRecord)
       for path in statePaths where path != pluginsDirectory { try remove(path) }
       try removePluginState()
     } else {

@@ -31,6 +31,8 @@ public struct NodeRuntime: Sendable, Hashable {
   public var dropInDirectory: String?
   /// The runtime that the node uses in place of its own containerd.
   public var external: ExternalRuntime?
+  /// The host's CNI directories, if a plugin of the user's replaces the built-in pod network.
+  public var hostCNI: HostCNI?
 
   public static let sandboxImage = "docker.io/taffrail/pause:1"
 
@@ -78,6 +80,8 @@ public struct NodeRuntime: Sendable, Hashable {
   public var configurationPath: String { "\(directory)/containerd.toml" }
   public var cniDirectory: String { external?.cniDirectory ?? "\(directory)/cni" }
   public var ipamDirectory: String { "\(directory)/ipam" }
+  /// Names the plugin that `HostCNI.prepare` has copied.
+  var copiedPluginRecord: String { "\(directory)/copied-cni-plugin" }
   public var kubeletDirectory: String { "\(directory)/kubelet" }
   /// Nil unless the node is the host, because the nodes of one machine cannot share the path.
   public var advertisedRoot: AdvertisedRoot? {
@@ -129,6 +133,7 @@ public struct NodeRuntime: Sendable, Hashable {
       try files.createDirectory(atPath: folder, withIntermediateDirectories: true)
     }
     guard external == nil else { return [] }
+    try hostCNI?.prepare(record: copiedPluginRecord)
     let merged = configurationWithDropIns()
     try ConfigurationFile.write(merged.text, to: configurationPath)
     return merged.warnings

@@ -72,7 +72,7 @@ extension KubeletConfiguration {
       "nodeStatusMaxImages": JSONValue(NodeImages.maximumImages), "serializeImagePulls": false,
       "maxParallelImagePulls": JSONValue(ImagePuller.maximumPulls), "failSwapOn": false,
       "configMapAndSecretChangeDetectionStrategy": "Cache", "enableSystemLogHandler": true,
-      "enableSystemLogQuery": false, "registerNode": true,
+      "enableSystemLogQuery": false, "registerNode": true, "providerID": .string(providerID),
       "containerRuntimeEndpoint": .string(runtimeEndpoint),
       "containerLogMaxSize": .string(
         Quantity(logRotation.maximumBytes, format: .binary).description),

@@ -20,6 +20,7 @@ extension KubeletConfigurationFile {
     // An empty path means that pods inherit no resolver settings.
     "resolvConf": { $0.resolverPath = try $0.absolutePath($1) ?? "/dev/null" },
     "staticPodPath": { $0.staticPodPath = try $0.absolutePath($1) },
+    "providerID": { $0.providerID = try $1.string() },
     "registerWithTaints": { $0.taints = try $0.taints($1) },
     "kubeReserved": { $0.kubeReserved = try $0.reservation($1) },
     "systemReserved": { $0.systemReserved = try $0.reservation($1) },

@@ -18,6 +18,7 @@ public struct KubeletConfigurationFile: Sendable {
   var taints: [CoreV1.Taint]?
   var allowedUnsafeSysctls: [String] = []
   var staticPodPath: String?
+  var providerID: String?
   var logRotation: LogRotationPolicy = LogRotationPolicy()
   var imageCollection: ImageCollection.Policy = ImageCollection.Policy()
   var eviction: EvictionPolicy = EvictionPolicy()
@@ -116,6 +117,7 @@ extension KubeletConfiguration {
     systemReserved = file.systemReserved ?? systemReserved
     evictionThresholds = file.evictionThresholds ?? evictionThresholds
     taints = file.taints ?? taints
+    providerID = file.providerID ?? providerID
     allowedUnsafeSysctls = file.allowedUnsafeSysctls
     staticPodPath = file.staticPodPath
     logRotation = file.logRotation

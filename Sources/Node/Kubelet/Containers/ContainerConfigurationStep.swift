@@ -31,7 +31,6 @@ struct ContainerContext: Sendable {
   var images: [WantedImage: Image]
 
   var pod: PodSpecification { snapshot.pod }
-  var podAddress: String { snapshot.podAddress(nodeAddress: node.configuration.address) }
   var image: Image { images.first { $0.key.volume == nil }?.value ?? Image() }
 
   /// The images that the container has as volumes, by volume name.

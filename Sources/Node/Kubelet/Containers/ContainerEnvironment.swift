@@ -4,8 +4,8 @@ import KubernetesCore
 /// A container's environment from its specification and what that refers to. Pure.
 struct ContainerEnvironment {
   var pod: CoreV1.Pod
-  var hostAddress: String
-  var podAddress: String
+  var hostAddresses: [String]
+  var podAddresses: [String]
   var allocatable: [String: Quantity]
   /// Objects that were looked up before; nil where there is none.
   var configMaps: [String: JSONValue]
@@ -76,7 +76,7 @@ struct ContainerEnvironment {
   private func value(from source: JSONValue, container: JSONValue) throws(PodError) -> String? {
     if let path = source.at("fieldRef", "fieldPath")?.stringValue {
       return try DownwardFields.value(
-        path, pod: pod, hostAddress: hostAddress, podAddress: podAddress)
+        path, pod: pod, hostAddresses: hostAddresses, podAddresses: podAddresses)
     }
     if let reference = source["resourceFieldRef"] {
       return try DownwardFields.resource(
@@ -152,7 +152,7 @@ struct ContainerEnvironment {
       }
       for (index, port) in ports.enumerated() {
         let transport = port["protocol"]?.stringValue ?? "TCP"
-        let url = "\(transport.lowercased())://\(address):\(number(port))"
+        let url = "\(transport.lowercased())://\(IPAddress(address)?.urlHost ?? address):\(number(port))"
         if index == 0 { result.append(("\(prefix)_PORT", url)) }
         let each = "\(prefix)_PORT_\(number(port))_\(transport)"
         result += [

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import ContainerRuntime
 import Foundation
 import JSONDocument
@@ -22,7 +23,11 @@ enum ContainerSettings {
       namespace: view.metadata.namespace, name: view.metadata.name, uid: view.metadata.uid)
     config.labels = view.metadata.labels.dictionary.merging(labels(view)) { $1 }
     config.annotations = view.metadata.annotations.dictionary
-    config.annotations[SandboxAddresses.annotation] = configuration.address
+    config.annotations[SandboxAddresses.annotation] = configuration.addresses.joined(separator: ",")
+    let isExternal = configuration.disabledServices.contains(.network)
+    config.annotations[SandboxAddresses.networkAnnotation] = isExternal ? "true" : nil
+    // The built-in network forwards host ports itself.
+    if isExternal, !view.usesHostNetwork { config.portMappings = portMappings(pod) }
     config.linux.securityContext.namespaceOptions = namespaces(view)
     config.linux.securityContext.privileged = pod.allContainers.contains {
       $0.json.at("securityContext", "privileged")?.boolValue == true
@@ -42,6 +47,19 @@ enum ContainerSettings {
       config.linux.securityContext.selinuxOptions = selinux(shared.seLinuxOptions)
     }
     return config
+  }
+
+  /// Returns the host ports, which the runtime passes to CNI plugins such as `portmap`.
+  private static func portMappings(_ pod: PodSpecification) -> [PortMapping] {
+    let containers = pod.initContainers.filter(\.isSidecar) + pod.containers
+    return containers.flatMap(\.view.ports).filter { $0.hostPort ?? 0 > 0 }.map { port in
+      var mapping = PortMapping()
+      mapping.protocol = ["UDP": .udp, "SCTP": .sctp][port.protocol] ?? .tcp
+      mapping.containerPort = Int32(clamping: port.containerPort ?? 0)
+      mapping.hostPort = Int32(clamping: port.hostPort ?? 0)
+      mapping.hostIp = port.hostIP
+      return mapping
+    }
   }
 
   private static func selinux(_ options: CoreV1.SELinuxOptions) -> Runtime_V1_SELinuxOption {

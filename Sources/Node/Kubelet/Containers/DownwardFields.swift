@@ -3,7 +3,7 @@ import KubernetesCore
 
 /// The values that `fieldRef` and `resourceFieldRef` point to.
 enum DownwardFields {
-  static func value(_ path: String, pod: CoreV1.Pod, hostAddress: String, podAddress: String)
+  static func value(_ path: String, pod: CoreV1.Pod, hostAddresses: [String], podAddresses: [String])
     throws(PodError) -> String
   {
     switch path {
@@ -13,8 +13,10 @@ enum DownwardFields {
     case "spec.nodeName": return pod.spec.nodeName
     case "spec.serviceAccountName":
       return pod.json.at("spec", "serviceAccountName")?.stringValue ?? ""
-    case "status.hostIP", "status.hostIPs": return hostAddress
-    case "status.podIP", "status.podIPs": return podAddress
+    case "status.hostIP": return hostAddresses.first ?? ""
+    case "status.hostIPs": return hostAddresses.joined(separator: ",")
+    case "status.podIP": return podAddresses.first ?? ""
+    case "status.podIPs": return podAddresses.joined(separator: ",")
     case "metadata.labels": return lines(pod.metadata.labels.object)
     case "metadata.annotations": return lines(annotations(pod))
     default: break

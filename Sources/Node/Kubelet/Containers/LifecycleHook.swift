@@ -60,7 +60,7 @@ struct LifecycleHook: Sendable {
     do {
       request = try HTTPGetAction(
         action.json, container: container,
-        podAddress: snapshot.podAddress(nodeAddress: node.configuration.address),
+        podAddress: snapshot.podAddress,
         agent: "kube-lifecycle")
     } catch {
       return error.message

@@ -7,7 +7,9 @@ enum HostsFile {
   static let header = "# Kubernetes-managed hosts file."
 
   /// - Parameter machine: the node's file, which a pod in the node's network has, too.
-  static func text(_ pod: CoreV1.Pod, names: PodHostname, address: String, machine: String) -> String {
+  static func text(_ pod: CoreV1.Pod, names: PodHostname, addresses: [String], machine: String)
+    -> String
+  {
     let aliases = (pod.json.at("spec", "hostAliases")?.arrayValue ?? []).map { alias in
       let names = alias.texts("hostnames").joined(separator: "\t")
       return "\(alias["ip"]?.stringValue ?? "")\t\(names)\n"
@@ -25,9 +27,9 @@ enum HostsFile {
         fe00::0\tip6-mcastprefix
         fe00::1\tip6-allnodes
         fe00::2\tip6-allrouters
-        \(address)\t\(own)
 
         """
+      text += addresses.map { "\($0)\t\(own)\n" }.joined()
     }
     if !aliases.isEmpty {
       text += "\n# Entries added by HostAliases.\n" + aliases.joined()

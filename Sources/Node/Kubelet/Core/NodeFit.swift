@@ -121,7 +121,11 @@ struct NodeFit: Sendable {
 
     func conflicts(with other: HostPort) -> Bool {
       number == other.number && transport == other.transport
-        && (address == other.address || address == "0.0.0.0" || other.address == "0.0.0.0")
+        && (covers(other.address) || other.covers(address))
+    }
+
+    private func covers(_ other: String) -> Bool {
+      address == other || address == "0.0.0.0" || (address == "::" && other.contains(":"))
     }
   }
 
@@ -136,7 +140,7 @@ struct NodeFit: Sendable {
         guard let number = port["hostPort"]?.intValue, number > 0 else { return nil }
         let address = port["hostIP"]?.stringValue ?? ""
         return HostPort(
-          address: address.isEmpty ? "0.0.0.0" : address,
+          address: address.isEmpty ? "0.0.0.0" : IPAddress(address)?.description ?? address,
           transport: port["protocol"]?.stringValue ?? "TCP", number: number)
       }
     }

@@ -7,7 +7,8 @@ struct ObservedPod: Sendable, Hashable {
     var isReady: Bool
     var attempt: Int
     var createdAt: Timestamp
-    var address: String = ""
+    /// At most one per family, the node's primary family first; none in the host's network.
+    var addresses: [String] = []
     /// Why the sandbox must be recreated; see `SandboxAddresses`.
     var mismatch: String?
   }

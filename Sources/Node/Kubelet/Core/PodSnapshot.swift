@@ -7,6 +7,8 @@ struct PodSnapshot: Sendable {
   var observed: ObservedPod = ObservedPod()
   var intent: PodWorker.Intent = .run
   var volumes: PodVolumeState = PodVolumeState()
+  /// The pod's `status.hostIPs`.
+  var hostAddresses: [String] = []
   var now: Timestamp
 
   var uid: String { pod.view.metadata.uid }
@@ -31,8 +33,11 @@ struct PodSnapshot: Sendable {
     return result
   }
 
-  /// The address for probes and hooks.
-  func podAddress(nodeAddress: String) -> String {
-    pod.view.usesHostNetwork ? nodeAddress : observed.sandbox?.address ?? ""
+  /// The pod's `status.podIPs`; none while it has no running sandbox.
+  var podAddresses: [String] {
+    pod.view.usesHostNetwork ? hostAddresses : observed.sandbox?.addresses ?? []
   }
+
+  /// The address for probes and hooks.
+  var podAddress: String { podAddresses.first ?? "" }
 }

@@ -17,7 +17,7 @@ struct PodStatusBuilder: Sendable {
   var bounds: ContainerResources?
   /// `allocatedResourcesStatus` by container name.
   var deviceHealth: [String: [CoreV1.ResourceStatus]] = [:]
-  var hostAddress: String
+  var hostAddresses: [String]
   var now: Timestamp
 
   var phase: PodPhase { PodPhase.of(pod: pod, observed: observed, failure: failure) }
@@ -60,12 +60,10 @@ struct PodStatusBuilder: Sendable {
       if status["conditions"] != nil { status["conditions"] = .array(othersConditions) }
       return status
     }
-    status["hostIP"] = .string(hostAddress)
-    status["hostIPs"] = [["ip": .string(hostAddress)]]
-    let address = pod.view.usesHostNetwork ? hostAddress : observed.sandboxes.first?.address ?? ""
-    if !address.isEmpty {
-      status["podIP"] = .string(address)
-      status["podIPs"] = [["ip": .string(address)]]
+    let own = pod.view.usesHostNetwork ? hostAddresses : observed.sandboxes.first?.addresses ?? []
+    for (field, addresses) in [("hostIP", hostAddresses), ("podIP", own)] where !addresses.isEmpty {
+      status[field] = .string(addresses[0])
+      status[field + "s"] = .array(addresses.map { ["ip": .string($0)] })
     }
     let lost = phase.isFinal ? unaccounted : []
     for (list, containers) in [

@@ -27,7 +27,9 @@ struct StartFailures: Sendable {
 
   /// Records an error, and returns its event. Pulls back off from 10 s to 5 minutes.
   mutating func record(_ error: PodError, of name: String, now: Timestamp) -> PodEvent {
-    let count = (failures[name]?.count ?? 0) + 1
+    // A network add-on may arrive at any moment, so waiting for one does not back off.
+    let awaitsNetwork = name == Self.sandbox && error.reason == "NetworkNotReady"
+    let count = awaitsNetwork ? 1 : (failures[name]?.count ?? 0) + 1
     let delay = Self.delaySeconds(after: count) * (error.reason == "ErrImagePull" ? 10 : 1)
     failures[name] = Failure(
       waiting: .init(reason: error.reason, message: error.message), count: count, since: now,

@@ -21,6 +21,9 @@ enum HollowNode {
     let resources: JSONValue = [
       "cpu": "32", "memory": "256Gi", "pods": "110", "ephemeral-storage": "1Ti",
     ]
+    let internalIPs = address.split(separator: ",").map { address -> JSONValue in
+      ["type": "InternalIP", "address": .string(String(address))]
+    }
     func condition(_ type: String, _ status: String, _ reason: String, _ message: String)
       -> JSONValue
     {
@@ -31,10 +34,7 @@ enum HollowNode {
     }
     return [
       "capacity": resources, "allocatable": resources,
-      "addresses": [
-        ["type": "InternalIP", "address": .string(address)],
-        ["type": "Hostname", "address": .string(name)],
-      ],
+      "addresses": .array(internalIPs + [["type": "Hostname", "address": .string(name)]]),
       "conditions": [
         condition(
           "MemoryPressure", "False", "KubeletHasSufficientMemory",

@@ -8,7 +8,7 @@ public final class HollowNodes: Sendable {
   public struct Configuration: Sendable {
     public var count: Int
     public var namePrefix: String
-    /// What the nodes report as their address.
+    /// What the nodes report as their address; two, separated by a comma, for dual stack.
     public var address: String
 
     public init(count: Int, namePrefix: String = "hollow-", address: String = "127.0.0.1") {
@@ -67,7 +67,8 @@ public final class HollowNodes: Sendable {
   private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
     guard let object = pods[key] else { return nil }
     let pod = CoreV1.Pod(object)
-    let step = HollowPod.step(pod, now: .now, hostIP: configuration.address) { addresses.take() }
+    let hostIP = configuration.address
+    let step = HollowPod.step(pod, now: .now, hostIP: hostIP) { addresses.take(hostIP: hostIP) }
     switch step {
     case .nothing: return nil
     case .wait(let milliseconds): return .after(milliseconds: milliseconds)

@@ -17,7 +17,9 @@ enum HollowPod {
   /// The run time of pods whose restart policy lets them complete.
   static let workMilliseconds: Int64 = 1_000
 
-  /// - Parameter address: Allocates a pod IP; called only if the pod has none.
+  /// - Parameters:
+  ///   - hostIP: The node's addresses, separated by a comma.
+  ///   - address: Allocates the pod's in the same form; called only if the pod has none.
   static func step(_ pod: CoreV1.Pod, now: Timestamp, hostIP: String, address: () -> String) -> Step
   {
     var status = HollowPodStatus(pod, now: now)

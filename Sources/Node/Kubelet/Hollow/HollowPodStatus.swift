@@ -36,8 +36,9 @@ struct HollowPodStatus {
     if pod.status.podIP.isEmpty {
       let podIP = pod.usesHostNetwork ? hostIP : address()
       for (field, value) in [("hostIP", hostIP), ("podIP", podIP)] {
-        json[field] = .string(value)
-        json[field + "s"] = [["ip": .string(value)]]
+        let addresses = value.split(separator: ",").map { JSONValue.string(String($0)) }
+        json[field] = addresses.first
+        json[field + "s"] = .array(addresses.map { ["ip": $0] })
       }
     }
     for list in Self.containerLists {

@@ -118,7 +118,7 @@ package struct SimulatedPod {
       isKnown(configMap: $0.valueFrom.configMapKeyRef.name, secret: $0.valueFrom.secretKeyRef.name)
     }
     _ = try ContainerEnvironment(
-      pod: pod, hostAddress: "", podAddress: "", allocatable: [:],
+      pod: pod, hostAddresses: [], podAddresses: [], allocatable: [:],
       configMaps: objects[.configMaps] ?? [:], secrets: objects[.secrets] ?? [:], services: []
     ).variables(of: reduced.json)
   }

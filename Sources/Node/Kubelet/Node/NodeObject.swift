@@ -107,6 +107,8 @@ struct NodeObject: Sendable {
   var annotations: JSONValue {
     [
       NodeAnnotation.servesDNS: configuration.servesDNS ? "true" : .null,
+      NodeAddresses.providedAnnotation: NodeAddresses(configuration).provided.map(JSONValue.string)
+        ?? JSONValue.null,
       LocalPath.directoryAnnotation: .string(configuration.volumesDirectory),
       "volumes.kubernetes.io/controller-managed-attach-detach": "true",
     ]
@@ -120,21 +122,31 @@ struct NodeObject: Sendable {
         "annotations": .object(
           JSONObject((annotations.objectValue ?? [:]).filter { !$0.1.isNull })),
       ],
-      "spec": [
-        "podCIDR": .string(configuration.podRange), "podCIDRs": [.string(configuration.podRange)],
-      ],
+      "spec": [:],
     ]
+    let ranges = configuration.podRange.split(separator: ",").map { JSONValue.string(String($0)) }
     if let network = configuration.network, network.fixedPodRanges == nil {
       // The range may have gone to another node since this Node was deleted.
-      object["spec"] = [:]
       if !configuration.podRange.isEmpty {
         object.set(
           .string(configuration.podRange), at: "metadata", "annotations",
           NodeAnnotation.previousPodRange)
       }
+    } else if let primary = ranges.first {
+      object["spec"] = ["podCIDR": primary, "podCIDRs": .array(ranges)]
     }
-    if !configuration.taints.isEmpty {
-      object.set(.array(configuration.taints.map(\.json)), at: "spec", "taints")
+    var taints = configuration.taints
+    let uninitialized = CoreV1.Taint([
+      "key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true",
+      "effect": "NoSchedule",
+    ])
+    if configuration.usesExternalCloudProvider {
+      taints.removeAll { ($0.key, $0.effect) == (uninitialized.key, uninitialized.effect) }
+      taints.append(uninitialized)
+    }
+    if !taints.isEmpty { object.set(.array(taints.map(\.json)), at: "spec", "taints") }
+    if !configuration.providerID.isEmpty {
+      object.set(.string(configuration.providerID), at: "spec", "providerID")
     }
     return object
   }
@@ -174,10 +186,7 @@ struct NodeObject: Sendable {
     let others = (old?["conditions"]?.arrayValue ?? []).filter { !own.contains($0["type"]) }
     return [
       "capacity": .object(resources), "allocatable": .object(allocatable), "images": images,
-      "addresses": [
-        ["type": "InternalIP", "address": .string(configuration.address)],
-        ["type": "Hostname", "address": .string(configuration.nodeName)],
-      ],
+      "addresses": NodeAddresses(configuration).status(old: CoreV1.NodeStatus(old ?? [:]).addresses),
       "daemonEndpoints": ["kubeletEndpoint": ["Port": JSONValue(configuration.port)]],
       "nodeInfo": [
         "machineID": .string(facts.machineID), "systemUUID": .string(facts.machineID),

@@ -30,7 +30,7 @@ struct NodeReporter: Sendable {
       let version = try await runtime.version()
       node.runtimeVersion = "\(version.name)://\(version.version)"
       // containerd stops watching a CNI directory that was deleted.
-      let remedy = configuration.network == nil ? "" : "; if this persists, restart the service"
+      let remedy = configuration.ownsPodNetwork ? "; if this persists, restart the service" : ""
       node.problem = try await runtime.readiness().map { $0 + remedy }
       if node.problem == nil { node.problem = await sandboxCheck.failure() }
       node.images = NodeImages.status(try await runtime.listImages())
@@ -142,6 +142,7 @@ struct NodeReporter: Sendable {
       if let written, written.node.problem == node.problem, written.node.images == node.images,
         written.node.pressure == node.pressure, !isMarkedUnreachable,
         written.node.devices == node.devices,
+        knownNode().map({ !CoreV1.Node($0).status.addresses.isEmpty }) ?? true,
         knownNode().map({ node.devices.isReported(by: CoreV1.Node($0)) }) ?? true,
         ExtendedResources.changes(of: knownNode()?["status"], except: node.devices).isEmpty,
         ContinuousClock.now - written.time < .seconds(Self.statusSeconds)

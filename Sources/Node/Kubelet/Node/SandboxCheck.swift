@@ -1,7 +1,7 @@
 import ContainerRuntime
 
 /// Proves that the node can run pods, by starting and removing one sandbox. That exercises the
-/// pause image, the snapshotter, runc, the cgroup driver and the CNI plugins.
+/// pause image, the snapshotter, runc, the cgroup driver and the built-in network's plugins.
 actor SandboxCheck {
   /// Marks test sandboxes. They have no pod UID label, so the pod manager ignores them.
   private static let label: String = "taffrail.dev/sandbox-check"
@@ -14,11 +14,16 @@ actor SandboxCheck {
   private let cgroups: NodeCgroups
   /// Appended to the error message.
   private let remedy: String
+  /// Plugins such as Calico's look a sandbox's pod up in the API, and would reject this one.
+  private let usesHostNetwork: Bool
   private var attempt: Task<Void, Never>?
   private var retryAt: ContinuousClock.Instant = .now
   private var error: String? = "waiting for the test sandbox to start"
 
-  init(runtime: any RuntimeService, cgroups: NodeCgroups, remedy: String = "") {
+  init(
+    runtime: any RuntimeService, cgroups: NodeCgroups, remedy: String = "", usesHostNetwork: Bool
+  ) {
+    self.usesHostNetwork = usesHostNetwork
     self.remedy = remedy
     self.runtime = runtime
     self.cgroups = cgroups
@@ -58,7 +63,11 @@ actor SandboxCheck {
     config.metadata.name = "sandbox-check"
     config.metadata.namespace = "kube-system"
     config.metadata.uid = Self.uid
-    config.hostname = config.metadata.name
+    if usesHostNetwork {
+      config.linux.securityContext.namespaceOptions.network = .node
+    } else {
+      config.hostname = config.metadata.name
+    }
     config.labels = [Self.label: "true"]
     config.linux.cgroupParent = cgroups.cgroup(ofNewPod: Self.uid, .bestEffort).directory
     try await remove(try await runtime.runPodSandbox(config, handler: ""))

@@ -15,14 +15,20 @@ enum StatusPatch {
   static func make(from old: JSONValue?, to new: JSONValue) -> JSONValue {
     var patch: JSONObject = [:]
     for (name, value) in new.objectValue ?? [:] where old?[name] != value {
-      patch[name] = mergeKeys[name].map { list(from: old?[name], to: value, key: $0) } ?? value
+      patch[name] = mergeKeys[name].map { list(name, from: old?[name], to: value, key: $0) } ?? value
       if wholes.contains(name), old?[name] != nil { patch[name]?["$patch"] = "replace" }
     }
     return .object(patch)
   }
 
-  private static func list(from old: JSONValue?, to new: JSONValue, key: String) -> JSONValue {
+  private static func list(_ name: String, from old: JSONValue?, to new: JSONValue, key: String)
+    -> JSONValue
+  {
     let (before, after) = (old?.arrayValue ?? [], new.arrayValue ?? [])
+    // A merge would join two InternalIPs, and does not keep the order of the IP families.
+    if name != "conditions", !before.isEmpty, after.count > 1 {
+      return .array(after + [["$patch": "replace"]])
+    }
     var elements: [JSONValue] = []
     for element in after {
       let known = before.first { $0[key] == element[key] }

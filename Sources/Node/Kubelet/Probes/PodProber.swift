@@ -38,7 +38,7 @@ actor PodProber {
     for _ in 0..<Self.attempts where outcome.isUnknown {
       outcome = await ProbeRunner(runtime: node.runtime).run(
         container.probe(key.kind).json, container: container, containerID: state.containerID,
-        podAddress: snapshot.podAddress(nodeAddress: node.configuration.address),
+        podAddress: snapshot.podAddress,
         timeoutSeconds: state.timeoutSeconds)
     }
     defer { wakeup.wake() }

@@ -142,6 +142,7 @@ struct ProbeRunner: Sendable {
       try? await channel.close()
       return Outcome(isSuccess: true, message: "")
     } catch {
+      let host = IPAddress(host)?.urlHost ?? host
       return Outcome(
         isSuccess: false, message: "dial tcp \(host):\(port): \(ProbeFailure.text(error))")
     }

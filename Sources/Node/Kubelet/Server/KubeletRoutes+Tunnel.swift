@@ -10,15 +10,12 @@ extension KubeletRoutes {
   func answerTunnel(_ request: KubeletRequest) async {
     let path = request.path
     guard request.head.method == .POST, ForwardedHeaders.isUpgrade(request.head.headers),
-      path.count == 3, let address = IPAddress(ipv4: path[1]), let port = UInt16(path[2]), port > 0
+      path.count == 3, let address = IPAddress(path[1]), let port = UInt16(path[2]), port > 0
     else {
       return await responder.answer(
         .badRequest, "expected POST /tunnel/ADDRESS/PORT with an Upgrade header\n")
     }
-    // The first two addresses of the range are the host's own: the tunnel's end and the gateway.
-    guard let range = sources.podRange, range.contains(address), let value = address.ipv4Value,
-      let first = range.first.ipv4Value, value - first > 1
-    else {
+    guard await sources.isPodAddress(address) else {
       return await responder.answer(.forbidden, "\(address) is not a pod address of this node\n")
     }
     let channel = responder.channel

@@ -40,8 +40,8 @@ public final class KubeletServer: Sendable {
     /// The URL where the container runtime serves a stream.
     public var stream: @Sendable (PodStream) async throws(PodStream.Failure) -> String
     var page: @Sendable (NodePage) async throws -> String
-    /// The addresses that tunnels may lead to; nil for none.
-    var podRange: IPRange?
+    /// Whether a tunnel may lead to an address.
+    var isPodAddress: @Sendable (IPAddress) async -> Bool = { _ in false }
   }
 
   private let channel: any Channel

@@ -33,8 +33,8 @@ final class HostPortService: NodeService {
     hasAdopted.store(true, ordering: .releasing)
   }
 
-  func podChanged(_ pod: CoreV1.Pod, address: String) async {
-    await set(HostPort.of(pod.json, addresses: [address]), ofPod: pod.metadata.uid)
+  func podChanged(_ pod: CoreV1.Pod, addresses: [String]) async {
+    await set(HostPort.of(pod.json, addresses: addresses), ofPod: pod.metadata.uid)
   }
 
   func podRemoved(_ uid: String) async { await set([], ofPod: uid) }
@@ -66,8 +66,8 @@ struct NetworkPolicyService: NodeService {
     }
   }
 
-  func podChanged(_ pod: CoreV1.Pod, address: String) {
-    policies.set(pod.json, addresses: [address])
+  func podChanged(_ pod: CoreV1.Pod, addresses: [String]) {
+    policies.set(pod.json, addresses: addresses)
   }
 
   func podRemoved(_ uid: String) { policies.remove(pod: uid) }

@@ -18,8 +18,8 @@ protocol NodeService: Sendable {
 
   /// Called in every pass of a pod's runner, so it must be cheap if nothing changed.
   ///
-  /// - Parameter address: Empty while the pod has no sandbox.
-  func podChanged(_ pod: CoreV1.Pod, address: String) async
+  /// - Parameter addresses: Empty while the pod has no sandbox.
+  func podChanged(_ pod: CoreV1.Pod, addresses: [String]) async
 
   func podRemoved(_ uid: String) async
 }
@@ -28,6 +28,6 @@ extension NodeService {
   func adopt(_ pods: [CoreV1.Pod]) async {}
   func prepareSandbox(of pod: CoreV1.Pod) async throws {}
   func prepareContainer(of pod: CoreV1.Pod) async throws {}
-  func podChanged(_ pod: CoreV1.Pod, address: String) async {}
+  func podChanged(_ pod: CoreV1.Pod, addresses: [String]) async {}
   func podRemoved(_ uid: String) async {}
 }

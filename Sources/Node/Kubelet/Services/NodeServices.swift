@@ -45,7 +45,21 @@ struct NodeServices: Sendable {
       enabled.append(DNSService(server: server, proxy: proxy))
       metrics["coredns"] = { server.metrics }
     }
-    guard isEnabled(.network) else { return }
+    if !configuration.ownsPodNetwork {
+      enabled.append(
+        ExternalNetworkService(runtime: runtime, knownNode: informers.ownNode, logger: logger))
+    }
+    guard isEnabled(.network) else {
+      guard let settings = configuration.network else { return }
+      enabled.append(
+        HostAnnotationService(
+          address: settings.addresses.primary, client: client, knownNode: informers.ownNode,
+          logger: logger))
+      if server != nil {
+        enabled.append(DNSGuardService(settings: settings, client: client, logger: logger))
+      }
+      return
+    }
     enabled.append(HostPortService(families: families, logger: logger))
     if let settings = configuration.network,
       let agent = NodeNetworkAgent(self.configuration, client: client, slices: informers.slices)

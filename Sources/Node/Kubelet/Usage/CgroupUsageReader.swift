@@ -23,6 +23,13 @@ struct CgroupUsageReader: Sendable {
     return pod
   }
 
+  /// Returns the ID of a process in one of the pod's containers.
+  func process(of pod: UsageSnapshot.Pod) -> String? {
+    pod.containers.lazy.compactMap {
+      KernelFile.text("\(path("memory", $0.cgroup))/cgroup.procs").split(separator: "\n").first
+    }.first.map(String.init)
+  }
+
   /// Finds a cgroup that the runtime did not name as containerd does. CRI-O's monitor process has a
   /// sibling cgroup with the same ID.
   private func find(container id: String, in parent: String) -> String? {

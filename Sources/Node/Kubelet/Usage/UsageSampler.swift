@@ -99,9 +99,13 @@ actor UsageSampler {
     let byName = Dictionary(interfaces.map { ($0.name, $0) }) { first, _ in first }
     let routes = NetworkUsage.hostRoutes(KernelFile.text("/proc/net/route"))
     var pods = pods
-    for index in pods.indices {
-      guard let nodeEnd = routes[pods[index].address].flatMap({ byName[$0] }) else { continue }
-      pods[index].network = [nodeEnd.otherEnd(name: "eth0")]
+    for (index, pod) in pods.enumerated() where !pod.address.isEmpty {
+      if configuration.ownsPodNetwork, let nodeEnd = routes[pod.address].flatMap({ byName[$0] }) {
+        pods[index].network = [nodeEnd.otherEnd(name: "eth0")]
+      } else if let process = CgroupUsageReader().process(of: pod) {
+        // With IPv6 or another plugin, no IPv4 route identifies the pod's link.
+        pods[index].network = NetworkUsage.read(process: process)
+      }
     }
     let now = Timestamp.now
     let (stat, meminfo) = (KernelFile.text("/proc/stat"), KernelFile.text("/proc/meminfo"))

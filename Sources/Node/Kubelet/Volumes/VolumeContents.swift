@@ -115,7 +115,7 @@ struct VolumeContents: Sendable {
       var text = ""
       if let path = item.at("fieldRef", "fieldPath")?.stringValue {
         text = try DownwardFields.value(
-          path, pod: pod, hostAddress: hostAddress, podAddress: "")
+          path, pod: pod, hostAddresses: [hostAddress], podAddresses: [])
       } else if let reference = item["resourceFieldRef"] {
         text = try DownwardFields.resource(
           reference, container: .null, pod: pod, allocatable: allocatable)

@@ -7,9 +7,9 @@ struct EnvironmentStep: ContainerConfigurationStep {
   func apply(to config: inout ContainerConfig, _ context: ContainerContext) async throws {
     let (node, container) = (context.node, context.container.view)
     var environment = ContainerEnvironment(
-      pod: context.pod.view, hostAddress: node.configuration.address,
-      podAddress: context.podAddress, allocatable: node.allocatable.resources, configMaps: [:],
-      secrets: [:], services: node.serviceObjects(), files: files(context))
+      pod: context.pod.view, hostAddresses: context.snapshot.hostAddresses,
+      podAddresses: context.snapshot.podAddresses, allocatable: node.allocatable.resources,
+      configMaps: [:], secrets: [:], services: node.serviceObjects(), files: files(context))
     // Those of all containers, so that the later ones also start without the API.
     for reference in context.pod.environmentReferences {
       let object = try await node.objects.latest(reference, for: context.snapshot.uid)

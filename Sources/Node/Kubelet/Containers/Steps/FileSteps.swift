@@ -8,7 +8,9 @@ struct HostsFileStep: ContainerConfigurationStep {
 
   func apply(to config: inout ContainerConfig, _ context: ContainerContext) async throws {
     guard !config.mounts.contains(where: { $0.containerPath == Self.path }) else { return }
-    let (files, pod, address) = (FileManager.default, context.pod.view, context.podAddress)
+    let (files, pod) = (FileManager.default, context.pod.view)
+    let addresses = context.snapshot.podAddresses
+    let address = addresses.joined(separator: ",")
     let directory = context.node.files(of: context.pod).directory
     let (path, stamp) = ("\(directory)/etc-hosts", "\(directory)/etc-hosts-address")
     // Edits by containers stay until the pod gets another address.
@@ -16,7 +18,8 @@ struct HostsFileStep: ContainerConfigurationStep {
       || files.contents(atPath: path)?.isEmpty != false
     {
       let text = HostsFile.text(
-        pod, names: PodHostname(pod, configuration: context.node.configuration), address: address,
+        pod, names: PodHostname(pod, configuration: context.node.configuration),
+        addresses: addresses,
         machine: String(decoding: files.contents(atPath: Self.path) ?? Data(), as: UTF8.self))
       try files.createDirectory(atPath: directory, withIntermediateDirectories: true)
       try Data(text.utf8).write(to: URL(fileURLWithPath: path))
