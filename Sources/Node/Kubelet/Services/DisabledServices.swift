@@ -14,16 +14,19 @@ struct DisabledServices: Sendable {
   func removeLeftovers() async {
     let disabled = configuration.disabledServices
     guard let settings = configuration.network else { return }
+    if disabled.contains(.network) {
+      for failure in await OverlayHost(settingsPath: settings.kernelSettingsFile).removeNetwork() {
+        warn("pod network", failure)
+      }
+      unlink("\(settings.cniDirectory)/\(ExternalRuntime.networkFileName)")
+      try? FileManager.default.removeItem(
+        atPath: "\(settings.ipamDirectory)/\(settings.cniNetwork)")
+    }
     let tables: [(NodeServiceName, ProxyTable)] = [
       (.serviceProxy, .services), (.networkPolicy, .policies), (.network, .hostPorts),
     ]
     for (name, table) in tables where disabled.contains(name) {
       await remove("rules of \(name.rawValue)") { try await table.remove() }
-    }
-    if disabled.contains(.network) {
-      unlink("\(settings.cniDirectory)/\(ExternalRuntime.networkFileName)")
-      try? FileManager.default.removeItem(
-        atPath: "\(settings.ipamDirectory)/\(settings.cniNetwork)")
     }
     if !disabled.contains(.network) || disabled.contains(.dns) {
       await remove("DNS rules") {
@@ -33,8 +36,10 @@ struct DisabledServices: Sendable {
   }
 
   private func remove(_ subject: String, _ body: () async throws -> Void) async {
-    do { try await body() } catch {
-      logger.warning("cannot remove the unused \(subject); restart the service to retry: \(error)")
-    }
+    do { try await body() } catch { warn(subject, "\(error)") }
+  }
+
+  private func warn(_ subject: String, _ cause: String) {
+    logger.warning("cannot remove the unused \(subject); restart the service to retry: \(cause)")
   }
 }

@@ -9,7 +9,7 @@ import PodNetwork
 struct HostAnnotationService: NodeService {
   private static let maximumReportedPorts: Int = 1_000
 
-  var address: IPAddress
+  var addresses: IPAddresses
   var client: any KubernetesClient
   var knownNode: @Sendable () -> JSONValue?
   var logger: Logger
@@ -18,7 +18,7 @@ struct HostAnnotationService: NodeService {
     while knownNode() == nil, (try? await Task.sleep(for: .milliseconds(500))) != nil {}
     await logger.repeating("update the node's network annotations") {
       guard let node = knownNode()?.meta else { return }
-      let ports = try await OverlayHost().listeningPorts(address: address)
+      let ports = try await OverlayHost().listeningPorts(addresses: addresses)
       let wanted: [String: String?] = [
         NodeAnnotation.listeningPorts:
           ports.prefix(Self.maximumReportedPorts).joined(separator: ","),

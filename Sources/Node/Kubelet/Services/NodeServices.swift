@@ -53,7 +53,7 @@ struct NodeServices: Sendable {
       guard let settings = configuration.network else { return }
       enabled.append(
         HostAnnotationService(
-          address: settings.addresses.primary, client: client, knownNode: informers.ownNode,
+          addresses: settings.addresses, client: client, knownNode: informers.ownNode,
           logger: logger))
       if server != nil {
         enabled.append(DNSGuardService(settings: settings, client: client, logger: logger))
