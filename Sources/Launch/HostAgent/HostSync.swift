@@ -23,6 +23,7 @@ final class HostSync {
   private var healthChecks: Task<Void, any Error>?
   private var member: String?
   private var hasSavedSpares: Bool = false
+  private var isFirstSync: Bool = true
   private var rejoinError: String?
 
   init(
@@ -48,7 +49,6 @@ final class HostSync {
     defer { healthChecks?.cancel() }
     var startupAttempts = Self.startupAttempts
     var lastError: Int?
-    var isFirstSync = true
     while !Task.isCancelled {
       if let response = await rejoinSuccessor() { return response }
       do {
@@ -153,7 +153,7 @@ final class HostSync {
     try JSONFile.write(response.view, to: home.clusterViewFile)
     if response.view.settings != view.settings, host.serverID != nil {
       log("the cluster settings changed; restart the service to apply them to this server")
-    } else if configuration.settings.network != network {
+    } else if configuration.settings.network != network, !isFirstSync {
       log("the network settings changed; restart the service to apply them to this node")
     }
     (view, hasSavedSpares) = (response.view, false)

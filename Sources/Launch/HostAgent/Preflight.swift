@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import ContainerRuntime
 import HostEnrollment
+import PodNetwork
 import Supervision
 
 /// The checks that `init` and `join` run before they change anything.
@@ -33,11 +34,16 @@ enum Preflight {
     guard host.runsNode else { return nil }
     let missing =
       NodeRequirements.missing(
-        runsContainerd: host.containerRuntimeEndpoint == nil,
-        usesBuiltInNetwork: network.usesBuiltInNetwork)
+        runsContainerd: host.containerRuntimeEndpoint == nil, plugins: plugins(for: network))
       + (network.usesWireGuard ? NodeRequirements.missingForWireGuard() : [])
     guard !missing.isEmpty else { return nil }
     return "this host \(NodeRequirements.advice(missing))\nTo run no pods on it, use --no-node."
+  }
+
+  /// Returns the CNI plugins that the host must have. An add-on installs its own.
+  static func plugins(for network: NetworkRequirements) -> [String] {
+    guard network.usesBuiltInNetwork else { return [] }
+    return CNIPlugins.names + (network.families.contains(.ipv6) ? ["tuning"] : [])
   }
 
   private static func portConflicts(_ host: HostConfiguration, isServer: Bool) -> [String] {

@@ -16,16 +16,15 @@ public enum NodeRequirements {
   ///
   /// - Parameters:
   ///   - runsContainerd: False for a node with an external runtime.
-  ///   - usesBuiltInNetwork: False for a node whose CNI plugins an add-on installs.
-  public static func missing(runsContainerd: Bool = true, usesBuiltInNetwork: Bool = true)
+  ///   - plugins: The CNI plugins that its containerd runs.
+  public static func missing(runsContainerd: Bool = true, plugins: [String] = CNIPlugins.names)
     -> [String]
   {
     guard geteuid() == 0 else { return ["root privileges"] }
     let status = FileManager.default.contents(atPath: "/proc/self/status") ?? Data()
     return missing(
       capabilities: capabilities(status: String(decoding: status, as: UTF8.self)),
-      runsContainerd: runsContainerd, usesBuiltInNetwork: usesBuiltInNetwork,
-      isExecutable: { access($0, X_OK) == 0 })
+      runsContainerd: runsContainerd, plugins: plugins, isExecutable: { access($0, X_OK) == 0 })
   }
 
   /// Returns the missing prerequisites of WireGuard, in the form of `missing`.
@@ -50,7 +49,7 @@ public enum NodeRequirements {
   }
 
   static func missing(
-    capabilities: UInt64, runsContainerd: Bool = true, usesBuiltInNetwork: Bool = true,
+    capabilities: UInt64, runsContainerd: Bool = true, plugins: [String] = CNIPlugins.names,
     isExecutable: (String) -> Bool
   ) -> [String] {
     var missing: [String] = []
@@ -65,9 +64,9 @@ public enum NodeRequirements {
       missing.append("the program \(program)")
     }
     // An external runtime has its own plugin directory.
-    guard runsContainerd, usesBuiltInNetwork else { return missing }
+    guard runsContainerd else { return missing }
     let pluginFolder = CNIPlugins.directory(isExecutable: isExecutable)
-    for plugin in CNIPlugins.names where !isExecutable("\(pluginFolder)/\(plugin)") {
+    for plugin in plugins where !isExecutable("\(pluginFolder)/\(plugin)") {
       missing.append("the CNI plugin \(pluginFolder)/\(plugin)")
     }
     return missing

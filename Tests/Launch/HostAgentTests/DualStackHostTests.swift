@@ -162,11 +162,15 @@ struct DualStackHostTests {
     #expect(decoded.families == [.ipv4, .ipv6])
   }
 
-  @Test func prerequisitesFollowTheNetworkSettings() {
-    let withoutPlugins = NodeRequirements.missing(capabilities: .max, usesBuiltInNetwork: false) {
-      !$0.contains("/cni/")
+  @Test func prerequisitesFollowTheNetworkSettings() throws {
+    for (settings, count) in [("", 3), (Self.settings, 4), ("disable: [network]", 0)] {
+      let network = NetworkRequirements(try .parse(settings: settings, path: ""))
+      let plugins = Preflight.plugins(for: network)
+      let missing = NodeRequirements.missing(capabilities: .max, plugins: plugins) {
+        !$0.contains("/cni/")
+      }
+      #expect(missing.count == count, "\(missing)")
     }
-    #expect(withoutPlugins.isEmpty)
     #expect(NodeRequirements.missingForWireGuard(hasModule: true) { $0.hasSuffix("/wg") }.isEmpty)
     let missing = NodeRequirements.missingForWireGuard(hasModule: false) { _ in false }
     #expect(NodeRequirements.advice(missing).hasSuffix("install wireguard-go wireguard-tools"))
