@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterConfiguration
 import ControlPlane
 import Foundation
+import KubernetesCore
 import Logging
 
 /// The flags of `taffrail server --standalone`, which take the place of a cluster.conf.
@@ -23,10 +24,24 @@ struct StandaloneOptions: ParsableArguments {
     help: "With --standalone: treat requests without credentials as system:anonymous (default: true).")
   var anonymousAuth: Bool?
 
+  @Option(
+    help: ArgumentHelp(
+      "With --standalone: range of cluster IPs, or one per IP family (default: 10.96.0.0/16).",
+      valueName: "CIDR[,CIDR]"))
+  var serviceRange: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "With --standalone: ranges from which Nodes get their podCIDRs (default: none).",
+      valueName: "CIDR[,CIDR]"))
+  var podRange: String?
+
   /// The flags that were given although they have no effect without `--standalone`.
   var ignoredFlags: [String] {
-    [("--data", data != nil), ("--api", api != nil), ("--anonymous-auth", anonymousAuth != nil)]
-      .filter { !standalone && $0.1 }.map(\.0)
+    [
+      ("--data", data != nil), ("--api", api != nil), ("--anonymous-auth", anonymousAuth != nil),
+      ("--service-range", serviceRange != nil), ("--pod-range", podRange != nil),
+    ].filter { !standalone && $0.1 }.map(\.0)
   }
 
   /// Whatever is wrong with the flags, before anything is started.
@@ -34,6 +49,25 @@ struct StandaloneOptions: ParsableArguments {
     guard standalone else { return }
     guard data != nil else { throw ValidationError("--standalone requires --data DIRECTORY") }
     _ = try address()
+    _ = try ranges()
+  }
+
+  private func ranges() throws -> (services: IPRanges, pods: IPRanges?) {
+    func parse(_ text: String, flag: String) throws -> IPRanges {
+      guard let ranges = IPRanges(parsing: text) else {
+        throw ValidationError(
+          "\(flag) must be a CIDR, or one of each IP family separated by a comma, not \"\(text)\"")
+      }
+      return ranges
+    }
+    let services = try parse(serviceRange ?? "10.96.0.0/16", flag: "--service-range")
+    let pods = try podRange.map { try parse($0, flag: "--pod-range") }
+    if let pods, pods.families != services.families || pods.overlaps(services) {
+      throw ValidationError(
+        "--pod-range must have the IP families of the service range \(services) in the same "
+          + "order, and must not overlap it")
+    }
+    return (services, pods)
   }
 
   private func address() throws -> (host: String, port: Int) {
@@ -54,6 +88,9 @@ struct StandaloneOptions: ParsableArguments {
     var server = StandaloneServer(
       dataDirectory: data, host: host, port: port, anonymousAuth: anonymousAuth ?? true,
       logger: logger)
+    let (services, pods) = try ranges()
+    server.serviceRange = services.description
+    server.podRanges = pods
     server.settings = settings
     server.build = Taffrail.build
     let running = try await server.start()

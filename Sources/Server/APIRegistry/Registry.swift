@@ -135,8 +135,8 @@ public final class Registry: Sendable {
 
 /// What the registry needs to know of the cluster.
 public struct RegistryConfiguration: Sendable {
-  /// The range of cluster IPs, e.g. 10.96.0.0/16.
-  public var serviceRange: IPRange
+  /// The ranges of cluster IPs, e.g. 10.96.0.0/16. They determine the families of the cluster.
+  public var serviceRanges: IPRanges
   public var nodePorts: ClosedRange<Int>
   package var admission: AdmissionChain
   public var allowPrivileged: Bool
@@ -144,11 +144,11 @@ public struct RegistryConfiguration: Sendable {
   public var storeTimeoutMilliseconds: Int
 
   package init(
-    serviceRange: IPRange, nodePorts: ClosedRange<Int> = 30000...32767,
+    serviceRanges: IPRanges, nodePorts: ClosedRange<Int> = 30000...32767,
     admission: AdmissionChain, allowPrivileged: Bool = true,
     storeTimeoutMilliseconds: Int = 10_000
   ) {
-    self.serviceRange = serviceRange
+    self.serviceRanges = serviceRanges
     self.nodePorts = nodePorts
     self.admission = admission
     self.allowPrivileged = allowPrivileged

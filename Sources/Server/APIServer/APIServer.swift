@@ -35,7 +35,7 @@ public final class APIServer: Sendable {
   let dispatcher: RequestDispatcher
   private let group: MultiThreadedEventLoopGroup
   /// Ends when the objects that every cluster has are there, or on shutdown.
-  private let bootstrapping: Task<Void, Never>
+  private let bootstrapping: Task<Void, any Error>
   /// What the server sees to by itself: definitions, other servers' APIs, its endpoint, old events.
   private let background: Task<Void, Never>
 
@@ -49,6 +49,9 @@ public final class APIServer: Sendable {
     history: (any HistoryStore)? = nil, logger: Logger
   ) async throws -> APIServer {
     let settings = try RegistryConfiguration(configuration)
+    if configuration.offline == nil {
+      try ClusterFamilies(ranges: settings.serviceRanges).check(against: store.current())
+    }
     let tls = try ServingTLS.reloading(configuration)
     let keyPath = configuration.serviceAccountKeyPath
     let tokens = ServiceAccountTokens(
@@ -136,7 +139,7 @@ public final class APIServer: Sendable {
     let isOffline = configuration.offline != nil
     let bootstrapping = Task {
       if isOffline { return dispatcher.handlers.health.markBootstrapped() }
-      if await bootstrap.makeObjects() { dispatcher.handlers.health.markBootstrapped() }
+      if try await bootstrap.makeObjects() { dispatcher.handlers.health.markBootstrapped() }
     }
     let definitions = DefinitionController(registry: registry, logger: logger)
     let aggregations = AggregationController(
@@ -149,15 +152,15 @@ public final class APIServer: Sendable {
         group.addTask { await definitions.run() }
         group.addTask { await aggregations.run() }
         group.addTask {
-          await bootstrapping.value
+          guard (try? await bootstrapping.value) != nil else { return }
           await bootstrap.keepObjects()
         }
         group.addTask {
-          await bootstrapping.value
+          guard (try? await bootstrapping.value) != nil else { return }
           await bootstrap.keepSchemas(of: dispatcher.filters.flowControl)
         }
         group.addTask {
-          await bootstrapping.value
+          guard (try? await bootstrapping.value) != nil else { return }
           await EventExpiry(registry: registry, seconds: configuration.eventSeconds).run()
         }
       }
@@ -174,7 +177,13 @@ public final class APIServer: Sendable {
   public var isReady: Bool { dispatcher.handlers.health.isBootstrapped }
 
   /// Returns when `isReady` holds, or when the server was told to stop before.
-  public func waitUntilReady() async { await bootstrapping.value }
+  public func waitUntilReady() async { _ = await bootstrapping.result }
+
+  /// Waits like `waitUntilReady`.
+  ///
+  /// - Throws: `APIServerError` if the server can never become ready. A replica may learn only after
+  ///   `start` that the stored cluster does not fit its configuration.
+  public func checkBootstrap() async throws { try await bootstrapping.value }
 
   /// Returns the API for a component in this process.
   ///

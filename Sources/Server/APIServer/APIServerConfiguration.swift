@@ -20,10 +20,12 @@ public struct APIServerConfiguration: Sendable {
   }
 
   public var addresses: [Address]
-  /// Further IPv4 addresses, which are served whenever the host has them.
+  /// Further addresses, which are served whenever the host has them.
   public var floatingAddresses: [Address] = []
   /// Whether pods are reached through their kubelets, because the host has no routes to them.
   public var tunnelsToPods: Bool = false
+  /// Whether a third-party CNI plugin assigns pod addresses, perhaps outside the nodes' ranges.
+  public var hasExternalPodNetwork: Bool = false
   /// The address under which clients inside the cluster reach this server, for the endpoints of
   /// the `kubernetes` Service; empty leaves that Service without this server.
   public var advertiseAddress: String
@@ -38,6 +40,7 @@ public struct APIServerConfiguration: Sendable {
   /// yet.
   public var serviceAccountKeyPath: String
   public var serviceAccountIssuer: String
+  /// One range of cluster IPs, or one of each family separated by a comma.
   public var serviceRange: String
   public var nodePorts: ClosedRange<Int>
   public var kubeletClientCertificatePath: String
@@ -54,6 +57,8 @@ public struct APIServerConfiguration: Sendable {
   public var servesResourceMetrics: Bool = false
   /// Whether the server creates the Service `kube-dns`, which kube-apiserver does not.
   public var createsDNSService: Bool = true
+  /// Whether the server deletes an unmodified built-in `kube-dns`, so that an add-on can create it.
+  public var removesDNSService: Bool = false
   public var disabledAdmissionPlugins: Set<String>
   /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for a node that is not ready.
   public var defaultNotReadyTolerationSeconds: Int64 = 300
@@ -112,13 +117,14 @@ public struct APIServerConfiguration: Sendable {
 extension RegistryConfiguration {
   /// - Throws: where the range of Services' addresses is none.
   init(_ configuration: APIServerConfiguration) throws {
-    guard let range = IPRange(serviceRange: configuration.serviceRange) else {
+    guard let ranges = IPRanges(serviceRanges: configuration.serviceRange) else {
       throw APIServerError.configuration(
         "the service range \"\(configuration.serviceRange)\" must be an IPv4 CIDR such as "
-          + "10.96.0.0/16, with a prefix from 8 to 30")
+          + "10.96.0.0/16 with a prefix from 8 to 30, an IPv6 CIDR such as fd00:10:96::/112 with "
+          + "a prefix from 8 to 126, or one of each separated by a comma")
     }
     self.init(
-      serviceRange: range, nodePorts: configuration.nodePorts,
+      serviceRanges: ranges, nodePorts: configuration.nodePorts,
       admission: configuration.admissionChain(),
       allowPrivileged: configuration.allowPrivileged)
   }

@@ -27,9 +27,9 @@ public struct Reconcilers: Sendable {
   var controllers: Set<String>
   var runsScheduler: Bool
   var nodeGracePeriodSeconds: Int
-  var servesLoadBalancers: Bool
-  /// The range from which nodes get their pod ranges; nil if each node brings its own.
-  var podRange: IPRange?
+  var settings: ServerSettings
+  /// The ranges from which nodes get their pod ranges; nil if each node brings its own.
+  var podRanges: IPRanges?
   var logger: Logger
   /// Nil if the server has no Raft peers; a dead holder's Lease must then expire.
   var deaths: ServerDeaths?
@@ -37,7 +37,7 @@ public struct Reconcilers: Sendable {
   public init(
     api: APIServer, identity: String, rootCertificate: String,
     clientAuthority: ControllerManager.CertificateAuthority? = nil, settings: ServerSettings,
-    podRange: IPRange? = nil, logger: Logger
+    podRanges: IPRanges? = nil, logger: Logger
   ) {
     self.api = api
     self.identity = identity
@@ -46,8 +46,8 @@ public struct Reconcilers: Sendable {
     controllers = settings.enabledReconcilers.subtracting([ServerSettings.scheduler])
     runsScheduler = settings.enabledReconcilers.contains(ServerSettings.scheduler)
     nodeGracePeriodSeconds = settings.nodeGracePeriodSeconds
-    servesLoadBalancers = settings.loadBalancer
-    self.podRange = podRange
+    self.settings = settings
+    self.podRanges = podRanges
     self.logger = logger
   }
 
@@ -96,14 +96,15 @@ public struct Reconcilers: Sendable {
 
   private func runControllers(_ term: LeaderTerm, _ cache: InformerCache) async throws {
     let lease = Self.controllerManager
+    var options = ControllerManager.Options(
+      rootCertificate: rootCertificate, clientAuthority: clientAuthority,
+      secretTokens: { try await api.token(heldBy: $0, for: $1) },
+      policyTypeChecker: { PolicyTypeCheck(definitions: $1).result(of: $0) },
+      nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers,
+      podRanges: podRanges)
+    options.applyNetwork(settings)
     try await ControllerManager(
-      clients: { client(user: $0, agent: lease).fenced(by: term, of: lease) },
-      options: .init(
-        rootCertificate: rootCertificate, clientAuthority: clientAuthority,
-        secretTokens: { try await api.token(heldBy: $0, for: $1) },
-        policyTypeChecker: { PolicyTypeCheck(definitions: $1).result(of: $0) },
-        nodeGracePeriodSeconds: Int64(nodeGracePeriodSeconds), controllers: controllers,
-        podRange: podRange, servesLoadBalancers: servesLoadBalancers)
+      clients: { client(user: $0, agent: lease).fenced(by: term, of: lease) }, options: options
     ).run(informers: SharedInformers(client: client(of: lease), cache: cache, term: term))
   }
 

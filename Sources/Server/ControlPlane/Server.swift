@@ -68,15 +68,18 @@ public struct Server: Sendable {
     let settings = configuration.settings
     let reconcilers = Task { [id] in
       // They write to namespaces that the API server makes first.
-      await api.waitUntilReady()
+      do { try await api.checkBootstrap() } catch {
+        logger.critical("server is stopping: \(error)")
+        exit(2)
+      }
       guard !Task.isCancelled else { return }
       ProgramPages.giveBack()
       var reconcilers = Reconcilers(
         api: api, identity: ServerDeaths.identity(ofServer: id), rootCertificate: rootCertificate,
         clientAuthority: authorityKey.map {
           .init(certificatePEM: rootCertificate, keyPEM: $0)
-        }, settings: settings, podRange: configuration.host == nil ? nil : configuration.podRange,
-        logger: logger)
+        }, settings: settings,
+        podRanges: configuration.host == nil ? nil : configuration.podRanges, logger: logger)
       reconcilers.deaths = deaths
       async let deploying: Void = ManifestDeployer.run(
         home: home, api: api, server: ServerDeaths.identity(ofServer: id), logger: logger)
@@ -176,7 +179,7 @@ public struct Server: Sendable {
       // Pods reach the servers as everybody does, through the endpoint at the nodes' bridge.
       advertiseAddress: configuration.nodeEndpointAddress.host,
       advertisePort: configuration.nodeEndpointAddress.port,
-      serviceRange: configuration.serviceRange.description,
+      serviceRange: configuration.serviceRanges.description,
       kubeletClientCertificatePath: keys.kubeletClient.certificate,
       kubeletClientKeyPath: keys.kubeletClient.key, kubeletCAPath: keys.authority)
     if let host = configuration.host {

@@ -55,9 +55,22 @@ extension APIServerConfiguration {
     disabledAdmissionPlugins = Set(settings.disabledAdmissionPlugins)
     allowPrivileged = settings.allowPrivileged
     podSecurity = settings.podSecurity
+    removesDNSService = settings.network.disabled.contains(.dns)
+    createsDNSService = !removesDNSService
+    hasExternalPodNetwork = settings.network.disabled.contains(.network)
     servesResourceMetrics = settings.enabledReconcilers.contains("resourcemetrics")
     defaultNotReadyTolerationSeconds = Int64(settings.defaultTolerationSeconds)
     defaultUnreachableTolerationSeconds = Int64(settings.defaultTolerationSeconds)
+  }
+}
+
+extension ControllerManager.Options {
+  /// Applies the settings of the network controllers.
+  package mutating func applyNetwork(_ settings: ServerSettings) {
+    // Without the built-in service proxy, its replacement forwards the published addresses.
+    servesLoadBalancers = settings.loadBalancer && !settings.network.externalCloudProvider
+    servesDNS = !settings.network.disabled.contains(.dns)
+    usesWireGuard = settings.network.encryption == .wireguard
   }
 }
 

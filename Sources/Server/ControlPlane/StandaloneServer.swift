@@ -6,6 +6,7 @@ import ClusterMessages
 import ControllerManager
 import EventStore
 import Foundation
+import KubernetesCore
 import Logging
 import SecretEncryption
 import UserText
@@ -20,7 +21,10 @@ public struct StandaloneServer: Sendable {
   public var port: Int
   public var settings: ServerSettings
   public var anonymousAuth: Bool
+  /// One range, or one of each family separated by a comma.
   public var serviceRange: String
+  /// The ranges from which Nodes get `spec.podCIDRs`; nil: they get none.
+  public var podRanges: IPRanges?
   public var logger: Logger
   public var build: BuildVersion = BuildVersion()
   /// Changes the API server's configuration last. No kubeconfig is written if it replaces the
@@ -120,7 +124,10 @@ public struct StandaloneServer: Sendable {
         clusterChange: { await encryption.respond(to: $0, on: store) },
         routes: operations.routes, history: store.history(secrets: encryption.store), logger: logger
       )
-      await api.waitUntilReady()
+      do { try await api.checkBootstrap() } catch {
+        await api.shutdown()
+        throw error
+      }
       let address = api.boundAddresses.first ?? .init(host: host, port: port)
       await store.advertise(HostPort(host: address.host, port: address.port))
       let path = "\(dataDirectory)/kubeconfig"
@@ -179,7 +186,7 @@ public struct StandaloneServer: Sendable {
     let reconcilers = Reconcilers(
       api: api, identity: identity, rootCertificate: rootCertificate,
       clientAuthority: authorityKey.map { .init(certificatePEM: rootCertificate, keyPEM: $0) },
-      settings: settings, logger: logger)
+      settings: settings, podRanges: podRanges, logger: logger)
     return Task {
       async let deploying: Void = ManifestDeployer.run(
         home: TaffrailHome(path: dataDirectory), api: api, server: identity, logger: logger)

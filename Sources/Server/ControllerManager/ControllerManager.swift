@@ -23,10 +23,14 @@ public struct ControllerManager: Sendable {
     /// Names out of `ControllerManager.names`; nil: all.
     public var controllers: Set<String>?
     public var workers: Int
-    /// The range from which nodes get `spec.podCIDR`; nil if every node brings its own.
-    public var podRange: IPRange?
+    /// The ranges from which nodes get `spec.podCIDRs`; nil if every node brings its own.
+    public var podRanges: IPRanges?
     /// Whether Services of type LoadBalancer get the addresses of nodes.
     public var servesLoadBalancers: Bool
+    /// Whether the kubelets are the endpoints of the Service `kube-dns`.
+    public var servesDNS: Bool = true
+    /// Whether the nodes use WireGuard, whose port no load balancer may take.
+    public var usesWireGuard: Bool = false
     /// Whether the cluster is a fork: it has one API server and no aggregated APIs.
     public var isFork: Bool = false
 
@@ -35,7 +39,7 @@ public struct ControllerManager: Sendable {
       secretTokens: SecretTokenSigner? = nil, policyTypeChecker: PolicyTypeChecker? = nil,
       nodeGracePeriodSeconds: Int64 = 50, nodeMonitorMilliseconds: Int64 = 2_000,
       controllers: Set<String>? = nil, workers: Int = 5,
-      podRange: IPRange? = nil, servesLoadBalancers: Bool = true
+      podRanges: IPRanges? = nil, servesLoadBalancers: Bool = true
     ) {
       self.rootCertificate = rootCertificate
       self.clientAuthority = clientAuthority
@@ -45,7 +49,7 @@ public struct ControllerManager: Sendable {
       self.nodeMonitorMilliseconds = nodeMonitorMilliseconds
       self.controllers = controllers
       self.workers = workers
-      self.podRange = podRange
+      self.podRanges = podRanges
       self.servesLoadBalancers = servesLoadBalancers
     }
   }

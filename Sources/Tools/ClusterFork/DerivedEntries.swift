@@ -20,15 +20,23 @@ struct DerivedEntries {
     return allocations + serviceRange(around: services) + namespaces
   }
 
-  /// Without a readable ServiceCIDR, addresses come from the /16 of an existing Service.
+  /// Without a readable ServiceCIDR, addresses come from the /16 or /64 of existing Services. The
+  /// `kubernetes` Service, or else the first one, determines the primary family.
   private func serviceRange(around services: [JSONValue]) -> [Entry] {
     guard entries(of: Self.serviceCIDRs).isEmpty else { return [] }
-    let address = services.lazy.compactMap(Allocations.clusterAddress).first ?? "10.96.0.1"
-    let range = address.split(separator: ".").prefix(2).joined(separator: ".") + ".0.0/16"
+    let own = services.filter { $0.meta.namespace == "default" && $0.meta.name == "kubernetes" }
+    let addresses = (own + services).flatMap(Allocations.clusterAddresses)
+    var ranges: [IPRange] = []
+    for text in addresses.isEmpty ? ["10.96.0.1"] : addresses {
+      guard let family = IPAddress(text)?.family, !ranges.contains(where: { $0.family == family }),
+        let range = IPRange("\(text)/\(family == .ipv4 ? 16 : 64)")
+      else { continue }
+      ranges.append(range.masked)
+    }
     return [
       object(
         Self.serviceCIDRs, kind: "ServiceCIDR", name: "kubernetes",
-        ["spec": ["cidrs": [.string(range)]]])
+        ["spec": ["cidrs": .array(ranges.map { .string($0.description) })]])
     ]
   }
 

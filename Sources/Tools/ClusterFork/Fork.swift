@@ -59,7 +59,7 @@ public struct Fork: Sendable {
       redactionAdvice: options.redactionAdvice, logger: logger
     ) { configuration in
       if let settings = seed.cluster?.settings { configuration.apply(settings) }
-      if let range = seed.serviceRange { configuration.serviceRange = range }
+      if let ranges = seed.serviceRanges { configuration.serviceRange = ranges.description }
       configuration.servesResourceMetrics = false
       configuration.disabledAdmissionPlugins.formUnion(seed.visibility.disabledAdmissionPlugins)
       configuration.offline?.fork = recorder

@@ -83,8 +83,8 @@ struct ForkReconcilers: Sendable {
       // The nodes send no heartbeats, and keep the state that they had.
       nodeGracePeriodSeconds: 100 * 365 * 86_400,
       controllers: seed.reconcilers.subtracting([ForkVisibility.scheduler]),
-      podRange: seed.cluster?.podRange,
-      servesLoadBalancers: seed.cluster?.settings.loadBalancer ?? true)
+      podRanges: seed.cluster?.podRanges)
+    if let settings = seed.cluster?.settings { options.applyNetwork(settings) }
     options.isFork = true
     return ControllerManager(clients: { client($0) }, options: options)
   }

@@ -1,3 +1,4 @@
+import APIRegistry
 import ClusterConfiguration
 import ControlPlane
 import HostEnrollment
@@ -18,7 +19,7 @@ struct ForkSeed: Sendable {
   let visibility: ForkVisibility
   /// Nil if the cluster keeps its settings in a file, or the caller may not read them.
   let cluster: ClusterConfiguration?
-  let serviceRange: String?
+  let serviceRanges: IPRanges?
   /// The CA bundle that namespaces get.
   let rootCertificate: String
   /// The controllers that the cluster runs and the fork can run, with the scheduler.
@@ -39,7 +40,11 @@ struct ForkSeed: Sendable {
       try? ClusterConfiguration.parse(settings: $0, path: ClusterSettingsObject.name)
     }
     let range = base.object(DerivedEntries.serviceCIDRs, name: "kubernetes")
-    serviceRange = range.flatMap { NetworkingV1.ServiceCIDR($0).spec.cidrs.first }
+    let cidrs = range.map { NetworkingV1.ServiceCIDR($0).spec.cidrs } ?? []
+    // A user can add a family to the ServiceCIDR that the servers do not allocate from.
+    let families = cluster?.serviceRanges.families ?? IPFamily.allCases
+    serviceRanges = IPRanges(
+      cidrs.compactMap(IPRange.init(serviceRange:)).filter { families.contains($0.family) })
     // Pods mount the bundle, so a new namespace needs one even if the real one is unknown.
     rootCertificate =
       text(state.namespace ?? "default", "kube-root-ca.crt", "ca.crt") ?? "unknown in a fork"

@@ -24,6 +24,7 @@ struct SimulatedNodes: Sendable {
   private let store: MemoryStore
   private let absentResources: Set<String>
   private let placesPods: Bool
+  private let families: [IPFamily]
   private let pods: Informer
   private let nodes: Informer
   private let recorder: EventRecorder
@@ -34,6 +35,7 @@ struct SimulatedNodes: Sendable {
   init(client: any KubernetesClient, informers: SharedInformers, seed: ForkSeed) {
     self.client = client
     store = seed.store
+    families = seed.serviceRanges?.families ?? [.ipv4]
     absentResources = seed.visibility.absent
     placesPods = seed.visibility.disabledControllers.contains(ForkVisibility.scheduler)
     pods = informers.informer(.pods)
@@ -122,14 +124,20 @@ struct SimulatedNodes: Sendable {
         about: .init(apiVersion: "v1", kind: "Pod", object: pod.json),
         .warning, reason: obstacle.reason, message: obstacle.message)
     }
-    let internalIPs = node?.status.addresses.filter { $0.type == "InternalIP" }.map(\.address) ?? []
-    let hostIP =
-      IPAddresses(internalIPs.compactMap { IPAddress($0) })?.description ?? internalIPs.first
-      ?? "192.0.2.1"
+    let hostIP = hostAddresses(of: node)
     let status = SimulatedPod(pod).nextStatus(
       now: .now, minReadySeconds: isPending ? minReadySeconds(of: pod, in: state) : 0,
       hostIP: hostIP, address: { addresses.take(hostIP: hostIP) })
     if let status { try await report(status, of: pod) }
+  }
+
+  /// Returns one address for each family of the cluster, separated by a comma.
+  private func hostAddresses(of node: CoreV1.Node?) -> String {
+    let known = (node?.status.addresses ?? []).filter { $0.type == "InternalIP" }.map(\.address)
+    return families.map { family in
+      known.first { IPAddress($0)?.family == family }
+        ?? (family == .ipv4 ? "192.0.2.1" : "2001:db8::1")
+    }.joined(separator: ",")
   }
 
   private func minReadySeconds(of pod: CoreV1.Pod, in state: ForkSnapshot) -> Int64 {

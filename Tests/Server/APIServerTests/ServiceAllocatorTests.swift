@@ -15,8 +15,8 @@ import Testing
     -> ServiceAllocator
   {
     ServiceAllocator(
-      ranges: [try #require(IPRange(serviceRange: "10.96.0.0/30"))], nodePorts: 30000...30003,
-      reservedAddress: "10.96.0.2", isDryRun: isDryRun
+      families: [.ipv4], ranges: [try #require(IPRange(serviceRange: "10.96.0.0/30"))],
+      nodePorts: 30000...30003, reservedAddresses: ["10.96.0.2"], isDryRun: isDryRun
     ) { taken.contains($0) }
   }
 

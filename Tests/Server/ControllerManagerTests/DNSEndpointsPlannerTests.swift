@@ -45,6 +45,15 @@ struct DNSEndpointsPlannerTests {
     #expect(endpoints.map { $0.at("hints", "forNodes")?[0]?["name"] } == ["a", "b"])
   }
 
+  @Test func usesThePrimaryFamilyOfTheService() throws {
+    var service = Self.service
+    service.set(["IPv6"], at: "spec", "ipFamilies")
+    let nodes = [node("four", address: "172.29.0.11"), node("six", address: "fd00::1")]
+    let slices = DNSEndpointsPlanner.slices(service: service, nodes: nodes)
+    let slice = DiscoveryV1.EndpointSlice(try #require(slices.first))
+    #expect(slice.addressType == "IPv6" && slice.endpoints.flatMap(\.addresses) == ["fd00::1"])
+  }
+
   @Test func leavesAnotherServersServiceAlone() {
     let nodes = [node("a", address: "172.29.0.11")]
     var service = Self.service

@@ -62,10 +62,41 @@ import Testing
       endpoints: ServiceEndpoints.find(service, pods: pods), zones: zones,
       nodes: nodes.map { .init(zone: zones[String($0)] ?? "", milliCPU: 1_000) })
     let plan = EndpointSlicePlanner.plan(
-      service: service, pods: pods, found: [], zones: zones, hints: hints)
+      service: service, pods: pods, found: [], zones: zones, hints: [.ipv4: hints])
     let endpoints = DiscoveryV1.EndpointSlice(try #require(plan.create.first)).endpoints
     #expect(endpoints.flatMap(\.hints.forZones).map(\.name).joined() == expected)
     #expect(TopologyHints.isRequested(by: service) && (hints.obstacle != nil) == expected.isEmpty)
+  }
+
+  @Test func slicesFollowTheFamiliesOfTheService() throws {
+    var dual = pod("a", ip: "10.0.0.1")
+    dual.set([["ip": "10.0.0.1"], ["ip": "FD00:0::1"]], at: "status", "podIPs")
+    var slices: [JSONValue] = []
+    /// Applies the plan, and returns each slice's type and addresses.
+    func settle(_ families: JSONValue, _ pods: [JSONValue]) -> [String] {
+      let service = service { $0.set(families, at: "spec", "ipFamilies") }
+      let plan = EndpointSlicePlanner.plan(service: service, pods: pods, found: slices)
+      let replaced = (plan.update + plan.delete).map(\.meta.name)
+      slices = slices.filter { !replaced.contains($0.meta.name) } + plan.update
+      for var slice in plan.create {
+        let taken = Set(slices.map(\.meta.name))
+        slice.meta.name = EndpointSlicePlanner.name(of: slice, service: "web", besides: taken)
+        slices.append(slice)
+      }
+      #expect(EndpointSlicePlanner.plan(service: service, pods: pods, found: slices) == .init())
+      return slices.map { DiscoveryV1.EndpointSlice($0) }
+        .map { ([$0.addressType] + $0.endpoints.flatMap(\.addresses)).joined(separator: " ") }
+        .sorted()
+    }
+    let single = pod("b", ip: "10.0.0.2")
+    #expect(settle(["IPv6", "IPv4"], []) == ["IPv4", "IPv6"])
+    #expect(settle(["IPv6", "IPv4"], [single]) == ["IPv4 10.0.0.2", "IPv6"])
+    #expect(settle(["IPv6", "IPv4"], [single, dual]) == ["IPv4 10.0.0.1 10.0.0.2", "IPv6 fd00::1"])
+    #expect(settle(["IPv6"], [single, dual]) == ["IPv6 fd00::1"])
+    let service = service { $0.set(["IPv6", "IPv4"], at: "spec", "ipFamilies") }
+    let endpoints = EndpointsPlanner.plan(service: service, pods: [single, dual], found: nil)
+    let addresses = endpoints?["subsets"]?[0]?["addresses"]?.arrayValue
+    #expect(addresses?.map { $0["ip"] } == ["fd00::1"])
   }
 
   @Test func endpointsTellReadyOnesFromOthers() throws {

@@ -21,6 +21,14 @@ import Testing
     ("10.0.0.0/16", "10.0.0.0/24", "10.0.0.0/24", "10.0.1.0/24"),
     ("10.0.0.0/16", "", "10.0.0.0/17", "10.0.0.0/24"),
     ("10.0.0.0/24", "", "", "10.0.0.0/26"), ("10.0.0.0/16", "0.0.0.0/0", "", "none"),
+    ("255.255.252.0/22", "255.255.255.0/24", "", "255.255.252.0/24"),
+    ("fd00::/56", "10.0.0.0/24", "", "fd00::/64"),
+    ("fd00::/16", "fd00:0:0:ffff::/64", "", "fd00:0:1::/64"),
+    ("fd00::/56", "fd00::/64 fd00:0:0:ff::/64", "", "fd00:0:0:1::/64"),
+    ("fd00::/56", "fd00:0:0:2::/80", "", "fd00:0:0:3::/64"),
+    ("fd00::/56", "", "10.0.7.0/24,fd00:0:0:7::/64", "fd00:0:0:7::/64"),
+    ("10.0.0.0/16", "", "fd00:0:0:7::/64,10.0.7.0/24", "10.0.7.0/24"),
+    ("fd00::/64", "fd00::/66", "", "fd00::4000:0:0:0/66"), ("fd00::/56", "::/0", "", "none"),
   ])
   func allocatesAFreeRange(cluster: String, used: String, previous: String, expected: String) throws
   {
@@ -58,15 +66,17 @@ import Testing
       var node: JSONValue = ["metadata": ["name": .string("\(number)")]]
       node.meta.annotations[NodeAnnotation.listeningPorts] = ports
       node["status"] = [
-        "addresses": [["type": "InternalIP", "address": .string("192.0.2.\(number)")]],
+        "addresses": [
+          ["type": "InternalIP", "address": .string("192.0.2.\(number)")],
+          ["type": "InternalIP", "address": .string("2001:db8::\(number + 5)")],
+        ],
         "conditions": [["type": "Ready", "status": .string(ready)]],
       ]
       return node
     }
     let endpoint: JSONValue = ["nodeName": "2", "addresses": ["10.0.0.1"]]
-    let pod: JSONValue = [
-      "spec": ["nodeName": "2", "containers": [["ports": [["hostPort": 9090]]]]]
-    ]
+    let ports: JSONValue = [["hostPort": 9090], ["hostPort": 9091, "hostIP": "::"]]
+    let pod: JSONValue = ["spec": ["nodeName": "2", "containers": [["ports": ports]]]]
     return LoadBalancerPlanner(
       services: services, nodes: nodes.compactMap(LoadBalancerNode.init),
       endpoints: [ObjectKey(namespace: "n", name: "a"): [DiscoveryV1.Endpoint(endpoint)]],
@@ -109,6 +119,38 @@ import Testing
     #expect(settle(&planner) == cases.map(\.1))
   }
 
+  /// The IPv6 addresses of the nodes end in 6 and 7.
+  @Test func eachFamilyHasItsOwnPorts() {
+    func service(_ name: String, _ port: Int64, _ families: JSONValue, _ extra: JSONObject = [:])
+      -> CoreV1.Service
+    {
+      var service = Self.service(name, port: port, extra)
+      service.json.set(families, at: "spec", "ipFamilies")
+      return service
+    }
+    let both: JSONValue = ["IPv4", "IPv6"]
+    let nodePort: JSONObject = ["type": "NodePort", "ports": [["port": 1, "nodePort": 30_000]]]
+    let wireGuard: JSONObject = ["ports": [["port": 51_820, "protocol": "UDP"]]]
+    let cases: [(CoreV1.Service, String)] = [
+      (service("a", 79, both, ["externalTrafficPolicy": "Local"]), "2 NodesAssigned"),
+      (service("b", 80, ["IPv6", "IPv4"]), "6712 NodesAssigned"),
+      (service("c", 81, ["IPv4"]), "12 NodesAssigned"),
+      (service("d", 81, ["IPv6"]), "67 NodesAssigned"),
+      (service("e", 81, both), " PortConflict"),
+      (service("f", 9_090, both), "16 NodesAssigned"),
+      (service("g", 9_091, both), "126 NodesAssigned"),
+      (service("h", 82, both, ["loadBalancerIP": "2001:DB8:0::7"]), "27 NodesAssigned"),
+      (service("i", 83, ["IPv4"], ["loadBalancerIP": "2001:db8::7"]), " NoEligibleNode"),
+      (service("j", 30_000, both), "12 NodesAssigned"),
+      (service("k", 1, ["IPv6"], nodePort), ""),
+      (service("l", 22, ["IPv6"]), " PortConflict"),
+      (service("m", 1, both, wireGuard), " PortConflict"),
+    ]
+    var planner = planner(cases.map(\.0))
+    planner.reservedPorts = [LoadBalancerNode.wireGuardPort]
+    #expect(settle(&planner) == cases.map(\.1))
+  }
+
   @Test func aServiceKeepsItsPortUntilItIsTurnedOff() {
     var planner = planner([Self.service("b", port: 80)])
     #expect(settle(&planner) == ["12 NodesAssigned"])
@@ -124,5 +166,7 @@ import Testing
     _ = settle(&planner)
     planner.services[0].status.loadBalancer.ingress = [.init(["ip": "203.0.113.1"])]
     #expect(planner.changes().isEmpty)
+    planner.isEnabled = false
+    #expect(settle(&planner) == ["1"])
   }
 }

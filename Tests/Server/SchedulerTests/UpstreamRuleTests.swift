@@ -51,6 +51,22 @@ import Testing
       port("containers", "", #""hostIP":"127.0.0.1","#),
       port("containers", "", #""hostIP":"127.0.0.2","#), "assigned"
     ),
+    (
+      port("containers", "", #""hostIP":"fd00::1","#),
+      port("containers", "", #""hostIP":"FD00:0::1","#), ports
+    ),
+    (
+      port("containers", "", #""hostIP":"::","#),
+      port("containers", "", #""hostIP":"fd00::1","#), ports
+    ),
+    (
+      port("containers", "", #""hostIP":"::","#),
+      port("containers", "", #""hostIP":"127.0.0.1","#), "assigned"
+    ),
+    (
+      port("containers", "", #""hostIP":"::1","#),
+      port("containers", "", #""hostIP":"fd00::1","#), "assigned"
+    ),
     (volume("iscsi", #""iqn":"a""#), volume("iscsi", #""iqn":"a","readOnly":true"#), disk),
     (volume("iscsi", #""iqn":"a""#), volume("iscsi", #""iqn":"b""#), "assigned"),
     (volume("rbd", rbd + #"["a","b"]"#), volume("rbd", rbd + #"["b"]"#), disk),

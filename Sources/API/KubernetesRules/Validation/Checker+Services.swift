@@ -4,6 +4,7 @@ import KubernetesCore
 extension Validation.Checker {
   private static let sourceRanges = "service.beta.kubernetes.io/load-balancer-source-ranges"
   private static let onlyBalanced = "may only be used when `type` is 'LoadBalancer'"
+  private static let setOnce: String = "may not change once set"
 
   mutating func service() {
     let spec = object["spec"]
@@ -206,15 +207,19 @@ extension Validation.Checker {
     }
     guard now != "ExternalName", before != "ExternalName" else { return }
     let (isHeadless, wasHeadless) = (Self.isHeadless(object), Self.isHeadless(old))
-    if !isHeadless || !wasHeadless { firstStays(of: "clusterIPs", old) }
-    if !isHeadless, !wasHeadless { firstStays(of: "ipFamilies", old) }
+    if !isHeadless || !wasHeadless {
+      for index in changedEntries(of: "clusterIPs", old) {
+        add(.invalid("spec.clusterIPs[\(index)]", value("spec.clusterIPs"), Self.setOnce))
+      }
+    }
+    if !isHeadless, !wasHeadless, !changedEntries(of: "ipFamilies", old).isEmpty {
+      add(.invalid("spec.ipFamilies[0]", value("spec.ipFamilies"), Self.setOnce))
+    }
   }
 
-  private mutating func firstStays(of list: String, _ old: JSONValue) {
-    let now = value("spec.\(list)")
-    guard let first = old.at("spec", list)?[0], let current = now?[0], first != current else {
-      return
-    }
-    add(.invalid("spec.\(list)[0]", now, "may not change once set"))
+  /// Returns the indices at which both versions of a list have an entry, and the entries differ.
+  private func changedEntries(of list: String, _ old: JSONValue) -> [Int] {
+    let pairs = zip(value("spec.\(list)")?.arrayValue ?? [], old.at("spec", list)?.arrayValue ?? [])
+    return pairs.enumerated().filter { $1.0 != $1.1 }.map(\.offset)
   }
 }

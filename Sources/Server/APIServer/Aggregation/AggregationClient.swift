@@ -49,7 +49,7 @@ struct AggregationClient: Sendable {
     var backend = Backend(
       host: endpoint.address, port: endpoint.port,
       tls: try contexts.tls(for: peer, serverName: api.serverName))
-    backend.tunnel = try tunnels?.tunnel(to: endpoint.address)
+    backend.tunnel = try tunnels?.tunnel(to: endpoint.address, on: endpoint.nodeName)
     return backend
   }
 
@@ -59,7 +59,7 @@ struct AggregationClient: Sendable {
   {
     let answer = try await get(api.path, from: endpoint, of: api)
     guard (200..<400).contains(answer.status) else {
-      let place = "https://\(endpoint.address):\(endpoint.port)\(api.path)"
+      let place = "https://\(endpoint.authority)\(api.path)"
       throw Failure(
         message: "failing or missing response from \(place): bad status from \(place): "
           + "\(answer.status)")
@@ -83,7 +83,7 @@ struct AggregationClient: Sendable {
     to endpoint: ServiceEndpoints.Endpoint, of api: AggregatedService,
     headers: [(name: String, value: String)] = []
   ) async throws(Failure) -> Answer {
-    let place = "https://\(endpoint.address):\(endpoint.port)\(path)"
+    let place = "https://\(endpoint.authority)\(path)"
     let backend: Backend
     do {
       backend = try self.backend(endpoint, of: api)

@@ -40,7 +40,7 @@ struct ServiceAvailability: Sendable, Hashable {
     guard !slices.isEmpty else {
       return .closed(.failed("EndpointsNotFound", "cannot find endpointslices for \(place)"))
     }
-    let ready = ServiceEndpoints(slices: slices, port: port).ready
+    let ready = ServiceEndpoints(slices: slices, port: port, of: object).ready
     guard !ready.isEmpty else {
       return .closed(
         .failed(

@@ -5,7 +5,7 @@ import KubernetesCore
 extension Bootstrap {
   /// Made when a server starts, and then left alone: who brings another DNS may change it.
   func makeDNSService() async throws(APIStatus) {
-    guard let address = registry.configuration.serviceRange.dnsAddress else { return }
+    guard let address = registry.configuration.serviceRanges.primary.dnsAddress else { return }
     do throws(APIStatus) {
       try await make(.services, namespace: "kube-system", Self.dnsService(address: address))
     } catch {
@@ -13,6 +13,29 @@ extension Bootstrap {
       // without DNS, and the log says what is wrong.
       guard error.code == 422 else { throw error }
     }
+  }
+
+  /// Deletes the built-in Service unless a user has changed it or given it endpoints.
+  func removeDNSService() async throws(APIStatus) {
+    let (namespace, name) = ("kube-system", "kube-dns")
+    let info = try registry.resource(.services)
+    let key = registry.key(info, namespace: namespace, name: name)
+    guard let entry = registry.store.current().get(key) else { return }
+    let service = try ObjectCodec.parse(entry.value, key: key)
+    let slices = try registry.endpointSlices(of: name, namespace: namespace)
+    guard Self.isBuiltInDNS(CoreV1.Service(service), slices: slices) else { return }
+    var options = DeletionOptions()
+    options.preconditionResourceVersion = String(entry.modRevision)
+    _ = try await registry.delete(
+      info, namespace: namespace, name: name, options: options, context: Self.context)
+  }
+
+  private static func isBuiltInDNS(_ service: CoreV1.Service, slices: [JSONValue]) -> Bool {
+    let manager = "endpointslice.kubernetes.io/managed-by"
+    return service.spec.type == "ClusterIP" && service.spec.selector.isEmpty
+      && service.metadata.annotations.isEmpty
+      && service.metadata.labels.dictionary == dnsService(address: "").meta.labels.dictionary
+      && slices.allSatisfy { $0.meta.label(manager) == "dns-controller.taffrail.dev" }
   }
 
   static func dnsService(address: String) -> JSONValue {

@@ -10,12 +10,12 @@ extension Bootstrap {
   /// Each server notes under a key of its own that it is there; each writes the union.
   func reconcileEndpoints() async throws(APIStatus) {
     // An address of this machine's own leads nobody to this server.
-    guard !configuration.advertiseAddress.isEmpty,
-      !configuration.advertiseAddress.hasPrefix("127.")
+    guard let own = IPAddress(configuration.advertiseAddress), !own.isLoopback,
+      !own.isUnspecified, own.family == registry.configuration.serviceRanges.primary.family
     else { return }
     let now = WallClock.seconds()
     let prefix = Key("apiservers/")
-    let key = Key("apiservers/\(configuration.advertiseAddress):\(configuration.advertisePort)")
+    let key = Key("apiservers/\(own):\(configuration.advertisePort)")
     _ = try await registry.commit(
       registry.transaction(
         compares: [],
@@ -33,7 +33,7 @@ extension Bootstrap {
     }
     // A slice has one port; servers on other ports share it by address where they agree.
     let port =
-      servers.first { $0.address == configuration.advertiseAddress }?.port
+      servers.first { $0.address == own.description }?.port
       ?? configuration.advertisePort
     let addresses = servers.filter { $0.port == port }.map(\.address)
     let sorted = Array(Set(addresses)).sorted()
@@ -67,7 +67,7 @@ extension Bootstrap {
         "name": "kubernetes", "namespace": "default",
         "labels": ["kubernetes.io/service-name": "kubernetes"],
       ],
-      "addressType": "IPv4",
+      "addressType": .string(registry.configuration.serviceRanges.primary.family.rawValue),
       "endpoints": .array(
         addresses.map {
           ["addresses": [.string($0)], "conditions": ["ready": true]]

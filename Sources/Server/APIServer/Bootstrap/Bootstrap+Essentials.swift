@@ -26,7 +26,7 @@ extension Bootstrap {
     [
       "apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR",
       "metadata": ["name": "kubernetes"],
-      "spec": ["cidrs": [.string("\(registry.configuration.serviceRange)")]],
+      "spec": ["cidrs": .array(registry.configuration.serviceRanges.map { .string("\($0)") })],
     ]
   }
 
@@ -39,7 +39,7 @@ extension Bootstrap {
       ],
       "spec": [
         "type": "ClusterIP",
-        "clusterIP": .string(registry.configuration.serviceRange.clusterIP(at: 1)),
+        "clusterIP": .string(registry.configuration.serviceRanges.primary.clusterIP(at: 1)),
         "ipFamilyPolicy": "SingleStack", "sessionAffinity": "None",
         "ports": [
           [

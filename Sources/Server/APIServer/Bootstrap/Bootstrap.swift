@@ -12,11 +12,19 @@ struct Bootstrap: Sendable {
 
   static let context = RequestContext.system
 
+  private var families: ClusterFamilies {
+    ClusterFamilies(ranges: registry.configuration.serviceRanges)
+  }
+
   /// Tries until all is there, or until cancelled; returns whether it is.
-  func makeObjects() async -> Bool {
+  ///
+  /// - Throws: If the stored cluster has other IP families. Nothing is written then.
+  func makeObjects() async throws(APIServerError) -> Bool {
     var pause: UInt64 = 50_000_000
     while !Task.isCancelled {
       do throws(APIStatus) {
+        try await recordFamilies()
+        if (try? families.check(against: registry.store.current())) == nil { break }
         try await makeAll()
         return true
       } catch {
@@ -28,7 +36,21 @@ struct Bootstrap: Sendable {
         pause = min(pause * 2, 1_000_000_000)
       }
     }
+    try families.check(against: registry.store.current())
     return false
+  }
+
+  /// Records the families in a new store, unless another server is faster.
+  private func recordFamilies() async throws(APIStatus) {
+    try await registry.barrier()
+    guard families.needsRecord(in: registry.store.current()) else { return }
+    let key = ClusterFamilies.key
+    _ = try await registry.commit(
+      registry.transaction(
+        compares: [Compare(key: key, revision: 0)],
+        mutations: [.put(key: key, value: Array(families.text.utf8), revisionOffset: nil)],
+        context: Self.context, verb: "create"))
+    try await registry.barrier()
   }
 
   /// How many rounds of the `kubernetes` Service pass, ten seconds each, between looks at the
@@ -70,7 +92,6 @@ struct Bootstrap: Sendable {
   }
 
   private func makeAll() async throws(APIStatus) {
-    try await registry.barrier()
     try await makeNamespaces()
     try await makePolicy()
     try await keepFlowControl()
@@ -97,6 +118,7 @@ struct Bootstrap: Sendable {
     }
     try await makeOwnService()
     if configuration.createsDNSService { try await makeDNSService() }
+    if configuration.removesDNSService { try await removeDNSService() }
     try await keepAuthenticationConfiguration()
     try await makeTokenTracking()
   }

@@ -47,14 +47,11 @@ struct ConnectHandler: Sendable {
       let kind = call.resource.kind.lowercased()
       throw .badRequest("invalid \(kind) request \(GoFormat.quoted(asked))")
     }
-    var backend: Backend
+    let backend: Backend
     switch call.resource.groupResource {
     case "pods": backend = try await podBackend(name, call)
     case "services": backend = try await serviceBackend(name, call)
     default: backend = try await nodeBackend(name, call)
-    }
-    if call.resource.groupResource != "nodes" {
-      backend.tunnel = try tunnels?.tunnel(to: backend.host)
     }
     let isReading = call.request.method == .GET || call.request.method == .HEAD
     if call.path.isEmpty, isReading, !ForwardedHeaders.isUpgrade(call.request.headers) {
@@ -126,10 +123,13 @@ struct ConnectHandler: Sendable {
     let address = pod.at("status", "podIPs")?.arrayValue?.first?["ip"]?.stringValue ?? ""
     try ProxyAddress.check(address)
     guard let number = Int(port), (1...65535).contains(number) else {
+      let host = IPAddress(address)?.urlHost ?? address
       throw .unavailable(
-        "error trying to reach service: dial tcp: address \(address):\(port): invalid port")
+        "error trying to reach service: dial tcp: address \(host):\(port): invalid port")
     }
-    return try backend(address, number, isHTTPS: name.isHTTPS)
+    var target = try backend(address, number, isHTTPS: name.isHTTPS)
+    target.tunnel = try tunnels?.tunnel(to: address, on: CoreV1.Pod(pod).spec.nodeName)
+    return target
   }
 
   private func serviceBackend(_ name: ProxiedName, _ call: ConnectCall) async throws(APIStatus)
@@ -143,10 +143,12 @@ struct ConnectHandler: Sendable {
         "no service port \(name.port) found for service \(GoFormat.quoted(name.name))")
     }
     let slices = try registry.endpointSlices(of: name.name, namespace: namespace)
-    for endpoint in ServiceEndpoints(slices: slices, port: port).ready.shuffled()
+    for endpoint in ServiceEndpoints(slices: slices, port: port, of: service).ready.shuffled()
     where try registry.isPod(endpoint, namespace: namespace) {
       try ProxyAddress.check(endpoint.address)
-      return try backend(endpoint.address, endpoint.port, isHTTPS: name.isHTTPS)
+      var target = try backend(endpoint.address, endpoint.port, isHTTPS: name.isHTTPS)
+      target.tunnel = try tunnels?.tunnel(to: endpoint.address, on: endpoint.nodeName)
+      return target
     }
     guard !slices.isEmpty else { throw .notFound(call.resource.gvr, name: name.name) }
     let areEmpty = slices.allSatisfy { $0["endpoints"]?.arrayValue?.isEmpty ?? true }

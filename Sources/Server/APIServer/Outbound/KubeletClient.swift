@@ -16,10 +16,12 @@ struct KubeletClient: Sendable {
 
   private let tls: Peers?
   private let contexts: TLSContexts
+  private let primaryFamily: IPFamily
 
   /// - Throws: `APIServerError` where the client certificate can't be read.
   init(_ configuration: APIServerConfiguration, contexts: TLSContexts) throws {
     self.contexts = contexts
+    primaryFamily = IPRanges(serviceRanges: configuration.serviceRange)?.primary.family ?? .ipv4
     guard !configuration.kubeletClientCertificatePath.isEmpty else {
       tls = nil
       return
@@ -47,7 +49,7 @@ struct KubeletClient: Sendable {
     guard let tls else {
       throw .internalError("this server has no client certificate for kubelets")
     }
-    guard let host = Self.address(of: node) else {
+    guard let host = Self.address(of: CoreV1.Node(node), preferring: primaryFamily) else {
       throw .withoutReason("no preferred addresses found; known addresses: []")
     }
     let port = node.at("status", "daemonEndpoints", "kubeletEndpoint", "Port")?.intValue ?? 10250
@@ -69,10 +71,16 @@ struct KubeletClient: Sendable {
     return !version.isEmpty && !version.contains("+taffrail")
   }
 
-  static func address(of node: JSONValue) -> String? {
-    let addresses = node.at("status", "addresses")?.arrayValue ?? []
-    let address = addresses.first { $0["type"]?.stringValue == "InternalIP" } ?? addresses.first
-    return address?["address"]?.stringValue
+  /// Returns an InternalIP, else an ExternalIP, else the first address. A cloud controller manager
+  /// may list them in any order, and kubelets listen on the cluster's primary family.
+  static func address(of node: CoreV1.Node, preferring family: IPFamily) -> String? {
+    let addresses = node.status.addresses
+    for type in ["InternalIP", "ExternalIP"] {
+      let candidates = addresses.filter { $0.type == type }.map(\.address)
+      let preferred = candidates.first { IPAddress($0)?.family == family }
+      if let address = preferred ?? candidates.first { return address }
+    }
+    return addresses.first?.address
   }
 }
 

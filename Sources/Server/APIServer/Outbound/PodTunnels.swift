@@ -10,10 +10,11 @@ import Synchronization
 final class PodTunnels: Sendable {
   private static let maximumCachedOwners: Int = 4_096
   private static let nodes: Key = Key(resource: "nodes", group: "", namespace: nil, name: "")
-  private static let rangePath: [[UInt8]] = [Array("spec".utf8), Array("podCIDR".utf8)]
+  private static let rangesPath: [[UInt8]] = [Array("spec".utf8), Array("podCIDRs".utf8)]
 
   private let store: any EventStore
   private let kubelets: KubeletClient
+  private let hasExternalPodNetwork: Bool
   /// The key of the Node that last had each address, so that a request reads one Node.
   private let owners: Mutex<[String: Key]> = Mutex([:])
 
@@ -21,15 +22,26 @@ final class PodTunnels: Sendable {
   init?(_ configuration: APIServerConfiguration, store: any EventStore) throws {
     guard configuration.tunnelsToPods else { return nil }
     self.store = store
+    hasExternalPodNetwork = configuration.hasExternalPodNetwork
     kubelets = try KubeletClient(configuration, contexts: TLSContexts())
   }
 
   /// Returns the tunnel to an address; nil unless it is in the pod range of a real host.
   ///
   /// Of several nodes with the address in their range the oldest counts, as it does for routes.
-  func tunnel(to host: String) throws(APIStatus) -> Tunnel? {
-    guard let address = IPAddress(ipv4: host) else { return nil }
+  ///
+  /// - Parameter nodeName: The node of the pod or endpoint, or empty. It replaces the ranges under
+  ///   a third-party CNI plugin. The kubelet connects only to its own pods.
+  func tunnel(to host: String, on nodeName: String) throws(APIStatus) -> Tunnel? {
+    guard let address = IPAddress(host) else { return nil }
     let state = store.current()
+    if hasExternalPodNetwork {
+      let key = Key(resource: "nodes", group: "", namespace: "", name: nodeName)
+      guard let node = state.get(key).flatMap({ try? JSONValue(parsing: $0.value) }),
+        Self.relays(CoreV1.Node(node), to: address)
+      else { return nil }
+      return Tunnel(through: try kubelets.checkedBackend(of: node))
+    }
     let cached = owners.withLock { $0[host] }.flatMap(state.get)
     if let node = cached.flatMap({ Self.node($0, owning: address) }) {
       return Tunnel(through: try kubelets.checkedBackend(of: node))
@@ -49,11 +61,17 @@ final class PodTunnels: Sendable {
     return Tunnel(through: try kubelets.checkedBackend(of: owner.node))
   }
 
-  /// Parses a Node if it is a real host with `address` in its pod range.
+  /// False for an upstream kubelet, which has no tunnels, and for a `hostNetwork` pod's address.
+  private static func relays(_ node: CoreV1.Node, to address: IPAddress) -> Bool {
+    node.status.nodeInfo.kubeletVersion.contains("+taffrail")
+      && !node.status.addresses.contains { IPAddress($0.address) == address }
+  }
+
+  /// Parses a Node if it is a real host with `address` in one of its pod ranges.
   private static func node(_ entry: Entry, owning address: IPAddress) -> JSONValue? {
-    guard let place = JSONScan.range(of: rangePath, in: entry.value) else { return nil }
-    let text = String(decoding: entry.value[place].dropFirst().dropLast(), as: UTF8.self)
-    guard IPRange(ipv4: text)?.contains(address) == true,
+    guard let place = JSONScan.range(of: rangesPath, in: entry.value),
+      let ranges = (try? JSONValue(parsing: Array(entry.value[place])))?.arrayValue,
+      ranges.contains(where: { IPRange(strict: $0.stringValue ?? "")?.contains(address) == true }),
       let node = try? JSONValue(parsing: entry.value),
       node.meta.annotation(NodeAnnotation.hostNetwork) != nil
     else { return nil }

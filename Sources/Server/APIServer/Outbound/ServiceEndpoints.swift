@@ -9,12 +9,17 @@ struct ServiceEndpoints: Sendable, Hashable {
     var port: Int
     /// The Pod that it says to be; nil for an endpoint that is none.
     var pod: JSONValue?
+    var nodeName: String = ""
+
+    /// `ADDRESS:PORT`, with an IPv6 address in brackets.
+    var authority: String { "\(IPAddress(address)?.urlHost ?? address):\(port)" }
   }
 
   var ready: [Endpoint] = []
 
   /// - Parameter port: the name of the Service's port; empty for one without a name.
-  init(slices: [JSONValue], port: String) {
+  /// - Parameter service: If it has ready endpoints of its primary family, only those are used.
+  init(slices: [JSONValue], port: String, of service: JSONValue = [:]) {
     // A name may resolve to an address that validation rejects in a slice, such as loopback.
     for slice in slices where slice["addressType"] != "FQDN" {
       let number = slice["ports"]?.arrayValue?.first {
@@ -27,10 +32,14 @@ struct ServiceEndpoints: Sendable, Hashable {
           let target = endpoint["targetRef"]
           ready.append(
             Endpoint(
-              address: address, port: Int(number), pod: target?["kind"] == "Pod" ? target : nil))
+              address: address, port: Int(number), pod: target?["kind"] == "Pod" ? target : nil,
+              nodeName: DiscoveryV1.Endpoint(endpoint).nodeName))
         }
       }
     }
+    let family = CoreV1.Service(service).spec.ipFamilies.first
+    let primary = ready.filter { IPAddress($0.address)?.family.rawValue == family }
+    if !primary.isEmpty { ready = primary }
   }
 
   /// The name of the port that a request names or numbers; nil where the Service has no port of
@@ -52,7 +61,8 @@ extension Registry {
     let key = key(try resource(.pods), namespace: namespace, name: name)
     guard let entry = store.current().get(key) else { return false }
     let addresses = try ObjectCodec.parse(entry.value, key: key).at("status", "podIPs")?.arrayValue
-    return addresses?.contains { $0["ip"]?.stringValue == endpoint.address } ?? false
+    guard let address = IPAddress(endpoint.address) else { return false }
+    return addresses?.contains { IPAddress($0["ip"]?.stringValue ?? "") == address } ?? false
   }
 
   /// The EndpointSlices of a Service, as this replica knows them.

@@ -7,6 +7,8 @@ struct WebhookAddress: Sendable, Hashable {
   /// A name or an address to connect to.
   var host: String
   var port: Int
+  /// The node of the endpoint at `host`, or empty.
+  var nodeName: String = ""
   /// What its certificate must be for.
   var serverName: String
   /// Of the Host header.
@@ -50,6 +52,11 @@ struct WebhookAddress: Sendable, Hashable {
       target = "\(Self.cleaned(parsed.path))?\(query)"
       url = "https://\(authority)\(target)"
     }
+  }
+
+  /// Connects to an endpoint instead of the Service's cluster IP.
+  mutating func use(_ endpoint: ServiceEndpoints.Endpoint) {
+    (host, port, nodeName) = (endpoint.address, endpoint.port, endpoint.nodeName)
   }
 
   /// Normalizes a path as client-go does. envtest registers URLs such as `https://HOST//validate`.

@@ -24,7 +24,7 @@ extension WebhookCaller: WebhookTransport {
           message: "failed to call webhook: no endpoints available for service "
             + GoFormat.quoted(name))
       }
-      (address.host, address.port) = (endpoint.address, endpoint.port)
+      address.use(endpoint)
     }
     do throws(Failure) {
       return try await post(
@@ -55,6 +55,6 @@ extension WebhookCaller: WebhookTransport {
     let slices = state.entries(prefix: prefix)
       .compactMap { try? ObjectCodec.parse($0.value, key: $0.key) }
       .filter { $0.meta.labels["kubernetes.io/service-name"] == name }
-    return ServiceEndpoints(slices: slices, port: portName).ready.randomElement()
+    return ServiceEndpoints(slices: slices, port: portName, of: service).ready.randomElement()
   }
 }

@@ -34,7 +34,7 @@ struct WebhookCaller: Sendable {
     } catch {
       guard error.isRefusal, let endpoint = endpoint() else { throw error }
       var other = address
-      (other.host, other.port) = (endpoint.address, endpoint.port)
+      other.use(endpoint)
       return try await send(
         body, to: other, trusting: authorities, timeoutSeconds: timeoutSeconds)
     }
@@ -45,7 +45,7 @@ struct WebhookCaller: Sendable {
   ) async throws(Failure) -> [UInt8] {
     var backend = Backend(host: address.host, port: address.port)
     do throws(APIStatus) {
-      backend.tunnel = try tunnels?.tunnel(to: address.host)
+      backend.tunnel = try tunnels?.tunnel(to: address.host, on: address.nodeName)
     } catch {
       throw Failure(message: error.message)
     }

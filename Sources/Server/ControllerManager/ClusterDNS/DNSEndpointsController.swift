@@ -16,11 +16,11 @@ enum DNSEndpointsController {
     services.addHandler { if $0.key == service { queue.add(service, cause: $0.revision) } }
     nodes.addHandler { delta in
       // Nodes report every few seconds, mostly that nothing has changed.
-      if delta.old.flatMap(DNSEndpointsPlanner.endpoint)
-        != delta.new.flatMap(DNSEndpointsPlanner.endpoint)
-      {
-        queue.add(service, cause: delta.revision)
+      let isChanged = IPFamily.allCases.contains { family in
+        delta.old.flatMap { DNSEndpointsPlanner.endpoint($0, family: family) }
+          != delta.new.flatMap { DNSEndpointsPlanner.endpoint($0, family: family) }
       }
+      if isChanged { queue.add(service, cause: delta.revision) }
     }
     slices.addHandler { delta in
       // Mends what somebody else changed or deleted.
@@ -31,7 +31,8 @@ enum DNSEndpointsController {
     let controller = Controller(
       name: context.name, queue: queue, workers: 1, informers: context.informers
     ) { key in
-      let wanted = DNSEndpointsPlanner.slices(service: services[key], nodes: nodes.list())
+      let served = context.options.servesDNS ? services[key] : nil
+      let wanted = DNSEndpointsPlanner.slices(service: served, nodes: nodes.list())
       var left: [String: JSONValue] = [:]
       for slice in slices.list(index: managerIndex, value: DNSEndpointsPlanner.manager) {
         left[slice.meta.name] = slice

@@ -11,16 +11,14 @@ enum DNSEndpointsPlanner {
   static let maximumEndpoints = 1_000
 
   /// Nil for a node that does not serve DNS.
-  static func endpoint(_ node: JSONValue) -> JSONValue? {
+  static func endpoint(_ node: JSONValue, family: IPFamily) -> JSONValue? {
     guard node.meta.annotation(NodeAnnotation.servesDNS) == "true",
-      let address = (node.at("status", "addresses")?.arrayValue ?? []).first(where: {
-        $0["type"] == "InternalIP" && IPAddress($0["address"]?.stringValue ?? "")?.isIPv6 == false
-      })?["address"]
+      let address = CoreV1.Node(node).internalAddresses.first(where: { $0.family == family })
     else { return nil }
     let isReady =
       CoreV1.Node(node).isReady && !node.meta.isBeingDeleted
     return [
-      "addresses": [address],
+      "addresses": [.string(address.description)],
       "conditions": [
         "ready": .bool(isReady), "serving": .bool(isReady), "terminating": false,
       ],
@@ -35,7 +33,9 @@ enum DNSEndpointsPlanner {
     guard let service, !service.meta.isBeingDeleted, !ServiceEndpoints.isManaged(service) else {
       return []
     }
-    let endpoints = nodes.sorted { $0.meta.name < $1.meta.name }.compactMap(endpoint)
+    let family = CoreV1.Service(service).primaryFamily
+    let endpoints = nodes.sorted { $0.meta.name < $1.meta.name }
+      .compactMap { endpoint($0, family: family) }
     let starts = stride(from: 0, to: max(1, endpoints.count), by: maximumEndpoints)
     return starts.enumerated().map { index, start in
       [
@@ -52,7 +52,7 @@ enum DNSEndpointsPlanner {
             OwnerReference(controlledBy: service, apiVersion: "v1", kind: "Service").json
           ],
         ],
-        "addressType": "IPv4",
+        "addressType": .string(family.rawValue),
         "endpoints": .array(Array(endpoints[start...].prefix(maximumEndpoints))),
         "ports": [
           ["name": "dns", "port": JSONValue(port), "protocol": "UDP"],

@@ -47,25 +47,30 @@ enum EndpointSlicePlanner {
   /// - Parameter zones: of nodes, by their names.
   static func plan(
     service: JSONValue, pods: [JSONValue], found: [JSONValue], zones: [String: String] = [:],
-    hints: TopologyHints? = nil
+    hints: [IPFamily: TopologyHints] = [:]
   ) -> Plan {
-    let shape = Shape(
-      labels: labels(of: service), places: EndpointPlaces(service, zones: zones, allocated: hints))
-    var groups: [[ServiceEndpoint.Port]: [ServiceEndpoint]] = [:]
-    for endpoint in ServiceEndpoints.find(service, pods: pods) {
-      groups[endpoint.ports, default: []].append(endpoint)
+    let families = CoreV1.Service(service).families
+    let live = found.filter { !$0.meta.isBeingDeleted }.sorted { $0.meta.name < $1.meta.name }
+    let types = families.map { JSONValue.string($0.rawValue) }
+    var plan = Plan(delete: live.filter { !types.contains($0["addressType"] ?? .null) })
+    for (family, type) in zip(families, types) {
+      let shape = Shape(
+        addressType: type, labels: labels(of: service),
+        places: EndpointPlaces(service, zones: zones, allocated: hints[family]))
+      distribute(
+        ServiceEndpoints.find(service, pods: pods, family: family),
+        over: live.filter { $0["addressType"] == type }, service: service, shape, into: &plan)
     }
-    let type: JSONValue = ServiceEndpoints.isIPv6(service) ? "IPv6" : "IPv4"
-    var plan = Plan()
-    var slices: [JSONValue: [JSONValue]] = [:]
-    for slice in found.sorted(by: { $0.meta.name < $1.meta.name })
-    where !slice.meta.isBeingDeleted {
-      if slice["addressType"] == type {
-        slices[ports(of: slice), default: []].append(slice)
-      } else {
-        plan.delete.append(slice)
-      }
-    }
+    return plan.recycled(ownedBy: service.meta.uid)
+  }
+
+  /// Plans the slices of one family.
+  private static func distribute(
+    _ endpoints: [ServiceEndpoint], over found: [JSONValue], service: JSONValue, _ shape: Shape,
+    into plan: inout Plan
+  ) {
+    let groups = Dictionary(grouping: endpoints, by: \.ports)
+    var slices = Dictionary(grouping: found, by: ports(of:))
     for (ports, members) in groups {
       let list = portList(ports)
       let mine = slices.removeValue(forKey: list) ?? []
@@ -78,13 +83,11 @@ enum EndpointSlicePlanner {
         slices[[]]?.removeFirst()
         write(kept, endpoints: [], shape, into: &plan)
       } else {
-        plan.create.append(
-          slice(of: service, ports: .array([]), type: type, endpoints: [], shape))
+        plan.create.append(slice(of: service, ports: .array([]), endpoints: [], shape))
       }
     }
     // Port lists that nothing has any more.
     plan.delete += slices.values.flatMap { $0 }.sorted { $0.meta.name < $1.meta.name }
-    return plan.recycled(ownedBy: service.meta.uid)
   }
 
   /// A name that looks like any generated one, but is the same for one state of the service: where the
@@ -103,8 +106,9 @@ enum EndpointSlicePlanner {
     }
   }
 
-  /// What all slices of a service have in common.
+  /// What all slices of one family of a service have in common.
   private struct Shape {
+    var addressType: JSONValue
     var labels: [String: String]
     var places: EndpointPlaces
   }
@@ -133,12 +137,9 @@ enum EndpointSlicePlanner {
         write(slice, endpoints: endpoints, shape, into: &plan)
       }
     }
-    let type: JSONValue = ServiceEndpoints.isIPv6(service) ? "IPv6" : "IPv4"
     while !rest.isEmpty {
       plan.create.append(
-        slice(
-          of: service, ports: ports, type: type, endpoints: Array(rest.prefix(maximumEndpoints)),
-          shape))
+        slice(of: service, ports: ports, endpoints: Array(rest.prefix(maximumEndpoints)), shape))
       rest = rest.dropFirst(maximumEndpoints)
     }
   }
@@ -163,8 +164,7 @@ enum EndpointSlicePlanner {
   }
 
   private static func slice(
-    of service: JSONValue, ports: JSONValue, type: JSONValue, endpoints: [ServiceEndpoint],
-    _ shape: Shape
+    of service: JSONValue, ports: JSONValue, endpoints: [ServiceEndpoint], _ shape: Shape
   ) -> JSONValue {
     [
       "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice",
@@ -175,7 +175,8 @@ enum EndpointSlicePlanner {
           OwnerReference(controlledBy: service, apiVersion: "v1", kind: "Service").json
         ],
       ],
-      "addressType": type, "endpoints": .array(endpoints.map { endpoint($0, shape.places) }),
+      "addressType": shape.addressType,
+      "endpoints": .array(endpoints.map { endpoint($0, shape.places) }),
       "ports": ports,
     ]
   }

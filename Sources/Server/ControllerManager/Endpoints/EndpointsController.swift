@@ -127,13 +127,14 @@ enum EndpointSliceController {
         for name in Set(pods.map { CoreV1.Pod($0).spec.nodeName }) where !name.isEmpty {
           zones[name] = nodes.get(name: name).flatMap(zone)
         }
-        var hints: TopologyHints?
-        if TopologyHints.isRequested(by: service) {
+        var hints: [IPFamily: TopologyHints] = [:]
+        for family in CoreV1.Service(service).families
+        where TopologyHints.isRequested(by: service) {
           let allocated = TopologyHints(
-            endpoints: ServiceEndpoints.find(service, pods: pods), zones: zones,
+            endpoints: ServiceEndpoints.find(service, pods: pods, family: family), zones: zones,
             nodes: capacities.withLockedValue { Array($0.values) })
-          report(allocated, of: service, found: found, to: context.recorder)
-          hints = allocated
+          report(allocated, of: service, family: family, found: found, to: context.recorder)
+          hints[family] = allocated
         }
         plan = EndpointSlicePlanner.plan(
           service: service, pods: pods, found: found, zones: zones, hints: hints)
@@ -149,18 +150,20 @@ enum EndpointSliceController {
 
   /// Records why a Service gets no hints, or that it gets them from now on.
   private static func report(
-    _ hints: TopologyHints, of service: JSONValue, found: [JSONValue], to recorder: EventRecorder
+    _ hints: TopologyHints, of service: JSONValue, family: IPFamily, found: [JSONValue],
+    to recorder: EventRecorder
   ) {
     let reference = ObjectReference(apiVersion: "v1", kind: "Service", object: service)
-    let family = ", addressType: \(ServiceEndpoints.isIPv6(service) ? "IPv6" : "IPv4")"
-    let endpoints = found.lazy.flatMap { DiscoveryV1.EndpointSlice($0).endpoints }
+    let suffix = ", addressType: \(family)"
+    let endpoints = found.lazy.map { DiscoveryV1.EndpointSlice($0) }
+      .filter { $0.addressType == family.rawValue }.flatMap(\.endpoints)
     if let obstacle = hints.obstacle {
       recorder.record(
-        about: reference, .warning, reason: "TopologyAwareHintsDisabled", message: obstacle + family)
+        about: reference, .warning, reason: "TopologyAwareHintsDisabled", message: obstacle + suffix)
     } else if !endpoints.contains(where: \.hints.isPresent) {
       recorder.record(
         about: reference, reason: "TopologyAwareHintsEnabled",
-        message: "Topology Aware Hints has been enabled" + family)
+        message: "Topology Aware Hints has been enabled" + suffix)
     }
   }
 

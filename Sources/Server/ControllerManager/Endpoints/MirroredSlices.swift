@@ -87,8 +87,9 @@ enum MirroredSlices {
   }
 
   private static func endpoint(_ address: JSONValue, isReady: Bool) -> JSONValue {
+    let text = ServiceEndpoints.canonical(address["ip"]?.stringValue ?? "")
     var endpoint: JSONValue = [
-      "addresses": [address["ip"] ?? ""], "conditions": ["ready": .bool(isReady)],
+      "addresses": [.string(text)], "conditions": ["ready": .bool(isReady)],
     ]
     for key in ["hostname", "targetRef", "nodeName"] { endpoint[key] = address[key] }
     return endpoint

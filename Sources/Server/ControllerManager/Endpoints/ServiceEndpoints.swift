@@ -47,19 +47,19 @@ enum ServiceEndpoints {
       && service.at("spec", "selector")?.objectValue?.isEmpty == false
   }
 
-  static func isIPv6(_ service: JSONValue) -> Bool {
-    service.at("spec", "ipFamilies")?[0] == "IPv6"
-  }
-
   static func selector(_ service: JSONValue) -> LabelSelector {
     LabelSelector(labels: service.at("spec", "selector")?.objectValue)
   }
 
   /// Sorted by address, so that equal input gives equal output.
-  static func find(_ service: JSONValue, pods: [JSONValue]) -> [ServiceEndpoint] {
+  ///
+  /// - Parameter family: The family of the addresses; nil for the Service's primary one.
+  static func find(_ service: JSONValue, pods: [JSONValue], family: IPFamily? = nil)
+    -> [ServiceEndpoint]
+  {
     let selector = selector(service)
     let publishesAll = service.at("spec", "publishNotReadyAddresses")?.boolValue ?? false
-    let wantsIPv6 = isIPv6(service)
+    let wantsIPv6 = (family ?? CoreV1.Service(service).primaryFamily) == .ipv6
     var found: [ServiceEndpoint] = []
     for pod in pods where selector.matches(pod.meta.labelObject) {
       let facts = CoreV1.Pod(pod)
@@ -82,7 +82,12 @@ enum ServiceEndpoints {
     var addresses = (pod.at("status", "podIPs")?.arrayValue ?? [])
       .compactMap { $0["ip"]?.stringValue }
     if let first = pod.at("status", "podIP")?.stringValue { addresses.append(first) }
-    return addresses.first { !$0.isEmpty && $0.contains(":") == isIPv6 }
+    return addresses.first { !$0.isEmpty && $0.contains(":") == isIPv6 }.map(canonical)
+  }
+
+  /// Returns the one spelling of an IPv6 address that EndpointSlices accept; other text unchanged.
+  static func canonical(_ address: String) -> String {
+    address.contains(":") ? IPAddress(address)?.description ?? address : address
   }
 
   private static func ports(of service: JSONValue, on pod: JSONValue) -> [ServiceEndpoint.Port] {

@@ -81,6 +81,7 @@ struct LoadBalancerController: Sendable {
       services: services.list(index: Self.portIndex, value: "").map { CoreV1.Service($0) },
       nodes: nodes.list().compactMap(LoadBalancerNode.init),
       hostPortPods: pods.list(index: Self.index, value: "").map { CoreV1.Pod($0) }, now: .now)
+    if context.options.usesWireGuard { planner.reservedPorts = [LoadBalancerNode.wireGuardPort] }
     for key in relevant.map(\.key) {
       planner.endpoints[key] = slices.list(index: Self.index, value: "\(key)")
         .flatMap { DiscoveryV1.EndpointSlice($0).endpoints }

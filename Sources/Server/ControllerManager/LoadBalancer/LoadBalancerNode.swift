@@ -13,16 +13,19 @@ struct TransportPort: Sendable, Hashable, CustomStringConvertible {
   }
 }
 
-/// A node whose address can serve as the address of a load balancer.
+/// A node whose addresses can serve as those of a load balancer.
 struct LoadBalancerNode: Sendable, Hashable {
   /// SSH, DNS, the API server, the service proxy's health check and VXLAN. They are never given
   /// away, even while their process is down.
   private static let systemPorts: [String] = [
     "TCP/22", "TCP/53", "UDP/53", "TCP/6443", "TCP/7101", "TCP/10250", "TCP/10256", "UDP/8472",
   ]
+  /// Reserved while the cluster encrypts its traffic.
+  static let wireGuardPort: TransportPort = TransportPort("UDP/51820")
 
   var name: String
-  var address: String
+  /// The first routable InternalIP of each family.
+  var addresses: [IPFamily: String]
   var reservedPorts: Set<TransportPort>
   /// The ports of the host's own processes, as its kubelet reports them.
   var listeningPorts: Set<TransportPort>
@@ -31,15 +34,13 @@ struct LoadBalancerNode: Sendable, Hashable {
   init?(_ json: JSONValue) {
     let node = CoreV1.Node(json)
     let metadata = node.metadata
-    let address = node.status.addresses.first {
-      $0.type == "InternalIP" && IPAddress(ipv4: $0.address)?.isGlobalUnicast == true
-    }
-    guard let address, node.isReady, !metadata.isBeingDeleted,
+    let routable = node.internalAddresses.filter(\.isGlobalUnicast)
+    guard !routable.isEmpty, node.isReady, !metadata.isBeingDeleted,
       metadata.label("node.kubernetes.io/exclude-from-external-load-balancers") == nil,
       metadata.label("taffrail.dev/hollow") == nil
     else { return nil }
     name = metadata.name
-    self.address = address.address
+    addresses = Dictionary(routable.map { ($0.family, $0.description) }) { first, _ in first }
     reservedPorts = Set(Self.systemPorts.map { TransportPort($0) })
     let listening = metadata.annotation(NodeAnnotation.listeningPorts) ?? ""
     listeningPorts = Set(listening.split(separator: ",").map { TransportPort(String($0)) })

@@ -5,11 +5,18 @@ import KubernetesCore
 ///
 /// Service proxies forward every address in a Service's status, so publishing an address is what
 /// opens its ports. A node serves a Service only if all of its ports are free there.
+/// Each of the Service's families is decided separately.
 struct LoadBalancerPlanner: Sendable {
   /// The class that selects this implementation explicitly.
   static let className: String = "taffrail.dev/node"
   /// The condition that reports the outcome, and marks the status as written by this controller.
   static let conditionType: String = "taffrail.dev/LoadBalancerReady"
+
+  /// A port that is in use on the addresses of some families.
+  struct PortUse: Sendable {
+    var port: TransportPort
+    var families: [IPFamily]
+  }
 
   private struct Slot: Hashable {
     var address: String
@@ -25,6 +32,8 @@ struct LoadBalancerPlanner: Sendable {
   var endpoints: [ObjectKey: [DiscoveryV1.Endpoint]] = [:]
   /// The pods that have a `hostPort`.
   var hostPortPods: [CoreV1.Pod] = []
+  /// The ports that every node needs in addition to its own `reservedPorts`.
+  var reservedPorts: Set<TransportPort> = []
   var now: Timestamp
 
   /// Whether a Service may need a new status.
@@ -33,19 +42,24 @@ struct LoadBalancerPlanner: Sendable {
   }
 
   /// The host ports of a pod that is bound to a node and has not finished.
-  static func hostPorts(of pod: CoreV1.Pod) -> [TransportPort] {
+  static func hostPorts(of pod: CoreV1.Pod) -> [PortUse] {
     // A hostNetwork pod listens itself, and its node reports that.
     guard !pod.spec.nodeName.isEmpty, !pod.isTerminal, pod.spec.hostNetwork != true else {
       return []
     }
     return (pod.spec.initContainers + pod.spec.containers).flatMap(\.ports)
-      .filter { $0.hostPort ?? 0 > 0 }.map { TransportPort($0.protocol, $0.hostPort) }
+      .filter { $0.hostPort ?? 0 > 0 }.map { port in
+        PortUse(
+          port: TransportPort(port.protocol, port.hostPort),
+          families: IPAddress(port.hostIP).map { [$0.family] } ?? IPFamily.allCases)
+      }
   }
 
   /// Returns the Services whose status must change, each with its new status.
   func changes() -> [(service: CoreV1.Service, status: CoreV1.ServiceStatus)] {
-    let owned = services.filter { Self.isRelevant($0) && Self.ownsStatus(of: $0) }
-      .sorted { ($0.metadata.creationText, $0.json.key) < ($1.metadata.creationText, $1.json.key) }
+    let owned = services.filter {
+      Self.isRelevant($0) && (Self.ownsStatus(of: $0) || !isServed($0))
+    }.sorted { ($0.metadata.creationText, $0.json.key) < ($1.metadata.creationText, $1.json.key) }
     var holders = fixedHolders()
     // A Service keeps the ports that it has; free ones go to the oldest Service.
     for service in owned where isServed(service) {
@@ -58,7 +72,7 @@ struct LoadBalancerPlanner: Sendable {
       if isServed(service) {
         publish(service, in: &status, holders: &holders)
       } else if Self.hasCondition(service) {
-        status.loadBalancer.ingress = []
+        if Self.ownsStatus(of: service) { status.loadBalancer.ingress = [] }
         status.conditions.removeAll { $0.type == Self.conditionType }
       }
       return status == service.status ? nil : (service, status)
@@ -103,7 +117,9 @@ struct LoadBalancerPlanner: Sendable {
       let ports =
         service.spec.ports.map { TransportPort($0.protocol, $0.nodePort) }
         + [TransportPort("TCP", service.spec.healthCheckNodePort)]
-      return ports.filter(wanted.contains).map { ($0, Self.title(of: service)) }
+      return ports.filter(wanted.contains).map {
+        (PortUse(port: $0, families: service.families), Self.title(of: service))
+      }
     }
     let pods = Dictionary(grouping: hostPortPods, by: \.spec.nodeName)
     var holders: [Slot: String] = [:]
@@ -111,8 +127,13 @@ struct LoadBalancerPlanner: Sendable {
       let hostPorts = (pods[node.name] ?? []).flatMap { pod in
         Self.hostPorts(of: pod).map { ($0, "the hostPort of a pod") }
       }
-      for (port, holder) in nodePorts + hostPorts + node.reservedPorts.map({ ($0, "the host") }) {
-        holders[Slot(address: node.address, port: port)] = holder
+      let reserved = node.reservedPorts.union(reservedPorts).map {
+        (PortUse(port: $0, families: IPFamily.allCases), "the host")
+      }
+      for (use, holder) in nodePorts + hostPorts + reserved {
+        for address in use.families.compactMap({ node.addresses[$0] }) {
+          holders[Slot(address: address, port: use.port)] = holder
+        }
       }
     }
     return holders
@@ -125,10 +146,10 @@ struct LoadBalancerPlanner: Sendable {
     let endpoints = endpoints[service.json.key] ?? []
     var addresses: [String] = []
     var conflict: String?
-    for node in candidates(for: service, endpoints: endpoints) {
+    for (node, address) in candidates(for: service, endpoints: endpoints) {
       // The listener of a hostNetwork pod is the Service's own backend.
-      let isBackend = endpoints.contains { $0.addresses.contains(node.address) }
-      let slots = Self.ports(of: service).map { Slot(address: node.address, port: $0) }
+      let isBackend = endpoints.contains { $0.addresses.contains(address) }
+      let slots = Self.ports(of: service).map { Slot(address: address, port: $0) }
       let taken = slots.compactMap { slot -> String? in
         let listens = node.listeningPorts.contains(slot.port) && !isBackend
         guard let holder = holders[slot] ?? (listens ? "the host" : nil), holder != title else {
@@ -137,8 +158,8 @@ struct LoadBalancerPlanner: Sendable {
         return "Port \(slot.port) of node \(node.name) is used by \(holder)"
       }
       conflict = conflict ?? taken.first
-      guard taken.isEmpty, !addresses.contains(node.address) else { continue }
-      addresses.append(node.address)
+      guard taken.isEmpty, !addresses.contains(address) else { continue }
+      addresses.append(address)
       for slot in slots { holders[slot] = title }
     }
     let ports = service.spec.ports.map { port -> JSONValue in
@@ -162,21 +183,28 @@ struct LoadBalancerPlanner: Sendable {
     status.conditions = conditions.map { MetaV1.Condition($0) }
   }
 
+  /// Returns the addresses that may serve a Service, by family and then by node name.
   private func candidates(for service: CoreV1.Service, endpoints: [DiscoveryV1.Endpoint])
-    -> [LoadBalancerNode]
+    -> [(node: LoadBalancerNode, address: String)]
   {
-    let spec = service.spec
-    // Terminating endpoints that still serve receive traffic if their node has no ready one.
-    let serving = Set(
-      endpoints.filter { $0.conditions.serving ?? $0.conditions.ready ?? true }.map(\.nodeName))
-    return nodes.filter { node in
-      ["", node.address].contains(spec.loadBalancerIP)
-        && (spec.externalTrafficPolicy != "Local" || serving.contains(node.name))
+    let (spec, families) = (service.spec, service.families)
+    let requested = ServiceEndpoints.canonical(spec.loadBalancerIP)
+    let eligible = nodes.filter { node in
+      requested.isEmpty || families.contains { node.addresses[$0] == requested }
     }.sorted { $0.name < $1.name }
+    // Terminating endpoints that still serve receive traffic if their node has no ready one.
+    let serving = endpoints.filter { $0.conditions.serving ?? $0.conditions.ready ?? true }
+    return families.flatMap { family -> [(node: LoadBalancerNode, address: String)] in
+      let local = Set(
+        serving.filter { IPAddress($0.addresses.first ?? "")?.family == family }.map(\.nodeName))
+      return eligible.filter { spec.externalTrafficPolicy != "Local" || local.contains($0.name) }
+        .compactMap { node in node.addresses[family].map { (node, $0) } }
+    }
   }
 
   private static func requirement(of service: CoreV1.Service) -> String {
     var needs: [String] = []
+    if service.families == [.ipv6] { needs.append("an IPv6 address") }
     if !service.spec.loadBalancerIP.isEmpty { needs.append("the address in spec.loadBalancerIP") }
     if service.spec.externalTrafficPolicy == "Local" { needs.append("a ready pod of the Service") }
     return "Waiting for a ready node" + (needs.isEmpty ? "" : " with ")

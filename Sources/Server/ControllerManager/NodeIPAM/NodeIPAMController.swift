@@ -3,22 +3,22 @@ import KubernetesClient
 import KubernetesCore
 import Synchronization
 
-/// Sets `spec.podCIDR` of nodes that registered without one.
+/// Sets `spec.podCIDRs` of nodes that registered without them, with one range per family.
 final class NodeIPAMController: Sendable {
   private let context: ControllerContext
   private let queue: WorkQueue<ObjectKey> = WorkQueue()
   private let nodes: Informer
-  private let allocator: Mutex<PodRangeAllocator>
+  private let allocators: Mutex<[PodRangeAllocator]>
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
-    guard let range = context.options.podRange else { return {} }
-    let controller = NodeIPAMController(context, clusterRange: range)
+    guard let ranges = context.options.podRanges else { return {} }
+    let controller = NodeIPAMController(context, clusterRanges: ranges)
     return { await context.run(controller.queue, workers: 1, reconcile: controller.reconcile) }
   }
 
-  private init(_ context: ControllerContext, clusterRange: IPRange) {
+  private init(_ context: ControllerContext, clusterRanges: IPRanges) {
     self.context = context
-    allocator = Mutex(PodRangeAllocator(clusterRange: clusterRange))
+    allocators = Mutex(clusterRanges.map(PodRangeAllocator.init))
     nodes = context.informers.informer(.nodes)
     nodes.addHandler { [queue, nodes] delta in
       // A deleted node frees a range for those that wait.
@@ -33,19 +33,23 @@ final class NodeIPAMController: Sendable {
     let all = nodes.list().map { CoreV1.Node($0) }
     guard let node = all.first(where: { $0.metadata.name == key.name }), node.spec.podCIDR.isEmpty
     else { return nil }
-    guard let range = allocator.withLock({ $0.allocate(for: node, among: all) }) else {
-      context.recorder.record(
-        about: ObjectReference(apiVersion: "v1", kind: "Node", object: node.json), .warning,
-        reason: "CIDRNotAvailable",
-        message: "The pod range \(allocator.withLock { $0.clusterRange }) is fully allocated; "
-          + "delete a Node that is no longer used")
-      return nil
+    var ranges: [JSONValue] = []
+    let clusterRanges: [IPRange] = allocators.withLock { $0.map(\.clusterRange) }
+    for (index, cluster) in clusterRanges.enumerated() {
+      guard let range = allocators.withLock({ $0[index].allocate(for: node, among: all) }) else {
+        context.recorder.record(
+          about: ObjectReference(apiVersion: "v1", kind: "Node", object: node.json), .warning,
+          reason: "CIDRNotAvailable",
+          message: "The pod range \(cluster) is fully allocated; "
+            + "delete a Node that is no longer used")
+        return nil
+      }
+      ranges.append(.string(range.description))
     }
-    let text = JSONValue.string(range.description)
     // The UID keeps the range from going to a new node of the same name.
     let patch: JSONValue = [
       "metadata": ["uid": .string(node.metadata.uid)],
-      "spec": ["podCIDR": text, "podCIDRs": [text]],
+      "spec": ["podCIDR": ranges[0], "podCIDRs": .array(ranges)],
     ]
     _ = try await ignoringNotFound {
       try await context.client.patch(

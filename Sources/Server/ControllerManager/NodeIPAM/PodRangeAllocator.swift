@@ -1,6 +1,6 @@
 import KubernetesCore
 
-/// Allocates a subrange of the cluster's pod range to each node.
+/// Allocates a subrange of one of the cluster's pod ranges to each node.
 struct PodRangeAllocator: Sendable {
   let clusterRange: IPRange
   /// Allocations that the informer does not show yet, by node UID. A write that failed may still
@@ -9,8 +9,10 @@ struct PodRangeAllocator: Sendable {
 
   init(clusterRange: IPRange) { self.clusterRange = clusterRange }
 
-  /// 24, or longer if the cluster's range would otherwise have fewer than four subranges.
-  var prefixLength: Int { max(24, clusterRange.prefixLength + 2) }
+  /// 24 for IPv4 and 64 for IPv6, or longer if there would be fewer than four subranges.
+  var prefixLength: Int {
+    max(clusterRange.family == .ipv4 ? 24 : 64, clusterRange.prefixLength + 2)
+  }
 
   /// Returns the range for a node without one, the same on every retry; nil if none is free.
   ///
@@ -26,7 +28,7 @@ struct PodRangeAllocator: Sendable {
       nodes.flatMap { [$0.spec.podCIDR] + $0.spec.podCIDRs }.compactMap { IPRange($0) }
       + reservations.values
     let previous = node.metadata.annotation(NodeAnnotation.previousPodRange)
-      .flatMap { IPRange(ipv4: $0) }
+      .flatMap { IPRanges(parsing: $0)?[clusterRange.family] }
     let range = freeRange(used: used.filter(clusterRange.overlaps), preferring: previous)
     reservations[node.metadata.uid] = range
     return range
@@ -39,11 +41,23 @@ struct PodRangeAllocator: Sendable {
     }
     if let previous, isFree(previous) { return previous }
     // A free range begins right after a used one, or at the start of the cluster's range.
-    let size = UInt64(1) << (32 - prefixLength)
-    let starts = used.compactMap(\.last.ipv4Value).sorted(by: >).compactMap { last in
-      UInt32(exactly: (UInt64(last) / size + 1) * size).map(IPAddress.init(ipv4Value:))
+    let starts = used.map(\.last).sorted(by: >).lazy.compactMap(startOfSubrange(after:))
+    func subrange(at start: IPAddress) -> IPRange? {
+      IPRange(first: start, prefixLength: prefixLength).flatMap { isFree($0) ? $0 : nil }
     }
-    return (starts + [clusterRange.first]).lazy
-      .compactMap { IPRange(first: $0, prefixLength: prefixLength) }.first(where: isFree)
+    for start in starts {
+      if let range = subrange(at: start) { return range }
+    }
+    return subrange(at: clusterRange.first)
+  }
+
+  /// Returns the first address above `address` that is aligned to `prefixLength`; nil on overflow.
+  private func startOfSubrange(after address: IPAddress) -> IPAddress? {
+    guard var bytes = IPRange("\(address)/\(prefixLength)")?.last.bytes,
+      let position = bytes.lastIndex(where: { $0 != .max })
+    else { return nil }
+    bytes[position] += 1
+    for index in bytes.indices.dropFirst(position + 1) { bytes[index] = 0 }
+    return IPAddress(bytes: bytes)
   }
 }

@@ -11,7 +11,12 @@ public struct SchedulingPod: Sendable {
 
     func conflicts(with other: HostPort) -> Bool {
       port == other.port && self.protocol == other.protocol
-        && (address == other.address || address == "0.0.0.0" || other.address == "0.0.0.0")
+        && (address == other.address || covers(other) || other.covers(self))
+    }
+
+    /// `0.0.0.0` is also the default, and stands for both families; `::` stands for IPv6.
+    private func covers(_ other: HostPort) -> Bool {
+      address == "0.0.0.0" || address == "::" && other.address.contains(":")
     }
   }
 
@@ -80,7 +85,7 @@ public struct SchedulingPod: Sendable {
     let sidecars = view.initContainers.filter { $0.restartPolicy == "Always" }
     hostPorts = (sidecars + view.containers).flatMap(\.ports).compactMap { port in
       guard let number = port.hostPort, number > 0 else { return nil }
-      let address = port.hostIP
+      let address = IPAddress(port.hostIP)?.description ?? port.hostIP
       return HostPort(
         address: address.isEmpty ? "0.0.0.0" : address,
         protocol: port.protocol.isEmpty ? "TCP" : port.protocol, port: number)

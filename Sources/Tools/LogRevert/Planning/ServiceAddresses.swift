@@ -1,20 +1,29 @@
 import JSONDocument
 import KubernetesCore
 
-/// The cluster IP and node ports of a Service, which another Service may have taken since.
+/// The cluster IPs and node ports of a Service, which another Service may have taken since.
 enum ServiceAddresses {
   /// The allocations of `service` in words, such as "cluster IP 10.96.0.7" and "node port 30080".
   static func held(by service: JSONValue) -> [String] {
     let spec = CoreV1.Service(service).spec
-    let address = ["", "None"].contains(spec.clusterIP) ? [] : ["cluster IP \(spec.clusterIP)"]
+    let addresses = clusterIPs(of: spec).map { "cluster IP \(IPAddress($0)?.description ?? $0)" }
     let ports = (spec.ports.map(\.nodePort) + [spec.healthCheckNodePort]).map { $0 ?? 0 }
-    return address + Set(ports).subtracting([0]).sorted().map { "node port \($0)" }
+    return addresses + Set(ports).subtracting([0]).sorted().map { "node port \($0)" }
+  }
+
+  private static func clusterIPs(of spec: CoreV1.ServiceSpec) -> [String] {
+    ["", "None"].contains(spec.clusterIP) ? [] : [spec.clusterIP] + spec.clusterIPs.dropFirst()
   }
 
   /// Returns `service` without the allocation that the API server rejected; nil for another error.
   static func releasing(_ service: JSONValue, after error: APIStatus) -> JSONValue? {
     var released = CoreV1.Service(service)
-    if error.message.contains("failed to allocate IP") {
+    if let secondary = released.spec.clusterIPs.dropFirst().first,
+      error.message.contains("failed to allocate IP \(secondary): ")
+    {
+      released.spec.clusterIPs = [released.spec.clusterIP]
+    } else if error.message.contains("failed to allocate IP") {
+      // A secondary address cannot be requested without the primary one.
       released.spec.clusterIP = ""
       released.spec.clusterIPs = []
     } else if error.message.contains("failed to allocate requested HealthCheck NodePort") {
@@ -32,9 +41,14 @@ enum ServiceAddresses {
   static func adopting(_ service: JSONValue, from existing: JSONValue) -> JSONValue {
     var service = CoreV1.Service(service)
     let spec = CoreV1.Service(existing).spec
-    if ![service.spec.clusterIP, spec.clusterIP].contains(where: { $0.isEmpty || $0 == "None" }) {
-      service.spec.clusterIP = spec.clusterIP
-      service.spec.clusterIPs = spec.clusterIPs
+    let (former, present) = (clusterIPs(of: service.spec), clusterIPs(of: spec))
+    // The primary family is immutable, so a Service with another one has to be replaced.
+    if let first = former.first, let primary = present.first,
+      IPAddress(first)?.family == IPAddress(primary)?.family
+    {
+      service.spec.clusterIP = primary
+      service.spec.clusterIPs = Array(
+        (present + former.dropFirst(present.count)).prefix(former.count))
     }
     if service.spec.healthCheckNodePort != nil, let port = spec.healthCheckNodePort {
       service.spec.healthCheckNodePort = port

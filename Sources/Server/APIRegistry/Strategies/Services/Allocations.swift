@@ -27,6 +27,13 @@ package enum Allocations {
     return address
   }
 
+  /// The cluster IPs of a Service in canonical form, so that an address has only one key.
+  package static func clusterAddresses(of service: JSONValue) -> [String] {
+    guard let primary = clusterAddress(of: service) else { return [] }
+    return ([primary] + CoreV1.Service(service).spec.clusterIPs.dropFirst())
+      .map { IPAddress($0)?.description ?? $0 }
+  }
+
   /// The value of each of a Service's keys.
   package static func owner(_ service: JSONValue) -> [UInt8] {
     Array("\(service.meta.namespace)/\(service.meta.name)".utf8)
@@ -34,7 +41,7 @@ package enum Allocations {
 
   /// What a Service holds.
   package static func keys(of service: JSONValue) -> [Key] {
-    var keys = clusterAddress(of: service).map { [address($0)] } ?? []
+    var keys = clusterAddresses(of: service).map { address($0) }
     guard ServiceFields.hasNodePorts(service) else { return keys }
     var ports = ServiceFields.nodePorts(service)
     if ServiceFields.needsHealthCheckPort(service),
@@ -54,8 +61,9 @@ extension Registry {
   {
     let reader = store.current()
     var allocator = ServiceAllocator(
-      ranges: serviceRanges(reader), nodePorts: configuration.nodePorts,
-      reservedAddress: configuration.serviceRange.dnsAddress, isDryRun: dryRun
+      families: configuration.serviceRanges.families, ranges: serviceRanges(reader),
+      nodePorts: configuration.nodePorts,
+      reservedAddresses: configuration.serviceRanges.compactMap(\.dnsAddress), isDryRun: dryRun
     ) { key in
       if reader.get(key) != nil { return true }
       return Allocations.address(in: key).map { reader.get(self.addressObjectKey($0)) != nil }

@@ -23,13 +23,14 @@ extension Registry {
   /// An address in use is an IPAddress too, written together with what it belongs to.
   func addAddressObject(_ address: String, to plan: inout WritePlan) throws(APIStatus) {
     let info = try resource(Self.addresses)
+    let family = IPAddress(address)?.family ?? .ipv4
     let object: JSONValue = [
       "kind": "IPAddress", "apiVersion": .string(info.gvr.apiVersion),
       "metadata": [
         "name": .string(address), "uid": .string(Identifier.uuid()),
         "creationTimestamp": .string(WallClock.now()),
         "labels": [
-          "ipaddress.kubernetes.io/ip-family": "IPv4",
+          "ipaddress.kubernetes.io/ip-family": .string(family.rawValue),
           "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io",
         ],
       ],
@@ -64,8 +65,8 @@ extension Registry {
         ranges.append(range)
       }
     }
-    let own = configuration.serviceRange
-    return ranges.filter { $0 == own } + ranges.filter { $0 != own }
+    let own = configuration.serviceRanges
+    return ranges.filter { own.contains($0) } + ranges.filter { !own.contains($0) }
   }
 
   /// Whether a ServiceCIDR may be used: until somebody says that it isn't ready, or deletes it.

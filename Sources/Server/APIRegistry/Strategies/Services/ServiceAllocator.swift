@@ -5,11 +5,13 @@ import KubernetesCore
 /// Gives a Service an address and node ports, or checks those that it asks for. Pure: it is told what is
 /// in use, and only the transaction that writes the Service takes anything.
 struct ServiceAllocator {
+  /// The families of the cluster, the primary one first.
+  var families: [IPFamily]
   /// Where addresses come from, the cluster's own range first.
   var ranges: [IPRange]
   var nodePorts: ClosedRange<Int>
   /// Given to nobody who doesn't ask for it.
-  var reservedAddress: String?
+  var reservedAddresses: [String]
   /// Who only tries may ask for ports outside the range, and for addresses in use, as upstream has it.
   var isDryRun = false
   var isTaken: (Key) -> Bool
@@ -20,12 +22,13 @@ struct ServiceAllocator {
   private var claimed: Set<Int64> = []
 
   init(
-    ranges: [IPRange], nodePorts: ClosedRange<Int>, reservedAddress: String? = nil,
-    isDryRun: Bool = false, isTaken: @escaping (Key) -> Bool
+    families: [IPFamily], ranges: [IPRange], nodePorts: ClosedRange<Int>,
+    reservedAddresses: [String] = [], isDryRun: Bool = false, isTaken: @escaping (Key) -> Bool
   ) {
+    self.families = families
     self.ranges = ranges
     self.nodePorts = nodePorts
-    self.reservedAddress = reservedAddress
+    self.reservedAddresses = reservedAddresses
     self.isDryRun = isDryRun
     self.isTaken = isTaken
   }
@@ -38,11 +41,9 @@ struct ServiceAllocator {
     claimed = []
     if let old { ServiceFields.keepAllocated(&service, old: old) }
     ServiceFields.agreeOnAddresses(&service, old: old)
-    let errors = ServiceFields.settleFamilies(&service, old: old)
+    let errors = ServiceFields.settleFamilies(&service, old: old, configured: families)
     if !errors.isEmpty { throw refusal(of: service, errors) }
-    if old.map(ServiceFields.type) ?? "ExternalName" == "ExternalName" {
-      try provideAddress(&service)
-    }
+    try provideAddresses(&service, old: old)
     if ServiceFields.hasNodePorts(service) { try provideNodePorts(&service, old: old) }
     if ServiceFields.needsHealthCheckPort(service),
       !(old.map(ServiceFields.needsHealthCheckPort) ?? false)
@@ -55,10 +56,12 @@ struct ServiceAllocator {
 
   /// Takes back what was given out, so that `complete` gives something else.
   static func withdraw(_ given: Set<Key>, from service: inout JSONValue) {
-    if let address = Allocations.clusterAddress(of: service),
-      given.contains(Allocations.address(address))
-    {
-      for key in ["clusterIP", "clusterIPs"] { service.set(nil, at: "spec", key) }
+    let addresses = Allocations.clusterAddresses(of: service)
+    if let index = addresses.firstIndex(where: { given.contains(Allocations.address($0)) }) {
+      var view = CoreV1.Service(service)
+      view.spec.clusterIPs = Array(view.spec.clusterIPs.prefix(index))
+      if index == 0 { view.spec.clusterIP = "" }
+      service = view.json
     }
     func isGiven(_ port: JSONValue?) -> Bool {
       port?.intValue.map { given.contains(Allocations.nodePort(Int($0))) } ?? false
@@ -79,35 +82,47 @@ struct ServiceAllocator {
 
   // MARK: Addresses
 
-  private mutating func provideAddress(_ service: inout JSONValue) throws(APIStatus) {
-    guard ServiceFields.type(service) != "ExternalName" else { return }
-    let asked = service.at("spec", "clusterIP")?.stringValue ?? ""
-    guard asked.isEmpty else {
-      if let problem = problem(ofAddress: asked) {
-        throw refusal(
-          of: service,
-          [
-            .invalid(
-              "spec.clusterIPs", [.string(asked)], "failed to allocate IP \(asked): \(problem)")
-          ])
+  /// Allocates or checks one address for each family that the Service did not have before.
+  /// Validation rejects a change of the others.
+  private mutating func provideAddresses(_ service: inout JSONValue, old: JSONValue?)
+    throws(APIStatus)
+  {
+    var view = CoreV1.Service(service)
+    guard view.spec.type != "ExternalName", view.spec.clusterIP != "None",
+      old.map({ CoreV1.Service($0).spec.clusterIP }) != "None"
+    else { return }
+    let held = old.map { Allocations.clusterAddresses(of: $0).count } ?? 0
+    let wanted = view.spec.ipFamilies.compactMap(IPFamily.init(rawValue:))
+    guard wanted.count > held else { return }
+    var addresses = view.spec.clusterIPs
+    for (index, family) in wanted.enumerated().dropFirst(held) {
+      guard index < addresses.count else {
+        addresses.append(try allocateAddress(of: family))
+        continue
       }
-      return
+      guard let problem = problem(ofAddress: addresses[index]) else { continue }
+      let message = "failed to allocate IP \(addresses[index]): \(problem)"
+      let value = JSONValue.array(view.spec.clusterIPs.map { .string($0) })
+      throw refusal(of: service, [.invalid("spec.clusterIPs", value, message)])
     }
-    var free: String?
-    for range in ranges where free == nil { free = freeAddress(in: range) }
-    guard let free else {
-      throw .internalError("failed to allocate a serviceIP: range is full")
+    view.spec.clusterIP = addresses.first ?? ""
+    view.spec.clusterIPs = addresses
+    service = view.json
+  }
+
+  private mutating func allocateAddress(of family: IPFamily) throws(APIStatus) -> String {
+    for range in ranges where range.family == family {
+      guard let free = freeAddress(in: range) else { continue }
+      given.insert(Allocations.address(free))
+      return free
     }
-    given.insert(Allocations.address(free))
-    service.set(.string(free), at: "spec", "clusterIP")
-    service.set([.string(free)], at: "spec", "clusterIPs")
+    throw .internalError("failed to allocate a serviceIP: range is full")
   }
 
   private func problem(ofAddress text: String) -> String? {
-    guard text != "None" else { return nil }
-    guard let number = IPAddress(ipv4: text), ranges.contains(where: { $0.isUsable(number) })
+    guard let address = IPAddress(text), ranges.contains(where: { $0.isUsable(address) })
     else { return "the provided network does not match the current range" }
-    return !isDryRun && isTaken(Allocations.address(text))
+    return !isDryRun && isTaken(Allocations.address(address.description))
       ? "provided IP is already allocated" : nil
   }
 
@@ -115,7 +130,7 @@ struct ServiceAllocator {
     let start = Int.random(in: 1...range.usableCount)
     for step in 0..<range.usableCount {
       let candidate = range.clusterIP(at: (start + step - 1) % range.usableCount + 1)
-      if candidate != reservedAddress, !isTaken(Allocations.address(candidate)) {
+      if !reservedAddresses.contains(candidate), !isTaken(Allocations.address(candidate)) {
         return candidate
       }
     }

@@ -2,14 +2,17 @@ import JSONDocument
 import KubernetesCore
 import KubernetesRules
 
-/// The families of a Service's addresses, on a cluster that has IPv4 only.
+/// The families of a Service's addresses.
 extension ServiceFields {
   private static let field = "spec.ipFamilyPolicy"
 
   /// Fills in the families and their policy.
   ///
-  /// - Returns: what contradicts itself, or what such a cluster can't give.
-  static func settleFamilies(_ service: inout JSONValue, old: JSONValue?) -> [FieldError] {
+  /// - Parameter configured: The families of the cluster, the primary one first.
+  /// - Returns: what contradicts itself, or what the cluster can't give.
+  static func settleFamilies(_ service: inout JSONValue, old: JSONValue?, configured: [IPFamily])
+    -> [FieldError]
+  {
     guard type(service) != "ExternalName", !isSettled(service, old: old) else { return [] }
     // Nobody can know which families its endpoints will have.
     let isFree =
@@ -26,26 +29,23 @@ extension ServiceFields {
     var families = service.at("spec", "ipFamilies")?.arrayValue ?? []
     errors = contradictions(policy, addresses, families, old: old)
     for (index, address) in addresses.enumerated() where index >= families.count {
-      if address == "None" { break }
-      if IPAddress(address.stringValue ?? "")?.isIPv6 == true {
+      guard let family = IPAddress(address.stringValue ?? "")?.family else { break }
+      if configured.contains(family) {
+        families.append(.string(family.rawValue))
+      } else {
         errors.append(
           .invalid(
             "spec.clusterIPs[\(index)]", .array(addresses),
-            "IPv6 is not configured on this cluster"))
-      } else {
-        families.append("IPv4")
+            "\(family) is not configured on this cluster"))
       }
     }
     guard errors.isEmpty else { return errors }
-    if isFree {
-      if families.isEmpty { families = ["IPv4"] }
-      if families.count == 1, policy != "SingleStack" {
-        families.append(families == ["IPv4"] ? "IPv6" : "IPv4")
-      }
-    } else {
-      errors = unavailable(policy, families)
-      guard errors.isEmpty else { return errors }
-      if families.isEmpty { families = ["IPv4"] }
+    let available = configured.map { JSONValue.string($0.rawValue) }
+    if !isFree { errors = unavailable(policy, families, configured: available) }
+    guard errors.isEmpty else { return errors }
+    if families.isEmpty { families = Array(available.prefix(1)) }
+    if families.count == 1, policy != "SingleStack", isFree || available.count == 2 {
+      families.append(families == ["IPv4"] ? "IPv6" : "IPv4")
     }
     service.set(.array(families), at: "spec", "ipFamilies")
     return []
@@ -85,9 +85,7 @@ extension ServiceFields {
             field, policy,
             "must be 'RequireDualStack' or 'PreferDualStack' when multiple \(plural) are specified")
         )
-      } else if let before = old?.at("spec", key)?.arrayValue, before.count > 1, list.count == 1,
-        before.first == list.first
-      {
+      } else if let before = old?.at("spec", key)?.arrayValue, before.count > 1, list.count == 1 {
         errors.append(
           .invalid(field, policy, "must be 'SingleStack' to release the secondary \(singular)"))
       }
@@ -95,13 +93,15 @@ extension ServiceFields {
     return errors
   }
 
-  private static func unavailable(_ policy: JSONValue, _ families: [JSONValue]) -> [FieldError] {
+  private static func unavailable(
+    _ policy: JSONValue, _ families: [JSONValue], configured: [JSONValue]
+  ) -> [FieldError] {
     var errors: [FieldError] = []
-    if policy == "RequireDualStack" {
+    if policy == "RequireDualStack", configured.count < 2 {
       errors.append(
         .invalid(field, policy, "this cluster is not configured for dual-stack services"))
     }
-    for (index, family) in families.enumerated() where family == "IPv6" {
+    for (index, family) in families.enumerated() where !configured.contains(family) {
       errors.append(
         .invalid("spec.ipFamilies[\(index)]", family, "not configured on this cluster"))
     }

@@ -15,10 +15,10 @@ final class ServiceStrategy: ResourceStrategy {
     ObjectWarnings.loadBalancerStatus(service["status"])
   }
 
-  /// Returns the keys of the Service's allocations, its IPAddress and its Endpoints.
+  /// Returns the keys of the Service's allocations, its IPAddresses and its Endpoints.
   func keysRemoved(with service: JSONValue, in registry: Registry) -> [Key] {
     Allocations.keys(of: service)
-      + (Allocations.clusterAddress(of: service).map { [registry.addressObjectKey($0)] } ?? [])
+      + Allocations.clusterAddresses(of: service).map(registry.addressObjectKey)
       + [
         Key(
           resource: "endpoints", group: "", namespace: service.meta.namespace,
