@@ -76,9 +76,11 @@ import Testing
     stored.metadata.annotations["flannel.alpha.coreos.com/public-ip"] = "192.0.2.1"
     let configuration = Self.configuration("192.0.2.1")
     let patch = Self.node(configuration).statusPatch(for: stored.json)
-    #expect(!patch.text.contains("NetworkUnavailable"))
+    let written = CoreV1.Node(patch).status.conditions.map(\.type)
+    #expect(written.contains("Ready") && !written.contains("NetworkUnavailable"))
     let node = try Self.updated(stored, by: configuration)
-    #expect(node.status.conditions.map(\.json).contains(condition) && node.isReady)
+    let kept: JSONValue? = node.status.conditions.first { $0.type == "NetworkUnavailable" }?.json
+    #expect(kept == condition)
     #expect(node.metadata.json == stored.metadata.json)
   }
 

@@ -21,7 +21,7 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
       ]),
       observed: ObservedPod(
         sandboxes: [
-          .init(id: "s", isReady: true, attempt: 0, createdAt: at(0), address: "10.0.0.2")
+          .init(id: "s", isReady: true, attempt: 0, createdAt: at(0), addresses: ["10.0.0.2"])
         ], containers: containers), hostAddresses: ["172.29.0.11"], now: at(100))
   }
 

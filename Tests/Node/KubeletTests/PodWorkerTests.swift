@@ -18,7 +18,7 @@ private let plain: JSONValue = ["containers": [["name": "main", "image": "i"]]]
 private func sandbox(_ id: String = "s", ready: Bool = true, attempt: Int = 0)
   -> ObservedPod.Sandbox
 {
-  .init(id: id, isReady: ready, attempt: attempt, createdAt: at(0), address: "10.0.0.2")
+  .init(id: id, isReady: ready, attempt: attempt, createdAt: at(0), addresses: ["10.0.0.2"])
 }
 
 private func container(
