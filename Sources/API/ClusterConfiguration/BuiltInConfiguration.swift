@@ -30,7 +30,7 @@ public enum BuiltInConfiguration {
     # Load balancer in front of the healthy API servers; the kubeconfig points here.
     endpointAddress: 127.0.0.1:6443
 
-    # IPv4 CIDRs. They must not overlap each other or any network of this machine.
+    # CIDRs of IPv4, IPv6 or both. They must not overlap each other or any network of this machine.
     podRange: 10.244.0.0/16
     serviceRange: 10.96.0.0/16
     nodeNetwork: 172.29.66.0/24

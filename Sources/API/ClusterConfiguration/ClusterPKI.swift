@@ -115,7 +115,7 @@ public struct ClusterPKI: Sendable, Hashable {
         name: node.name, client: client,
         serving: set.add(
           "node-\(node.name)-serving",
-          .kubelet(name: node.name, address: node.address), by: authority),
+          .kubelet(name: node.name, addresses: node.addresses), by: authority),
         kubeconfig: kubeconfig(
           "\(home.pkiFolder)/node-\(node.name).kubeconfig", user: "system:node:\(node.name)",
           server: configuration.nodeEndpointAddress, client))
@@ -180,9 +180,9 @@ extension CertificateProfile {
       commonName: "system:node:\(name)", organization: "system:nodes", isClient: true)
   }
 
-  static func kubelet(name: String, address: IPAddress) -> CertificateProfile {
+  static func kubelet(name: String, addresses: IPAddresses) -> CertificateProfile {
     CertificateProfile(
       commonName: "system:node:\(name)", organization: "system:nodes",
-      hosts: [name, address.description], isServer: true)
+      hosts: [name] + addresses.map(\.description), isServer: true)
   }
 }

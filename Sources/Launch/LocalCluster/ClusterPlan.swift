@@ -4,6 +4,7 @@ import ContainerRuntime
 import Foundation
 import HostAgent
 import Kubelet
+import KubernetesCore
 import PodNetwork
 import Supervision
 
@@ -65,36 +66,47 @@ public struct ClusterPlan: Sendable {
 
   public var hollowNodes: ProcessSpecification? {
     guard hollowNodeCount > 0 else { return nil }
+    let isIPv4Only = configuration.podRanges.families == [.ipv4]
     return ProcessSpecification(
       name: "hollow-nodes", stage: .nodeAgent,
       command: [
         executable, "kubelet", "--hollow", String(hollowNodeCount), "--kubeconfig",
         pki.hollowKubeconfig,
-      ])
+      ] + (isIPv4Only ? [] : ["--cluster-cidr", configuration.podRanges.description]))
   }
 
   // MARK: Nodes
 
-  public var network: NodeNetworkPlan {
-    var network = Self.network(configuration: configuration, home: home)
-    network.redirectedResolvers = resolver.replacedServers
-    return network
+  /// One plan for each IP family, the primary one first.
+  public var networks: [NodeNetworkPlan] {
+    var networks = Self.networks(configuration: configuration, home: home)
+    if redirectsResolver { networks[0].redirectedResolvers = resolver.replacedServers }
+    return networks
   }
 
-  public static func network(
+  /// Whether a node's own DNS server can take the queries to an IPv4 loopback nameserver.
+  var redirectsResolver: Bool {
+    configuration.nodeNetwork.family == .ipv4
+      && !configuration.settings.network.disabled.contains(.dns)
+  }
+
+  public static func networks(
     configuration: ClusterConfiguration, home: TaffrailHome
-  ) -> NodeNetworkPlan {
-    var plan = NodeNetworkPlan(
-      cluster: ClusterIdentifier.make(home: home.path),
-      hostAddress: configuration.bridgeAddress.description,
-      nodeNetwork: configuration.nodeNetwork, podRange: configuration.podRange,
-      serviceRange: configuration.serviceRange,
-      nodes: configuration.nodes.map { node in
-        NodeNetworkPlan.Node(
-          name: node.name, address: node.address.description, podRange: node.podRanges.primary)
-      })
-    plan.endpointPort = configuration.nodeEndpointAddress.port
-    return plan
+  ) -> [NodeNetworkPlan] {
+    configuration.nodeNetworks.enumerated().map { index, nodeNetwork in
+      var plan = NodeNetworkPlan(
+        cluster: ClusterIdentifier.make(home: home.path),
+        hostAddress: (nodeNetwork.address(at: 1) ?? nodeNetwork.first).description,
+        nodeNetwork: nodeNetwork, podRange: configuration.podRanges[index],
+        serviceRange: configuration.serviceRanges[index],
+        nodes: configuration.nodes.map { node in
+          NodeNetworkPlan.Node(
+            name: node.name, address: node.addresses[index].description,
+            podRange: node.podRanges[index])
+        })
+      if index == 0 { plan.endpointPort = configuration.nodeEndpointAddress.port }
+      return plan
+    }
   }
 
   public static func runtime(of node: ClusterConfiguration.Node, home: TaffrailHome) -> NodeRuntime
@@ -131,6 +143,11 @@ public struct ClusterPlan: Sendable {
   ///
   /// - Throws: `OperationError` with each node that has an invalid setting.
   func checkNodes() throws -> [String] {
+    if runsContainers, configuration.settings.network.disabled.contains(.network) {
+      throw OperationError(
+        "`disable: network` needs hosts from `taffrail init`, because the nodes of `taffrail up` "
+          + "share /etc/cni/net.d and /opt/cni/bin; remove it from \(configuration.path)")
+    }
     var errors: [String] = []
     let warnings = hosts { errors.append($0) }.flatMap { $0.node?.warnings ?? [] }
     guard errors.isEmpty else { throw OperationError(errors.joined(separator: "\n")) }
@@ -167,7 +184,7 @@ public struct ClusterPlan: Sendable {
         failures.append("\(node.name): \(error)")
       }
     }
-    let network = network(configuration: configuration, home: home)
-    return await failures + HostNetwork(plan: network).down()
+    let networks = networks(configuration: configuration, home: home)
+    return await failures + HostNetwork(plans: networks).down()
   }
 }

@@ -47,6 +47,11 @@ public struct ClusterStart: Sendable {
       pki: ClusterPKI.layout(configuration: configuration, home: home), executable: executable,
       runsContainers: runsContainers)
     for warning in try plan.checkNodes() { progress.note("warning: \(warning)") }
+    if runsContainers, !plan.redirectsResolver, !plan.resolver.replacedServers.isEmpty {
+      progress.note(
+        "warning: nodes cannot reach the loopback nameserver of /etc/resolv.conf without built-in "
+          + "DNS on IPv4, so image pulls cannot resolve names; use `taffrail images load`")
+    }
     try await progress.step("Keys and certificates in \(home.path)") {
       try home.prepare()
       try ClusterPKI.ensure(configuration: configuration, home: home)
@@ -109,8 +114,8 @@ public struct ClusterStart: Sendable {
   /// Prints the settings of the host that keep pods from reaching the network.
   private func reportHostWarnings() async throws {
     let started = try? ClusterConfiguration.load(path: home.runningConfiguration)
-    let network = ClusterPlan.network(configuration: started ?? configuration, home: home)
-    for warning in try await HostNetwork(plan: network).reconcile() { progress.note(warning) }
+    let networks = ClusterPlan.networks(configuration: started ?? configuration, home: home)
+    for warning in try await HostNetwork(plans: networks).reconcile() { progress.note(warning) }
     if let warning = HostResolver().warning { progress.note(warning) }
   }
 
@@ -175,11 +180,13 @@ public struct ClusterStart: Sendable {
     let own = Set(RunningProcesses.all(home: home).map(\.process.pid))
     var problems = PortCheck.conflicts(configuration, own: own)
     if runsContainers, !configuration.nodes.isEmpty {
-      let text = try await CommandRunner.check(Command(["ip", "-json", "route", "show"]))
-      // An empty table is printed as nothing.
-      let routes = text.utf8.allSatisfy({ $0 <= 32 }) ? .array([]) : try JSONValue(parsing: text)
-      problems += ClusterPlan.network(configuration: configuration, home: home)
-        .conflicts(routes: routes)
+      for network in ClusterPlan.networks(configuration: configuration, home: home) {
+        let family = network.family == .ipv4 ? "-4" : "-6"
+        let text = try await CommandRunner.check(Command(["ip", family, "-json", "route", "show"]))
+        // An empty table is printed as nothing.
+        let routes = text.utf8.allSatisfy({ $0 <= 32 }) ? .array([]) : try JSONValue(parsing: text)
+        problems += network.conflicts(routes: routes)
+      }
     }
     guard problems.isEmpty else {
       throw OperationError(problems.joined(separator: "\n"))

@@ -28,7 +28,8 @@ public enum EndpointRun {
     let checks = Task { try await proxy.checkServers(changed: log) }
     let bridge = Task {
       // An address of all interfaces includes the bridge.
-      guard !configuration.nodes.isEmpty, address.host != "0.0.0.0" else { return }
+      let wildcards = configuration.bridgeAddress.isIPv6 ? ["::"] : ["0.0.0.0", "::"]
+      guard !configuration.nodes.isEmpty, !wildcards.contains(address.host) else { return }
       let place = configuration.nodeEndpointAddress
       while !Task.isCancelled {
         if let channel = try? await proxy.listen(on: place) {

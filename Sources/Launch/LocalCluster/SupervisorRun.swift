@@ -28,7 +28,7 @@ public enum SupervisorRun {
     }
 
     let hasNodes = plan.runsContainers && !plan.configuration.nodes.isEmpty
-    let network = HostNetwork(plan: plan.network)
+    let network = HostNetwork(plans: plan.networks)
     var runner = HostRunner(home: home, plans: plan.hosts(report: log), log: log)
     runner.sharedProcesses = [plan.endpoint] + (plan.hollowNodes.map { [$0] } ?? [])
     if hasNodes { runner.prepareNodes = { try await network.up() } }

@@ -4,7 +4,7 @@ import KubernetesCore
 extension NodeNetworkPlan {
   /// What on this machine stands in the plan's way: routes of others into its ranges.
   ///
-  /// - Parameter routes: what `ip -json route show` printed.
+  /// - Parameter routes: what `ip -json route show` printed for the plan's family.
   /// - Returns: a sentence per conflict; empty when the ranges are free.
   public func conflicts(routes: JSONValue) -> [String] {
     let own: [(String, IPRange)] = [
@@ -13,10 +13,13 @@ extension NodeNetworkPlan {
     var found: [String] = []
     for route in routes.arrayValue ?? [] {
       guard let destination = route["dst"]?.stringValue, destination != "default" else { continue }
-      let device = route["dev"]?.stringValue ?? route["type"]?.stringValue ?? "?"
+      let device =
+        route["type"] == "blackhole"
+        ? "blackhole" : route["dev"]?.stringValue ?? route["type"]?.stringValue ?? "?"
       if device == bridge { continue }
       let metric = route["metric"]?.intValue
-      let text = destination.contains("/") ? destination : "\(destination)/32"
+      let length = family == .ipv4 ? 32 : 128
+      let text = destination.contains("/") ? destination : "\(destination)/\(length)"
       guard let network = IPRange(text)?.masked else { continue }
       for (name, range) in own where range.overlaps(network) {
         // The plan's own, left from a run before.

@@ -8,7 +8,7 @@ import KubernetesCore
 /// is dropped, so it never leaves the machine. Other traffic goes out through `HostNetwork`.
 ///
 /// The names carry the cluster's id, so that clusters side by side do not meet. All commands may
-/// be run again.
+/// be run again. A plan covers one IP family; a dual-stack cluster applies two to the same devices.
 public struct NodeNetworkPlan: Sendable, Hashable {
   public struct Node: Sendable, Hashable {
     public var name: String
@@ -52,6 +52,8 @@ public struct NodeNetworkPlan: Sendable, Hashable {
     self.nodes = nodes
   }
 
+  public var family: IPFamily { nodeNetwork.family }
+
   public var bridge: String { "tf\(cluster)" }
 
   static func isBridgeName(_ name: String) -> Bool {
@@ -74,11 +76,26 @@ public struct NodeNetworkPlan: Sendable, Hashable {
 
   var createBridge: Command { .making("ip link add \(bridge) type bridge") }
 
+  /// The addresses are Taffrail's to assign, so nothing waits for duplicate address detection.
+  private func assign(_ address: String, to device: String) -> String {
+    "address replace \(address)/\(nodeNetwork.prefixLength) dev \(device)"
+      + (family == .ipv6 ? " nodad" : "")
+  }
+
+  /// Also makes the device ignore router advertisements, which a pod could send.
+  private func enableIPv6(on device: String, entering: [String] = []) -> [Command] {
+    guard family == .ipv6 else { return [] }
+    let settings = ["accept_ra", "accept_dad", "disable_ipv6"].map {
+      "net.ipv6.conf.\(device).\($0)=0"
+    }
+    return [Command(entering + ["sysctl", "-q", "-w"] + settings)]
+  }
+
   /// Commands that make the network, without a way out of the host.
   public var up: [Command] {
-    var commands: [Command] = [
-      createBridge,
-      .making("ip address replace \(hostAddress)/\(nodeNetwork.prefixLength) dev \(bridge)"),
+    var commands = [createBridge] + enableIPv6(on: bridge)
+    commands += [
+      .making("ip \(assign(hostAddress, to: bridge))"),
       .making("ip link set \(bridge) up"),
     ]
     for range in [podRange, serviceRange] {
@@ -109,10 +126,14 @@ public struct NodeNetworkPlan: Sendable, Hashable {
       .making("ip link add \(veth(index)) type veth peer name eth0 netns \(namespace)"),
       .making("ip link set \(veth(index)) master \(bridge) up"),
       .making("\(inside) link set lo up"),
-      .making("\(inside) address replace \(node.address)/\(nodeNetwork.prefixLength) dev eth0"),
+    ]
+    commands += enableIPv6(on: "eth0", entering: ["ip", "netns", "exec", namespace])
+    commands += [
+      .making("\(inside) \(assign(node.address, to: "eth0"))"),
       .making("\(inside) link set eth0 up"),
       .making("\(inside) route replace default via \(hostAddress)"),
     ]
+    guard family == .ipv4 else { return commands }
     // Answers of services come back on another interface than the one that routing would choose.
     var settings = ["net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.default.rp_filter=0"]
     settings += ["net.ipv4.conf.eth0.rp_filter=0"]
@@ -157,7 +178,7 @@ public struct NodeNetworkPlan: Sendable, Hashable {
   var removeDevices: [Command] {
     var commands = nodes.indices.flatMap { down(node: $0) }
     commands.append(.removing("ip link delete \(bridge)"))
-    commands.append(.removing("nft delete table ip \(hostTable)"))
+    commands.append(.removing("nft delete table \(family.nftName) \(hostTable)"))
     return commands
   }
 

@@ -82,7 +82,7 @@ struct ClusterPlanTests {
     let runtime = node.containerdProcess()
     // The kubelet sets up the pod network as on a host, and must not touch the machine's record.
     let network = try #require(node.kubelet.network)
-    #expect(network.fixedPodRanges?.primary == plan.network.nodes.first?.podRange)
+    #expect(network.fixedPodRanges?.primary == plan.networks[0].nodes.first?.podRange)
     #expect(network.kernelSettingsFile.hasPrefix(node.runtime.runDirectory))
     let hollow = try self.plan(folder, runsContainers: false).hosts { _ in }
     #expect(hollow.allSatisfy { $0.node == nil })
@@ -91,8 +91,8 @@ struct ClusterPlanTests {
     #expect(agent.command[1] == runtime.command[1])
     #expect(agent.command.contains("172.29.66.11"))
     #expect(agent.stage > runtime.stage)
-    #expect(plan.network.hostAddress == "172.29.66.1")
-    #expect(plan.network.nodes.map(\.podRange.description) == ["10.244.1.0/24"])
+    #expect(plan.networks[0].hostAddress == "172.29.66.1")
+    #expect(plan.networks[0].nodes.map(\.podRange.description) == ["10.244.1.0/24"])
   }
 
   @Test func missingPartsAreNamed() {

@@ -72,7 +72,7 @@ struct TestHost {
     plan.endpointPort = 6443
     return TestClusterNetwork(
       host: self, plan: plan,
-      network: HostNetwork(plan: plan, launcher: launcher, lockPath: lockPath),
+      network: HostNetwork(plans: [plan], launcher: launcher, lockPath: lockPath),
       pods: ["10.\(number).1.5", "10.\(number).2.5"])
   }
 

@@ -1,11 +1,14 @@
 extension NodeNetworkPlan {
-  /// The name of the cluster's nftables table on the host, and the comment on its rules in the
-  /// host's firewall.
+  /// The name of the cluster's nftables table on the host.
   var hostTable: String { "taffrail-\(cluster)" }
+
+  /// The comment on the plan's rules in the host's firewall, whose chains may serve both families.
+  var firewallComment: String { family == .ipv4 ? hostTable : "\(hostTable)-ipv6" }
 
   /// Masquerades outbound traffic, and closes the cluster to connections from other machines unless
   /// a DNAT rule of the host publishes a port.
   var hostChains: [NFTRuleset.Chain] {
+    let ip = family.nftName
     let sources = "{ \(nodeNetwork), \(podRange) }"
     let own = "{ \(nodeNetwork), \(podRange), \(serviceRange) }"
     let from = "iifname \"\(bridge)\""
@@ -15,18 +18,18 @@ extension NodeNetworkPlan {
         name: "forward", type: "filter", priority: "filter",
         rules: [
           "ct state established,related accept", "\(from) \(to) accept",
-          "\(from) ip saddr != \(sources) drop", "\(to) ct status dnat accept", "\(to) drop",
+          "\(from) \(ip) saddr != \(sources) drop", "\(to) ct status dnat accept", "\(to) drop",
         ]),
       // Linux accepts packets for any of its addresses on any interface.
       NFTRuleset.Chain(
         name: "input", type: "filter", priority: "filter",
         rules: [
           "ct status dnat accept",
-          "ip daddr \(hostAddress) iifname != { \"\(bridge)\", \"lo\" } ct state new drop",
+          "\(ip) daddr \(hostAddress) iifname != { \"\(bridge)\", \"lo\" } ct state new drop",
         ]),
       NFTRuleset.Chain(
         name: "postrouting", type: "nat", priority: "srcnat",
-        rules: ["ip saddr \(sources) ip daddr != \(own) masquerade"]),
+        rules: ["\(ip) saddr \(sources) \(ip) daddr != \(own) masquerade fully-random"]),
     ]
   }
 
@@ -44,9 +47,10 @@ extension NodeNetworkPlan {
       let endpoint = endpointPort.map { port in
         FirewallException(
           iptables: ["-d", hostAddress, "-p", "tcp", "--dport", String(port)],
-          nft: "ip daddr \(hostAddress) tcp dport \(port)")
+          nft: "\(family.nftName) daddr \(hostAddress) tcp dport \(port)")
       }
-      return [replies, endpoint].compactMap { $0.map(from.and) }
+      let discovery = family == .ipv6 ? FirewallException.neighborDiscovery : []
+      return ([replies, endpoint].compactMap { $0 } + discovery).map(from.and)
     default: return []
     }
   }
