@@ -165,10 +165,11 @@ public struct NodeNetworkPlan: Sendable, Hashable {
 
   /// Commands that remove one node from the network.
   public func down(node index: Int) -> [Command] {
-    [
+    let namespace = Self.namespace(cluster: cluster, node: nodes[index].name)
+    return WireGuardDevice.removal(namespace: namespace) + [
       // The pair is deleted from this side, since a namespace is torn down in the background.
       .removing("ip link delete \(veth(index))"),
-      .removing("ip netns delete \(Self.namespace(cluster: cluster, node: nodes[index].name))"),
+      .removing("ip netns delete \(namespace)"),
     ]
   }
 

@@ -58,7 +58,7 @@ private func plan() throws -> NodeNetworkPlan {
 
   @Test func commandsDown() throws {
     #expect(
-      try plan().down.map(\.description) == [
+      try plan().down.filter { $0.arguments[0] != "sh" }.map(\.description) == [
         "ip link delete tfa1b2c3w1",
         "ip netns delete taffrail-a1b2c3-worker-1",
         "ip link delete tfa1b2c3w2",
