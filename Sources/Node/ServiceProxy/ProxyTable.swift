@@ -17,7 +17,8 @@ public enum ProxyTable: Sendable {
 
   /// Deletes the tables that an earlier run left, for a part of the node that is now disabled.
   ///
-  /// Does nothing on a host without them or without `nft`.
+  /// Does nothing on a host without them or without `nft`. Restore `route_localnet` before
+  /// removing `hostPorts`, which keeps other machines from 127.0.0.0/8 while that is on.
   public func remove() async throws {
     let listing = await CommandRunner.run(Command(["nft", "list", "tables"])).output
     try await CommandRunner.check(removal(listing: listing))
@@ -26,12 +27,7 @@ public enum ProxyTable: Sendable {
   /// Returns the commands of `remove`, given the output of `nft list tables`.
   func removal(listing: String) -> [Command] {
     let lines = listing.split(separator: "\n")
-    return IPFamily.allCases.flatMap { family -> [Command] in
-      guard lines.contains("table \(family.nftName) \(name)") else { return [] }
-      let deletion = Command(["nft", "delete", "table", family.nftName, name])
-      guard self == .hostPorts, family == .ipv4 else { return [deletion] }
-      // Only this table keeps other machines from the host's 127.0.0.0/8 while the setting is on.
-      return [Command(["tee", HostPorts.loopbackRouting], input: "0\n"), deletion]
-    }
+    return IPFamily.allCases.filter { lines.contains("table \($0.nftName) \(name)") }
+      .map { Command(["nft", "delete", "table", $0.nftName, name]) }
   }
 }

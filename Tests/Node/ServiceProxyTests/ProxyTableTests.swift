@@ -12,14 +12,9 @@ import Testing
     let other = "table ip \(table.name)-other\n"
     let tables = "table ip \(table.name)\ntable ip6 \(table.name)\n" + other
     let listing = try ServiceProxyTests.print([tables], then: "/usr/sbin/nft list tables")
-    let setting = HostPorts.loopbackRouting
-    let commands = table.removal(listing: listing).map { "printf '\($0.input)' | \($0) >/dev/null" }
-    let script =
-      ["PATH=$PATH:/usr/sbin", "echo 1 >\(setting)"] + commands + [
-        "nft list tables", "cat \(setting)",
-      ]
-    let printed = try ServiceProxyTests.print([tables], then: script.joined(separator: "; "))
-    #expect(printed == other + (table == .hostPorts ? "0\n" : "1\n"))
+    let script = table.removal(listing: listing).map { "/usr/sbin/\($0); " }.joined()
+    #expect(
+      try ServiceProxyTests.print([tables], then: script + "/usr/sbin/nft list tables") == other)
     #expect(table.removal(listing: other).isEmpty)
   }
 }
