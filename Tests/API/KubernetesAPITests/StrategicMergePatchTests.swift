@@ -35,6 +35,11 @@ import Testing
       patch: #"{"containers":[{"$patch":"replace"},{"name":"z"}]}"#,
       result: #"{"containers":[{"name":"z"}]}"#),
     Example(
+      name: "a replacing list keeps elements with the same key",
+      document: #"{"hostAliases":[{"ip":"a"}]}"#,
+      patch: #"{"hostAliases":[{"ip":"z","hostnames":["x"]},{"ip":"z"},{"$patch":"replace"}]}"#,
+      result: #"{"hostAliases":[{"ip":"z","hostnames":["x"]},{"ip":"z"}]}"#),
+    Example(
       name: "what stands beside the directive in an element is lost",
       document: #"{"containers":[{"name":"a"},{"name":"b"}]}"#,
       patch: #"{"containers":[{"name":"a","image":"x","$patch":"replace"},{"name":"z"}]}"#,

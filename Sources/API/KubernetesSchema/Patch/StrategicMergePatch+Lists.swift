@@ -118,7 +118,8 @@ extension StrategicMergePatch.Engine {
           "unknown patch type: \(GoFormat.text(directive)) in map: \(GoFormat.text(element))")
       }
     }
-    if replaces { return ([], changes) }
+    // The new list is not merged, so elements with the same key all stay.
+    if replaces { return (changes, []) }
     guard !gone.isEmpty else { return (original, changes) }
     return (original.filter { !(identity($0, mergeKey).map(gone.contains) ?? false) }, changes)
   }
