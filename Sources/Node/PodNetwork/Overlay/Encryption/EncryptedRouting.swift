@@ -37,12 +37,14 @@ struct EncryptedRouting: Sendable {
       [
         "route replace unreachable \(clusterRange) \(Self.owner)",
         "route replace unreachable \(serviceRange) \(Self.fallback)",
-        "route replace throw \(clusterRange) table \(Self.table) \(Self.owner)",
       ] + peers.map { "route replace unreachable \($0) table \(Self.table) \(Self.fallback)" }
     let (service, bypass, lookup) = (Self.serviceMark, Self.bypassMark, ["lookup", Self.table])
     var rules = [
-      ["priority", "7701", "from", "\(clusterRange)", "fwmark", "0/\(bypass)"] + lookup,
-      ["priority", "7702", "fwmark", "\(service)/\(service | bypass)"] + lookup,
+      // Not a `throw` route in the second table: the `fib` lookup of nftables treats one as a
+      // missing route for IPv6, and the check of source addresses would drop every packet.
+      ["priority", "7701", "to", "\(clusterRange)", "lookup", "main"],
+      ["priority", "7702", "from", "\(clusterRange)", "fwmark", "0/\(bypass)"] + lookup,
+      ["priority", "7703", "fwmark", "\(service)/\(service | bypass)"] + lookup,
     ]
     if let uplink, uplink != "lo" {
       rules.append(["priority", "7700", "from", "\(clusterRange)", "iif", uplink, "blackhole"])
@@ -60,7 +62,7 @@ struct EncryptedRouting: Sendable {
   ///
   /// - Parameter routes: The entries of `table`, as `ip -json` lists them.
   func deviceCommand(_ device: String, peers: [IPAddress], routes: [JSONValue]) -> Command {
-    let wanted = peers.map(\.description) + [clusterRange.description]
+    let wanted = peers.map(\.description)
     let lines =
       peers.map { "route replace \($0) dev \(device) table \(Self.table) \(Self.owner)" }
       + OverlayPlan.stale(routes, "dst", wanted: wanted).map {
