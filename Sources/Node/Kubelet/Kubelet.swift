@@ -200,11 +200,13 @@ public final class Kubelet: Sendable {
       metrics: metrics, serviceMetrics: services.metrics,
       pods: { [informers] in informers.pods.list() },
       probes: { await access.probeCounts() })
+    var listener = KubeletServer.Configuration(
+      host: configuration.address, port: configuration.port,
+      certificatePath: configuration.servingCertificate, keyPath: configuration.servingKey,
+      clientAuthorityPath: configuration.clientAuthority)
+    listener.secondaryHost = configuration.secondaryAddress
     return try await KubeletServer.start(
-      KubeletServer.Configuration(
-        host: configuration.address, port: configuration.port,
-        certificatePath: configuration.servingCertificate, keyPath: configuration.servingKey,
-        clientAuthorityPath: configuration.clientAuthority),
+      listener,
       access: NodeAccess(nodeName: configuration.nodeName) { [client] resource, review in
         try await client.create(resource, namespace: nil, object: review)
       },

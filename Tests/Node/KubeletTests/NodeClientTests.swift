@@ -159,6 +159,29 @@ struct NodeClientTests {
     await server.shutDown()
   }
 
+  @Test func theServerListensOnBothAddresses() async throws {
+    let folder = TestFolder.folder()
+    defer { TestFolder.remove(folder) }
+    let keys = try StandalonePKI.ensure(directory: folder, hosts: [])
+    var configuration = KubeletServer.Configuration(
+      host: "::1", port: 0, certificatePath: keys.api.certificate, keyPath: keys.api.key,
+      clientAuthorityPath: keys.authority)
+    configuration.secondaryHost = "127.0.0.1"
+    let server = try await KubeletServer.start(
+      configuration, access: Reviews().access(),
+      sources: KubeletServer.Sources(
+        log: { _, _, _, _ in nil }, stream: { _ throws(PodStream.Failure) in "" },
+        page: { _ in "" }))
+    let pod = PodSpecification(["spec": ["containers": [["name": "c"]]]])
+    for address in ["::1", "127.0.0.1"] {
+      let action = try HTTPGetAction(
+        ["scheme": "HTTPS", "port": .int(Int64(server.boundPort))], container: pod.containers[0],
+        podAddress: address, agent: "test")
+      #expect(try await action.send(timeoutSeconds: 30).status == 401)
+    }
+    await server.shutDown()
+  }
+
   @Test func logsOfTheNode() throws {
     let folder = TestFolder.folder()
     defer { TestFolder.remove(folder) }

@@ -1,6 +1,7 @@
 import ConnectionSupport
 import HTTPRelay
 import KubernetesCore
+import Logging
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -13,6 +14,8 @@ import NIOSSL
 public final class KubeletServer: Sendable {
   public struct Configuration: Sendable {
     public var host: String
+    /// The address of the other IP family, which a cloud provider may list first.
+    var secondaryHost: String?
     /// 0: any free port, see `boundPort`.
     public var port: Int
     public var certificatePath: String
@@ -44,11 +47,11 @@ public final class KubeletServer: Sendable {
     var isPodAddress: @Sendable (IPAddress) async -> Bool = { _ in false }
   }
 
-  private let channel: any Channel
+  private let channels: [any Channel]
 
-  private init(channel: any Channel) { self.channel = channel }
+  private init(channels: [any Channel]) { self.channels = channels }
 
-  public var boundPort: Int { channel.localAddress?.port ?? 0 }
+  public var boundPort: Int { channels.first?.localAddress?.port ?? 0 }
 
   /// - Throws: where the files can't be read or the port is taken.
   static func start(_ configuration: Configuration, access: NodeAccess, sources: Sources)
@@ -59,7 +62,7 @@ public final class KubeletServer: Sendable {
         configuration.certificatePath, configuration.keyPath, configuration.clientAuthorityPath,
       ]
     ) { try tlsContext(configuration) }
-    let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+    let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .reportingSaturation(to: SaturationLog(listener: "the kubelet"))
       .serverChannelOption(.backlog, value: 128)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -71,8 +74,17 @@ public final class KubeletServer: Sendable {
           try pipeline.addHandler(KubeletRequestHandler(access: access, sources: sources))
         }
       }
-      .bind(host: configuration.host, port: configuration.port).get()
-    return KubeletServer(channel: channel)
+    let primary = try await bootstrap.bind(host: configuration.host, port: configuration.port).get()
+    guard let host = configuration.secondaryHost else { return KubeletServer(channels: [primary]) }
+    do {
+      let port = primary.localAddress?.port ?? configuration.port
+      return KubeletServer(channels: [primary, try await bootstrap.bind(host: host, port: port).get()])
+    } catch {
+      // The node works without it.
+      Logger(label: "taffrail.kubelet").warning(
+        "cannot listen on \(host): \(error); check the address and restart the kubelet")
+      return KubeletServer(channels: [primary])
+    }
   }
 
   private static func tlsContext(_ configuration: Configuration) throws -> NIOSSLContext {
@@ -89,7 +101,7 @@ public final class KubeletServer: Sendable {
     return try NIOSSLContext(configuration: tls)
   }
 
-  public func shutDown() async { try? await channel.close() }
+  public func shutDown() async { for channel in channels { try? await channel.close() } }
 }
 
 /// One connection: reads a request, answers it from a task, and closes after it.

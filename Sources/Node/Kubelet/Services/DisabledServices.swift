@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import ContainerRuntime
 import Foundation
+import KubernetesCore
 import Logging
 import PodNetwork
 import ServiceProxy
@@ -19,8 +20,7 @@ struct DisabledServices: Sendable {
         warn("pod network", failure)
       }
       unlink("\(settings.cniDirectory)/\(ExternalRuntime.networkFileName)")
-      try? FileManager.default.removeItem(
-        atPath: "\(settings.ipamDirectory)/\(settings.cniNetwork)")
+      await remove("pod routes") { try await removePodRoutes(settings) }
     }
     let tables: [(NodeServiceName, ProxyTable)] = [
       (.serviceProxy, .services), (.networkPolicy, .policies), (.network, .hostPorts),
@@ -33,6 +33,20 @@ struct DisabledServices: Sendable {
         try await CommandRunner.check(DNSGuard(address: settings.addresses.primary).removal)
       }
     }
+  }
+
+  /// Removes the route and the record of each address that the built-in network has allocated. The
+  /// sandbox of a finished pod can outlast the switch, and its route would capture a new pod's traffic.
+  private func removePodRoutes(_ settings: NodeNetworkSettings) async throws {
+    let directory = "\(settings.ipamDirectory)/\(settings.cniNetwork)"
+    guard let names = try? FileManager.default.contentsOfDirectory(atPath: directory) else {
+      return
+    }
+    try await CommandRunner.check(
+      names.compactMap { IPAddress($0) }.map {
+        Command(["ip", "route", "delete", "\($0)"], tolerated: ["No such process"])
+      })
+    try FileManager.default.removeItem(atPath: directory)
   }
 
   private func remove(_ subject: String, _ body: () async throws -> Void) async {
