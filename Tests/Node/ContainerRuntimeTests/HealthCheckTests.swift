@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct HealthCheckTests {
   /// Answers for the services `ready` and `busy`, and for the server as a whole.
-  private func withServer(_ body: (Int) async throws -> Void) async throws {
+  private func withServer(isIPv6: Bool = false, _ body: (Int) async throws -> Void) async throws {
     var router = RPCRouter<HTTP2ServerTransport.Posix>()
     router.registerHandler(
       forMethod: HealthCheck.method,
@@ -27,11 +27,13 @@ import Testing
       return StreamingServerResponse(single: ServerResponse(message: response))
     }
     let transport = HTTP2ServerTransport.Posix(
-      address: .ipv4(host: "127.0.0.1", port: 0), transportSecurity: .plaintext)
+      address: isIPv6 ? .ipv6(host: "::1", port: 0) : .ipv4(host: "127.0.0.1", port: 0),
+      transportSecurity: .plaintext)
     let server = GRPCServer(transport: transport, router: router)
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await server.serve() }
-      let port = try #require(try await transport.listeningAddress.ipv4?.port)
+      let address = try await transport.listeningAddress
+      let port = try #require(address.ipv4?.port ?? address.ipv6?.port)
       try await body(port)
       server.beginGracefulShutdown()
       try await group.waitForAll()
@@ -48,6 +50,13 @@ import Testing
       #expect(await check(port, "ready") == nil)
       #expect(await check(port, "busy") == "service unhealthy (responded with \"NOT_SERVING\")")
       #expect(await check(port, "other")?.contains("no service other") == true)
+    }
+  }
+
+  @Test func reachesAnIPv6Address() async throws {
+    try await withServer(isIPv6: true) { port in
+      let check = HealthCheck(address: "::1", port: port, service: "", timeoutSeconds: 600)
+      #expect(await check.run() == nil)
     }
   }
 
