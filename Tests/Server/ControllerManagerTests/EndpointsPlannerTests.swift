@@ -74,7 +74,7 @@ import Testing
     var slices: [JSONValue] = []
     /// Applies the plan, and returns each slice's type and addresses.
     func settle(_ families: JSONValue, _ pods: [JSONValue]) -> [String] {
-      let service = service { $0.set(families, at: "spec", "ipFamilies") }
+      let service = self.service { $0.set(families, at: "spec", "ipFamilies") }
       let plan = EndpointSlicePlanner.plan(service: service, pods: pods, found: slices)
       let replaced = (plan.update + plan.delete).map(\.meta.name)
       slices = slices.filter { !replaced.contains($0.meta.name) } + plan.update

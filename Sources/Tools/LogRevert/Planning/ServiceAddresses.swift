@@ -47,8 +47,8 @@ enum ServiceAddresses {
       IPAddress(first)?.family == IPAddress(primary)?.family
     {
       service.spec.clusterIP = primary
-      service.spec.clusterIPs = Array(
-        (present + former.dropFirst(present.count)).prefix(former.count))
+      let addresses = spec.clusterIPs + former.dropFirst(present.count)
+      service.spec.clusterIPs = Array(addresses.prefix(former.count))
     }
     if service.spec.healthCheckNodePort != nil, let port = spec.healthCheckNodePort {
       service.spec.healthCheckNodePort = port
