@@ -98,9 +98,11 @@ import Testing
     ("InternalIP=10.0.0.1 InternalIP=fd00::1", "fd00::1"),
     ("ExternalIP=2001:db8::1 InternalIP=10.0.0.1", "10.0.0.1"),
     ("Hostname=a ExternalIP=192.0.2.1", "192.0.2.1"), ("Hostname=a", "a"),
+    ("InternalIP=10.0.0.1 ExternalIP=192.0.2.9", "192.0.2.9"),
   ])
   func kubeletsAreDialedInThePrimaryFamily(addresses: String, expected: String) {
     var node = CoreV1.Node([:])
+    node.metadata.annotations["alpha.kubernetes.io/provided-node-ip"] = "192.0.2.9"
     node.status.addresses = addresses.split(separator: " ").map { entry in
       let parts = entry.split(separator: "=").map { JSONValue.string(String($0)) }
       return CoreV1.NodeAddress(["type": parts[0], "address": parts[1]])

@@ -54,6 +54,12 @@ struct DNSEndpointsPlannerTests {
     #expect(slice.addressType == "IPv6" && slice.endpoints.flatMap(\.addresses) == ["fd00::1"])
   }
 
+  @Test func prefersTheAddressThatTheKubeletGaveToTheCloud() {
+    var node = node("a", address: "10.0.0.1")
+    node.meta.annotations["alpha.kubernetes.io/provided-node-ip"] = "192.0.2.9"
+    #expect(DNSEndpointsPlanner.endpoint(node, family: .ipv4)?["addresses"] == ["192.0.2.9"])
+  }
+
   @Test func leavesAnotherServersServiceAlone() {
     let nodes = [node("a", address: "172.29.0.11")]
     var service = Self.service

@@ -72,9 +72,16 @@ struct KubeletClient: Sendable {
   }
 
   /// Returns an InternalIP, else an ExternalIP, else the first address. A cloud controller manager
-  /// may list them in any order, and kubelets listen on the cluster's primary family.
+  /// may list them in any order, and kubelets listen on the cluster's primary family. The
+  /// address that the kubelet provided to it comes first, if it is listed.
   static func address(of node: CoreV1.Node, preferring family: IPFamily) -> String? {
     let addresses = node.status.addresses
+    let annotation = node.metadata.annotation("alpha.kubernetes.io/provided-node-ip") ?? ""
+    if let provided = IPAddresses(parsing: annotation)?.primary,
+      addresses.contains(where: { IPAddress($0.address) == provided })
+    {
+      return provided.description
+    }
     for type in ["InternalIP", "ExternalIP"] {
       let candidates = addresses.filter { $0.type == type }.map(\.address)
       let preferred = candidates.first { IPAddress($0)?.family == family }

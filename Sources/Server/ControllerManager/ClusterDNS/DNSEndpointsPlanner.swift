@@ -13,7 +13,7 @@ enum DNSEndpointsPlanner {
   /// Nil for a node that does not serve DNS.
   static func endpoint(_ node: JSONValue, family: IPFamily) -> JSONValue? {
     guard node.meta.annotation(NodeAnnotation.servesDNS) == "true",
-      let address = CoreV1.Node(node).internalAddresses.first(where: { $0.family == family })
+      let address = CoreV1.Node(node).kubeletAddress(of: family)
     else { return nil }
     let isReady =
       CoreV1.Node(node).isReady && !node.meta.isBeingDeleted
