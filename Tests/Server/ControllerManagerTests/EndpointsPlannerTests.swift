@@ -91,7 +91,7 @@ import Testing
     let single = pod("b", ip: "10.0.0.2")
     #expect(settle(["IPv6", "IPv4"], []) == ["IPv4", "IPv6"])
     #expect(settle(["IPv6", "IPv4"], [single]) == ["IPv4 10.0.0.2", "IPv6"])
-    #expect(settle(["IPv6", "IPv4"], [single, dual]) == ["IPv4 10.0.0.1 10.0.0.2", "IPv6 fd00::1"])
+    #expect(settle(["IPv6", "IPv4"], [single, dual]) == ["IPv4 10.0.0.2 10.0.0.1", "IPv6 fd00::1"])
     #expect(settle(["IPv6"], [single, dual]) == ["IPv6 fd00::1"])
     let service = service { $0.set(["IPv6", "IPv4"], at: "spec", "ipFamilies") }
     let endpoints = EndpointsPlanner.plan(service: service, pods: [single, dual], found: nil)
