@@ -92,6 +92,10 @@ import Testing
       #expect(IPFamily.allCases.allSatisfy { plan.path(to: plan.peers[0], $0) == nil })
       #expect(plan.routeWarnings.count == 1 && plan.tunneledPeers.isEmpty)
     }
+    let rules = clear.stacks.flatMap(clear.encryptionChains).flatMap(\.rules)
+    #expect(rules.count { $0.contains("{ 192.0.2.2 }") || $0.contains("{ 2001:db8:a::2 }") } == 4)
+    let uniform = try OverlayPlan.test(node(1, key: nil), [node(2, key: nil)])
+    #expect(uniform.stacks.flatMap(uniform.encryptionChains).isEmpty)
   }
 
   /// Returns the interface or the error for each kind of traffic to node 2, in both families.
@@ -159,6 +163,9 @@ import Testing
         own.wireGuardKey = try await overlay.wireGuardKey()
         #expect(own.wireGuardKey != plan.node.wireGuardKey)
         _ = try await overlay.apply(.test(own, [], device: "taffrail-wg"))
+        try await overlay.prepare(for: plan)
+        let egress = try await host.shell("ip route get 203.0.113.9 from 10.1.1.5 iif vethpod")
+        #expect(egress.contains("uplink"), "a kubelet restart closed a node without peers")
       }
       await #expect(throws: Never.self) { try await run() }
       #expect(await overlay.remove() == [])

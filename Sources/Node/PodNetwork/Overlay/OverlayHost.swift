@@ -117,7 +117,7 @@ public struct OverlayHost: Sendable {
     }
     for (cluster, services) in zip(clusterRanges, serviceRanges) {
       let routing = EncryptedRouting(clusterRange: cluster, serviceRange: services)
-      if try await routes(cluster.family).encrypted.isEmpty { try await host.run(routing.lockdown) }
+      if await !hasEncryptedRouting(cluster.family) { try await host.run(routing.lockdown) }
       var interface: String?
       if let address = addresses[cluster.family] {
         interface = try? await uplink(address: address).name

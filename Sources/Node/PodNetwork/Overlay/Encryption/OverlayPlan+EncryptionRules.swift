@@ -8,14 +8,32 @@ extension OverlayPlan {
     peerAddresses.keys.filter { $0.family == family }.sorted()
   }
 
+  /// Keeps a node without encryption from sending pod and Service traffic to the address of a node
+  /// with it, where it would pass for the host's own. Empty unless the setting is being switched.
+  private func switchingChains(_ stack: Stack) -> [NFTRuleset.Chain] {
+    let addresses = peers.filter { $0.wireGuardKey != nil }
+      .compactMap { $0.networks[stack.family]?.address }.filter { peerAddresses[$0] == 1 }
+    guard !addresses.isEmpty else { return [] }
+    let ip = stack.family.nftName
+    let toPeer = "\(ip) daddr \(Self.set(addresses.map(\.description))) ct direction original"
+    let rules = [
+      "\(toPeer) \(ip) saddr \(stack.clusterRange) drop", "\(toPeer) ct status dnat drop",
+    ]
+    return [
+      .init(
+        name: "switching", type: "filter", priority: "filter", rules: rules, hook: "postrouting")
+    ]
+  }
+
   /// Marks packets for `EncryptedRouting`, and drops pod and Service traffic that another node
-  /// sends outside the tunnel. Empty without encryption.
+  /// sends outside the tunnel.
   ///
   /// Every connection through the tunnel has a source in the cluster's pod range, because hosts
   /// masquerade to their tunnel address. Its replies therefore need no mark.
   func encryptionChains(_ stack: Stack) -> [NFTRuleset.Chain] {
+    guard let device = wireGuardDevice else { return switchingChains(stack) }
     let addresses = peerAddresses(stack.family)
-    guard let device = wireGuardDevice, !addresses.isEmpty else { return [] }
+    guard !addresses.isEmpty else { return [] }
     let (ip, pods) = (stack.family.nftName, stack.clusterRange)
     let peers = Self.set(addresses.map(\.description))
     let clear = "\(ip) saddr \(peers) iifname != \"\(device)\""
