@@ -56,7 +56,22 @@ items:
     externalTrafficPolicy: Local
     selector: {app: web}
     ports: [{port: 81, targetPort: 8080}]
-# Nothing listens behind this Service; the test only looks for its datagrams on the wire.
+# Nothing listens behind the next two Services; the test only looks for their datagrams on the wire.
+- apiVersion: v1
+  kind: Pod
+  metadata: {name: backend, labels: {app: backend}}
+  spec:
+    nodeName: two
+    hostNetwork: true
+    terminationGracePeriodSeconds: 0
+    containers: [{name: idle, image: docker.io/taffrail/busybox:1, command: [sleep, "3600"]}]
+- apiVersion: v1
+  kind: Service
+  metadata: {name: backend}
+  spec:
+    ipFamilyPolicy: PreferDualStack
+    selector: {app: backend}
+    ports: [{port: 53, protocol: UDP, targetPort: 9090}]
 - apiVersion: v1
   kind: Service
   metadata: {name: datagrams}

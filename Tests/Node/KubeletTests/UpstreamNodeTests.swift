@@ -42,6 +42,25 @@ import Testing
     #expect(peer?.podRanges.description == example.gateway.map { _ in example.podRange })
   }
 
+  @Test func aDualStackPeerHasBothFamiliesAndItsKey() {
+    var node = node(Case())
+    node.spec.podCIDRs = ["fd00:1::/64", "10.1.1.0/24"]
+    node.status.addresses = ["192.0.2.30", "fe80::30", "2001:db8::30"].map {
+      CoreV1.NodeAddress(["type": "InternalIP", "address": .string($0)])
+    }
+    let upstream = NodeNetworkAgent.overlayNode(node.json, usesFixedRanges: false)
+    #expect(upstream?.networks.description == "2001:db8::30/128,192.0.2.30/32")
+
+    let key = String(repeating: "B", count: 42) + "A="
+    node.metadata.annotations[NodeAnnotation.hostNetwork] = "2001:db8::30/64"
+    node.metadata.annotations[NodeAnnotation.secondaryHostNetwork] = "192.0.2.30/24"
+    node.metadata.annotations[NodeAnnotation.wireGuardKey] = key
+    let peer = NodeNetworkAgent.overlayNode(node.json, usesFixedRanges: false)
+    #expect(peer?.networks.description == "2001:db8::30/64,192.0.2.30/24")
+    #expect(peer?.podRanges.description == "fd00:1::/64,10.1.1.0/24")
+    #expect(peer?.wireGuardKey?.description == key)
+  }
+
   @Test func hostNetworkAnnotationTakesPrecedence() {
     var node = node(Case())
     node.metadata.annotations[NodeAnnotation.hostNetwork] = "192.0.2.30/24"
