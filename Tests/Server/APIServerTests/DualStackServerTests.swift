@@ -123,7 +123,8 @@ import Testing
 
   @Test func tunnelsFollowPodRangesOrNodeNames() async throws {
     var stored: APIServerConfiguration?
-    try await TestServer.run(serviceRange: Self.dual, adjust: { stored = $0 }) { server in
+    func keep(_ configuration: inout APIServerConfiguration) { stored = configuration }
+    try await TestServer.run(serviceRange: Self.dual, adjust: keep) { server in
       let node: JSONValue = [
         "apiVersion": "v1", "kind": "Node",
         "metadata": ["name": "a", "annotations": [NodeAnnotation.hostNetwork: "fd00::2/64"]],
