@@ -31,7 +31,8 @@ import Testing
       let runtime = NodeRuntime(
         cluster: "c", node: "n", directory: directory)
       let network = CNIConfiguration(
-        name: "n", ipamDirectory: directory, podRanges: try #require(IPRanges(parsing: "10.1.1.0/24")),
+        name: "n", ipamDirectory: directory,
+        podRanges: try #require(IPRanges(parsing: "10.1.1.0/24")),
         mtu: 1_450)
       try runtime.prepare()
       try network.write(to: runtime.cniDirectory)
@@ -50,7 +51,8 @@ import Testing
       let (used, stale) = ("\(directory)/n/10.1.1.2", "\(directory)/n/10.1.1.3")
       func repair(after seconds: Double) throws {
         try records.repair(
-          addresses: ["a": ["10.1.1.2", "fd00::2"], "host": [""]], sandboxes: ["a", "host"], now: Date() + seconds)
+          addresses: ["a": ["10.1.1.2", "fd00::2"], "host": [""]], sandboxes: ["a", "host"],
+          now: Date() + seconds)
       }
       try repair(after: 0)
       try replace(used, by: fault)
