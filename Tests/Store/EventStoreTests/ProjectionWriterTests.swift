@@ -111,7 +111,10 @@ import Testing
       let attributes = try FileManager.default.attributesOfItem(
         atPath: "\(folder)/projection.sqlite")
       let number = try #require(attributes[.systemFileNumber] as? Int)
-      let locks = try String(contentsOfFile: "/proc/locks", encoding: .utf8)
+      // A read of /proc/locks can skip lines while other locks change.
+      let locks = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fdinfo")
+        .compactMap { try? String(contentsOfFile: "/proc/self/fdinfo/\($0)", encoding: .utf8) }
+        .joined()
       #expect(locks.split(separator: "\n").contains { $0.contains(":\(number) ") })
       withExtendedLifetime(projection) {}
     }
