@@ -9,6 +9,7 @@ import base64
 import datetime
 import json
 import logging
+import os
 import subprocess
 import sys
 import threading
@@ -986,4 +987,7 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    status = main()
+    # The leader election's thread cannot be stopped, and can abort an interpreter that shuts down.
+    sys.stdout.flush()
+    os._exit(status)
