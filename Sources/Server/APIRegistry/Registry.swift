@@ -20,7 +20,7 @@ public final class Registry: Sendable {
   package let batches = SharedBatches()
   let pacers = WatchPacers()
   let snapshots = SnapshotCache()
-  package let podSpecs = PodSpecs()
+  let podSpecs = PodSpecs()
   let webhooks: any WebhookTransport
   let clock: @Sendable () -> UInt64
   /// Whom admission asks what callers may do; nil: they may do everything.

@@ -29,12 +29,6 @@ package struct AdmissionRequest: Sendable {
   /// `CreateOptions`, `UpdateOptions` or `DeleteOptions`; `null` for a connect.
   package var options: JSONValue { subject.options ?? context.options(of: subject.operation) }
 
-  /// Returns a random suffix for a name that must be unique only within the object.
-  package func nameSuffix() -> String {
-    // Pods of one template share the suffix, so that their specs stay identical.
-    subject.podTemplate?.volumeSuffix ?? Identifier.suffix()
-  }
-
   /// Adds a warning to the response.
   package func warn(_ message: String) { context.warnings.add(message) }
 

@@ -14,8 +14,8 @@ package struct AdmissionSubject: Sendable {
   package var namespace: String
   /// `DeleteOptions`; nil for other requests, whose options are what their context says.
   package var options: JSONValue?
-  /// The cache entry for the spec of a new pod, if other pods had the same spec.
-  var podTemplate: PodSpecs.Known?
+  /// The steps that the strategy chose for a create; nil for other requests.
+  var createSteps: (any CreateSteps)?
 
   package init(
     _ operation: AdmissionAttributes.Operation, _ info: ResourceInfo, subresource: String = "",

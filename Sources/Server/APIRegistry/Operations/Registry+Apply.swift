@@ -225,19 +225,16 @@ extension Registry {
   /// `managedFields` of an object that is created: what was asked for and its defaults, not what
   /// admission adds.
   func managedFieldsOfCreation(
-    _ object: JSONValue, sent: JSONValue?, _ request: WriteRequest, _ known: CachedSpec?
+    _ object: JSONValue, sent: JSONValue?, _ request: WriteRequest, ownedSpec: JSONValue? = nil
   ) -> JSONValue? {
     guard let manager = fieldManager(request.info, subresource: "") else { return nil }
     var asked = object
     request.strategy.addOwnedFields(toCreated: &asked)
     let isReset = FieldManager.isReset(sent)
-    let owned = known?[\.owned]
-    let managedFields = manager.update(
+    return manager.update(
       from: nil, to: asked,
       managedFields: !isReset && FieldManager.isUsable(sent) ? sent : nil,
-      write(request.info, subresource: "", request.context), ownedSpec: owned)
-    if owned == nil, sent == nil { known?[\.owned] = managedFields?[0]?["fieldsV1"]?["f:spec"] }
-    return managedFields
+      write(request.info, subresource: "", request.context), ownedSpec: ownedSpec)
   }
 
   func write(_ info: ResourceInfo, subresource: String, _ context: RequestContext)

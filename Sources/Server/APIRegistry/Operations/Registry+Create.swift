@@ -55,7 +55,7 @@ extension Registry {
     /// The object before admission, with its defaults.
     var defaulted: JSONValue
     var managedFields: JSONValue?
-    var cachedSpec: CachedSpec?
+    var steps: any CreateSteps
     var subject: AdmissionSubject
   }
 
@@ -68,11 +68,10 @@ extension Registry {
       .create, write.info, name: object.meta.name, namespace: namespace)
     let sent = object.at("metadata", "managedFields")
     object.dropSystemMetadata()
-    let cachedSpec = write.strategy.cachedSpec(of: object, in: self)
-    subject.podTemplate = cachedSpec
-    applyDefaults(to: &object, write.info, cachedSpec)
-    var managedFields =
-      isApply ? sent : managedFieldsOfCreation(object, sent: sent, write, cachedSpec)
+    let steps = write.strategy.createSteps(for: object, in: self)
+    subject.createSteps = steps
+    steps.applyDefaults(to: &object, write)
+    var managedFields = isApply ? sent : steps.managedFields(of: object, sent: sent, write)
     let defaulted = object
     let mutators = try mutators(of: subject)
     if mutators != nil { object.set(managedFields, at: "metadata", "managedFields") }
@@ -87,8 +86,8 @@ extension Registry {
       uniteOwners(of: &object, write.context, isAfterAdmission: true)
     }
     return AdmittedObject(
-      object: object, defaulted: defaulted, managedFields: managedFields,
-      cachedSpec: cachedSpec?.applies(to: object) == true ? cachedSpec : nil, subject: subject)
+      object: object, defaulted: defaulted, managedFields: managedFields, steps: steps,
+      subject: subject)
   }
 
   /// Prepares, validates and commits an admitted object that has its final name.
@@ -96,16 +95,13 @@ extension Registry {
     _ new: AdmittedObject, namespace: String?, _ write: WriteRequest, isCreateOnUpdate: Bool
   ) async throws(APIStatus) -> StoredObject {
     var object = new.object
-    prepareForCreate(&object, defaulted: new.defaulted, new.cachedSpec, write)
+    assignSystemFields(to: &object, write)
+    new.steps.prepare(&object, defaulted: new.defaulted, write)
     object.set(new.managedFields, at: "metadata", "managedFields")
     let allocated = try await write.strategy.allocator?.allocate(
       for: &object, old: nil, dryRun: write.context.dryRun, in: self)
 
-    let isSpecValid = new.cachedSpec?.isValid(&object) ?? false
-    try await validate(object, write, isSpecValid: isSpecValid)
-    let warnings =
-      (isSpecValid ? new.cachedSpec?.warnings(forValid: object) : nil)
-      ?? write.strategy.warnings(for: object, old: nil)
+    let warnings = try await new.steps.validate(&object, write)
     for warning in warnings { write.context.warnings.add(warning) }
 
     var subject = new.subject
@@ -113,7 +109,6 @@ extension Registry {
     if isCreateOnUpdate { try authorizeCreateOnUpdate(subject, write.context.user) }
     try await validateAdmission(object, old: nil, subject, write.context)
     write.strategy.prepareForStorage(&object)
-    if !isSpecValid, warnings.isEmpty { new.cachedSpec?.noteValid(object) }
 
     let key = key(write.info, namespace: namespace, name: object.meta.name)
     var plan = WritePlan(
@@ -140,9 +135,11 @@ extension Registry {
         registry: self, info: info, strategy: info.strategy, context: context, requestName: "")
       var object = object
       object.dropSystemMetadata()
-      applyDefaults(to: &object, info, nil)
-      let managedFields = managedFieldsOfCreation(object, sent: nil, write, nil)
-      prepareForCreate(&object, defaulted: nil, nil, write)
+      let steps = StandardCreateSteps.shared
+      steps.applyDefaults(to: &object, write)
+      let managedFields = steps.managedFields(of: object, sent: nil, write)
+      assignSystemFields(to: &object, write)
+      steps.prepare(&object, defaulted: nil, write)
       object.set(managedFields, at: "metadata", "managedFields")
       try await validate(object, write)
       let key = key(info, namespace: object.meta.namespace, name: object.meta.name)
@@ -160,24 +157,9 @@ extension Registry {
     }
   }
 
-  /// Applies the defaults that kube-apiserver applies while decoding.
-  private func applyDefaults(
-    to object: inout JSONValue, _ info: ResourceInfo, _ cachedSpec: CachedSpec?
-  ) {
-    let complete = cachedSpec?[\.complete]
-    if let complete { object["spec"] = complete }
-    Defaulting.apply(to: &object, resource: info, stored: complete.map { ["spec": $0] })
-    if complete == nil { cachedSpec?[\.complete] = object["spec"] }
-  }
-
-  /// Assigns system metadata, clears the status and runs the strategy around defaulting.
-  ///
-  /// - Parameter defaulted: An earlier state with its defaults; shared subtrees are skipped.
-  private func prepareForCreate(
-    _ object: inout JSONValue, defaulted: JSONValue?, _ cachedSpec: CachedSpec?,
-    _ write: WriteRequest
-  ) {
-    let (strategy, traits) = (write.strategy, write.strategy.traits)
+  /// Assigns the system metadata and clears the status.
+  private func assignSystemFields(to object: inout JSONValue, _ write: WriteRequest) {
+    let traits = write.strategy.traits
     object.editMetadata { metadata in
       metadata["uid"] = .string(Identifier.uuid())
       if traits.contains(.initializesGeneration) { metadata["generation"] = 1 }
@@ -186,18 +168,6 @@ extension Registry {
     if write.info.subresource("status") != nil, !traits.contains(.keepsStatusOnCreate) {
       object["status"] = nil
     }
-    let admittedSpec = cachedSpec == nil ? nil : object["spec"]
-    if let admittedSpec, let spec = cachedSpec?.preparedSpec(for: admittedSpec) {
-      object["spec"] = spec
-      Defaulting.apply(to: &object, resource: write.info, stored: object)
-    } else {
-      object.nullify(emptyLists: strategy.nullableLists)
-      strategy.prepareForCreate(&object, write.context)
-      DisabledFields.drop(strategy.disabledFields, from: &object, old: nil)
-      Defaulting.apply(to: &object, resource: write.info, stored: defaulted)
-      if let admittedSpec { cachedSpec?.notePrepared(object, admitted: admittedSpec) }
-    }
-    strategy.completeCreate(&object, cachedSpec: cachedSpec, write.context)
   }
 
   /// Returns the object in the storage version of its resource, without a conversion webhook.

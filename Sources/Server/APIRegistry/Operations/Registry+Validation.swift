@@ -7,10 +7,10 @@ extension Registry {
   ///
   /// - Parameters:
   ///   - old: The stored object with equal quantities in their new notation; `nil` for a create.
-  ///   - isSpecValid: Whether an earlier create validated the same spec.
+  ///   - isKnownValid: Whether everything but the metadata has been validated before.
   /// - Throws: 422 with all errors.
   func validate(
-    _ object: JSONValue, old: JSONValue? = nil, _ write: WriteRequest, isSpecValid: Bool = false
+    _ object: JSONValue, old: JSONValue? = nil, _ write: WriteRequest, isKnownValid: Bool = false
   ) async throws(APIStatus) {
     let converts = write.strategy.traits.contains(.validatesStorageVersion)
     let validated = converts ? storageForm(object, write.info) : object
@@ -21,7 +21,7 @@ extension Registry {
         subresource: write.subresource, allowsPrivileged: configuration.allowPrivileged)
     } else {
       errors = Validation.create(
-        validated, resource: write.info, isKnownValid: isSpecValid,
+        validated, resource: write.info, isKnownValid: isKnownValid,
         allowsPrivileged: configuration.allowPrivileged)
     }
     write.strategy.validate(object, write, errors: &errors)

@@ -32,8 +32,12 @@ protocol ResourceStrategy: AnyObject, Sendable {
   /// Names an object before admission, for kinds that accept a create without a name.
   func assignName(to object: inout JSONValue)
 
-  /// Returns the cached results for the object's `spec`, if earlier requests had the same one.
-  func cachedSpec(of object: JSONValue, in registry: Registry) -> CachedSpec?
+  /// Decodes a body that shares subtrees with earlier ones, by calling `decoder` once.
+  func decode(shared object: inout JSONValue, in registry: Registry, _ decoder: FieldDecoder)
+    throws(APIStatus)
+
+  /// Returns the steps that default, prepare and validate a decoded object.
+  func createSteps(for object: JSONValue, in registry: Registry) -> any CreateSteps
 
   /// Adds the fields that the server derives but the creating field manager owns.
   func addOwnedFields(toCreated object: inout JSONValue)
@@ -42,7 +46,7 @@ protocol ResourceStrategy: AnyObject, Sendable {
   func prepareForCreate(_ object: inout JSONValue, _ context: RequestContext)
 
   /// Completes an object after defaulting and before validation, typically with its first status.
-  func completeCreate(_ object: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext)
+  func completeCreate(_ object: inout JSONValue, _ context: RequestContext)
 
   /// Changes a created object after validating admission, which does not see the change.
   func prepareForStorage(_ object: inout JSONValue)
@@ -123,12 +127,15 @@ extension ResourceStrategy {
   var allocator: (any ResourceAllocator)? { nil }
 
   func assignName(to object: inout JSONValue) {}
-  func cachedSpec(of object: JSONValue, in registry: Registry) -> CachedSpec? { nil }
+  func decode(shared object: inout JSONValue, in registry: Registry, _ decoder: FieldDecoder)
+    throws(APIStatus)
+  { _ = try decoder(&object, nil) }
+  func createSteps(for object: JSONValue, in registry: Registry) -> any CreateSteps {
+    StandardCreateSteps.shared
+  }
   func addOwnedFields(toCreated object: inout JSONValue) {}
   func prepareForCreate(_ object: inout JSONValue, _ context: RequestContext) {}
-  func completeCreate(
-    _ object: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext
-  ) {}
+  func completeCreate(_ object: inout JSONValue, _ context: RequestContext) {}
   func prepareForStorage(_ object: inout JSONValue) {}
 
   func prepareForUpdate(

@@ -62,8 +62,8 @@ struct RequestDecoder: Sendable {
         to: &object, info: resource, stored: stored, problems: parsed.problems,
         context: call.context)
     }
-    if resource.isPods, parsed.isSharing {
-      try registry.podSpecs.decode(&object, check)
+    if parsed.isSharing {
+      try registry.decode(shared: &object, resource, check)
     } else {
       _ = try check(&object, stored: nil)
     }

@@ -44,9 +44,7 @@ final class ResourceSliceStrategy: ResourceStrategy {
     }
     + [["spec", "devices", "*", "nodeAllocatableResourceMappings"]]
 
-  func completeCreate(
-    _ slice: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext
-  ) {
+  func completeCreate(_ slice: inout JSONValue, _ context: RequestContext) {
     Self.defaultTaintTimes(of: &slice)
   }
 

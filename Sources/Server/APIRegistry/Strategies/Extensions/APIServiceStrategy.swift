@@ -7,9 +7,7 @@ final class APIServiceStrategy: ResourceStrategy {
   ]
 
   /// Marks a local APIService as available. The aggregation controller probes the others.
-  func completeCreate(
-    _ object: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext
-  ) {
+  func completeCreate(_ object: inout JSONValue, _ context: RequestContext) {
     object["status"] = [:]
     guard object.at("spec", "service") == nil else { return }
     let condition: JSONValue = [

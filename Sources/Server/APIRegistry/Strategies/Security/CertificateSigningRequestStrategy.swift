@@ -15,9 +15,7 @@ final class CertificateSigningRequestStrategy: ResourceStrategy {
   ]
 
   /// Records the authenticated user as the requester, whatever the object claims.
-  func completeCreate(
-    _ object: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext
-  ) {
+  func completeCreate(_ object: inout JSONValue, _ context: RequestContext) {
     let user = context.user.reviewObject
     for field in ["username", "uid", "groups", "extra"] {
       object.set(user[field], at: "spec", field)

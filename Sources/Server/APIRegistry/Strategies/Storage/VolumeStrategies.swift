@@ -4,9 +4,7 @@ import KubernetesCore
 final class PersistentVolumeStrategy: ResourceStrategy {
   private static let timeField: String = "lastPhaseTransitionTime"
 
-  func completeCreate(
-    _ volume: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext
-  ) {
+  func completeCreate(_ volume: inout JSONValue, _ context: RequestContext) {
     volume.set(.string(WallClock.now()), at: "status", Self.timeField)
   }
 

@@ -14,9 +14,7 @@ final class DaemonSetStrategy: ResourceStrategy {
 
   func addOwnedFields(toCreated object: inout JSONValue) { Self.startCounting(&object) }
 
-  func completeCreate(
-    _ object: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext
-  ) {
+  func completeCreate(_ object: inout JSONValue, _ context: RequestContext) {
     Self.startCounting(&object)
   }
 

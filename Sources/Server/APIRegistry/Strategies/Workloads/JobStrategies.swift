@@ -6,7 +6,7 @@ final class JobStrategy: ResourceStrategy {
   let disabledFields: [[String]] = Workload.disabledFields
 
   /// Generates a selector on the Job's UID. Validation rejects conflicting labels.
-  func completeCreate(_ job: inout JSONValue, cachedSpec: CachedSpec?, _ context: RequestContext) {
+  func completeCreate(_ job: inout JSONValue, _ context: RequestContext) {
     guard job.at("spec", "manualSelector") != true else { return }
     let labels: [(key: String, value: String)] = [
       ("batch.kubernetes.io/controller-uid", job.meta.uid),
