@@ -21,6 +21,7 @@ public final class Registry: Sendable {
   let pacers = WatchPacers()
   let snapshots = SnapshotCache()
   let podSpecs = PodSpecs()
+  let nodeIndexes: NodeIndexes
   let webhooks: any WebhookTransport
   let clock: @Sendable () -> UInt64
   /// Whom admission asks what callers may do; nil: they may do everything.
@@ -39,6 +40,7 @@ public final class Registry: Sendable {
     self.logger = logger
     self.webhooks = webhooks
     catalogue = .shared
+    nodeIndexes = NodeIndexes(store: store)
     customResources = CustomResources(store: store, logger: logger)
     clock = { WallClock.milliseconds() }
   }

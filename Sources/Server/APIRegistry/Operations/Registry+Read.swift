@@ -122,16 +122,11 @@ extension Registry {
     var objects: [StoredObject] = []
     var last: Key?
     var isCut = false
-    if let name = selection.fields?.exactName, let namespace, info.namespaced, limit == 0 {
-      // One object by name: no need to look at all others.
-      if let entry = reader.get(key(info, namespace: namespace, name: name)) {
-        let object = try ObjectCodec.parse(entry.value, key: entry.key)
-        if selection.matches(object, info) { objects.append(try served(.init(entry), info)) }
-      }
-    } else if selection.hasSelectors {
+    if selection.hasSelectors {
+      let candidates = await candidates(in: reader, info, namespace: namespace, selection: selection)
       let selector = selection.serialized(info)
       var failure: APIStatus?
-      reader.forEach(from: start, to: end) { entry in
+      candidates.forEach(from: start, to: end) { entry in
         do throws(APIStatus) {
           guard try selection.matches(entry, selector, info) else { return true }
           objects.append(try served(StoredObject(entry), info))

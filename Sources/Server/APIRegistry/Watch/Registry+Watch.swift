@@ -82,8 +82,11 @@ package struct WatchStart: Sendable {
   package var prefix: Key
   /// Set where the watch is of one object.
   var onlyKey: Key?
-  /// The state to send first; `nil`: none is wanted.
-  package var reader: (any KeyspaceReader)?
+  /// Shared by all copies of this value, which live as long as the watch. It is emptied when the
+  /// watch begins; otherwise each watch would keep a snapshot of the whole store in memory.
+  let initialState: LockedValue<(any KeyspaceReader)?> = LockedValue(nil)
+  /// The state to send first; `nil` if none is wanted, and once `Registry.watch` was called.
+  package var reader: (any KeyspaceReader)? { initialState.get() }
   /// Events come from behind this revision, which may be yet to come.
   package var after: Revision
 
@@ -121,10 +124,11 @@ extension Registry {
       ?? self.prefix(info, namespace: namespace)
     var start = WatchStart(
       info: info, selection: selection, selector: selection.serialized(info), prefix: prefix,
-      onlyKey: name == nil ? nil : prefix, reader: nil, after: 0)
+      onlyKey: name == nil ? nil : prefix, after: 0)
     if wantsState {
       let reader = try await self.reader(resourceVersion: version)
-      start.reader = reader
+      start.initialState.set(
+        await candidates(in: reader, info, namespace: namespace, name: name, selection: selection))
       start.after = reader.revision
     } else if isUnversioned {
       start.after = try await reader(resourceVersion: version).revision
@@ -147,6 +151,7 @@ extension Registry {
     skip: (@Sendable (Revision) -> Void)? = nil,
     receive: @escaping @Sendable (WatchDelivery) -> Void
   ) throws(APIStatus) -> Watch {
+    start.initialState.set(nil)
     let shared = events
     let takesEvents = takesEvents && !start.selection.hasSelectors && start.onlyKey == nil
     let restriction = historyRestriction(start.info, start.selection)

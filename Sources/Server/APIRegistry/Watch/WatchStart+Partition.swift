@@ -1,9 +1,7 @@
-import JSONDocument
 import Keyspace
 import KubernetesCore
 
 extension WatchStart {
-  private static let nodeNamePath: [[UInt8]] = [Array("spec".utf8), Array("nodeName".utf8)]
   private static let separator: UInt8 = UInt8(ascii: "/")
 
   /// Returns the narrowest partition that contains every event of the watch.
@@ -18,12 +16,17 @@ extension WatchStart {
     let selectedName =
       onlyKey.map { Array($0.bytes.dropFirst(namespaceStart + namespace.count + 1)) }
       ?? selection.fields?.exactName.map { Array($0.utf8) }
+    if let selectedName, !namespace.isEmpty {
+      // Many namespaces may have a watched object of this name, such as `kube-root-ca.crt`.
+      let value = Array(namespace) + [Self.separator] + selectedName
+      return WatchPartition(scope: scope, indexName: "key", value: value) { event in
+        [Array(event.key.bytes[namespaceStart...])]
+      }
+    }
     if let selectedName {
       return WatchPartition(scope: scope, indexName: "name", value: selectedName, index: name)
     }
-    // A custom resource may store any string there, also one with JSON escapes.
-    let node = selection.fields?.terms.first { $0.field == "spec.nodeName" && !$0.negated }?.value
-    if let node, !node.isEmpty, info.custom == nil {
+    if let node = NodeNameField.required(by: selection, of: info) {
       return WatchPartition(
         scope: scope, indexName: "node", value: Array(node.utf8), index: Self.nodeNames)
     }
@@ -38,7 +41,7 @@ extension WatchStart {
   /// Returns the object's node before and after the event.
   @Sendable private static func nodeNames(_ event: Event) -> [[UInt8]] {
     func nodeName(_ bytes: [UInt8]) -> [UInt8]? {
-      JSONScan.range(of: nodeNamePath, in: bytes).map { Array(bytes[$0].dropFirst().dropLast()) }
+      NodeNameField.value(in: bytes).map { Array($0.utf8) }
     }
     let new = event.kind == .put ? nodeName(event.value) : nil
     let old = event.previous.flatMap { nodeName($0.value) }
