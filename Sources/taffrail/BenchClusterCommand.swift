@@ -10,7 +10,8 @@ struct BenchClusterCommand: AsyncParsableCommand {
     abstract: "Benchmark the controllers and the scheduler on hollow nodes.",
     discussion: """
       small, medium and large roll out Deployments on one server. spread and anti-affinity add a \
-      placement rule at the medium size. envelope creates, updates and deletes pods on three \
+      placement rule at the medium size. memory measures three servers' memory per pod and during \
+      a rolling update, at the medium size. envelope creates, updates and deletes pods on three \
       servers at the large size. proxy changes Services in a network namespace and needs root.
       """)
 
@@ -28,10 +29,14 @@ struct BenchClusterCommand: AsyncParsableCommand {
   var workload: String = "100x50"
   @Option(help: "Deployments and replicas for spread and anti-affinity.")
   var constrainedWorkload: String = "10x200"
+  @Option(help: "Pod count for memory.")
+  var memoryPods: Int = 15_000
   @Option(help: "Comma-separated pod counts for envelope; the last is compared with the first.")
   var envelopePods: String = "15000,150000"
   @Option(help: "Comma-separated Service counts for proxy; the last is compared with the first.")
   var services: String = "500,5000"
+  @Option(help: "The taffrail executable to measure (default: this one).")
+  var binary: String?
   @Option(help: "Also write the results to this file, as JSON.")
   var json: String?
 
@@ -49,8 +54,14 @@ struct BenchClusterCommand: AsyncParsableCommand {
   }
 
   private func bench() throws -> ClusterBench {
+    if let binary, !FileManager.default.isExecutableFile(atPath: binary) {
+      throw ValidationError("--binary: \(binary) is not an executable file; check the path")
+    }
+    guard (1...1_000_000).contains(memoryPods) else {
+      throw ValidationError("--memory-pods must be 1 to 1000000")
+    }
     var bench = ClusterBench(
-      binary: BenchCommand.Run.binary,
+      binary: binary ?? BenchCommand.Run.binary,
       directory: FileManager.default.temporaryDirectory.path + "/taffrail-bench-\(getpid())"
     ) { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
     bench.scenarios = try Self.scenarios(scenarios, of: "--scenarios")
@@ -62,6 +73,7 @@ struct BenchClusterCommand: AsyncParsableCommand {
     }
     bench.nodes = (counts[0], counts[1], counts[2])
     bench.envelopePods = try Self.numbers(envelopePods, of: "--envelope-pods", maximum: 1_000_000)
+    bench.memoryPods = memoryPods
     bench.services = try Self.numbers(services, of: "--services", maximum: 25_000)
     guard let plain = BenchWorkload(parsing: workload),
       let constrained = BenchWorkload(parsing: constrainedWorkload)

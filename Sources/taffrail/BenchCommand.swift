@@ -14,7 +14,8 @@ struct BenchCommand: AsyncParsableCommand {
     abstract:
       "Benchmark the store, the API and failover on temporary servers.",
     subcommands: [
-      Run.self, BenchClusterCommand.self, BenchServiceProxyCommand.self, BenchTakeoverCommand.self,
+      Run.self, BenchWritesCommand.self,
+      BenchClusterCommand.self, BenchServiceProxyCommand.self, BenchTakeoverCommand.self,
       BenchGrowthCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self,
       BenchPlanCommand.self, StoreReplica.self,
     ], defaultSubcommand: Run.self)

@@ -8,11 +8,23 @@ import Testing
     let directory = try TemporaryDirectory()
     let end = try await runTaffrail(
       [
-        "bench", "cluster", "--scenarios", "anti-affinity,envelope", "--nodes", "1,3,3",
+        "bench", "cluster", "--scenarios", "anti-affinity,memory,envelope", "--nodes", "1,3,3",
         "--workload", "2x2", "--constrained-workload", "2x3", "--envelope-pods", "4",
+        "--memory-pods", "4",
       ], environment: ["TMPDIR": directory.path])
     end.expect(status: 0)
     #expect(end.output.contains("4 pods: delete") && end.output.contains("nodes turned NotReady"))
+    #expect(end.output.contains("peak / steady memory"))
+    #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
+  }
+
+  @Test func theWriteBenchmarkRunsAndRemovesItsFiles() async throws {
+    let directory = try TemporaryDirectory()
+    let end = try await runTaffrail(
+      ["bench", "writes", "--setups", "one,three", "--rounds", "1", "--seconds", "0.2"],
+      environment: ["TMPDIR": directory.path])
+    end.expect(status: 0)
+    #expect(end.output.contains("CPU of server-3") && end.output.contains("CPU of endpoint"))
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
   }
 

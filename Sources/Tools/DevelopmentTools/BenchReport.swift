@@ -21,10 +21,12 @@ public struct BenchReport: Sendable {
   static let serverOnEtcdPart: String = "one server on etcd"
   static let clusterPart: String = "cluster"
   static let kubernetesPart: String = "Kubernetes"
+  static let threeServersPart: String = "three servers with controllers"
+  static let threeKubeAPIServersPart: String = "three kube-apiservers with controllers"
   /// The part whose figures stand beside those of another.
   private static let peers = [
     storePart: etcdPart, serverPart: kubeAPIServerPart, clusterPart: kubernetesPart,
-    serverOnEtcdPart: kubeAPIServerPart,
+    serverOnEtcdPart: kubeAPIServerPart, threeServersPart: threeKubeAPIServersPart,
   ]
 
   public private(set) var rows: [Row] = []

@@ -74,7 +74,7 @@ final class KubeAPIServer {
   /// As it is by default, but for what measurements of ours leave out too: service accounts, which
   /// a controller would have to make.
   private init(binary: String, keys: StandalonePKI, folder: String, etcd: EtcdCluster) throws {
-    guard let port = try EtcdCluster.freePorts(1).first, let storage = etcd.clients.first else {
+    guard let port = try EtcdCluster.freePorts(1).first else {
       throw EtcdCluster.Failure(description: "no free port on 127.0.0.1")
     }
     self.port = port
@@ -82,18 +82,30 @@ final class KubeAPIServer {
     let path = folder + "/kubeconfig"
     try keys.kubeconfig(server: "https://127.0.0.1:\(port)").write(to: path)
     kubeconfig = try KubeConfiguration.load(path: path)
-    server = try ChildProcess.start([
-      binary, "--etcd-servers", "http://\(storage.host):\(storage.port)",
+    server = try ChildProcess.start(
+      [binary]
+        + Self.arguments(
+          port: port, etcd: etcd, serving: keys.api, clientCA: keys.authority,
+          serviceAccountKeys: keys.serviceAccountKeys)
+        + ["--disable-admission-plugins", "ServiceAccount"])
+  }
+
+  /// The flags that a kube-apiserver needs on loopback, with Node and RBAC authorization.
+  static func arguments(
+    port: Int, etcd: EtcdCluster, serving: Credential, clientCA: String,
+    serviceAccountKeys: ServiceAccountKeys
+  ) -> [String] {
+    [
+      "--etcd-servers", etcd.urls.joined(separator: ","),
       "--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1",
       "--secure-port", String(port), "--endpoint-reconciler-type", "none",
-      "--tls-cert-file", keys.api.certificate, "--tls-private-key-file", keys.api.key,
-      "--client-ca-file", keys.authority, "--authorization-mode", "Node,RBAC",
+      "--tls-cert-file", serving.certificate, "--tls-private-key-file", serving.key,
+      "--client-ca-file", clientCA, "--authorization-mode", "Node,RBAC",
       "--service-account-issuer", "https://kubernetes.default.svc",
-      "--service-account-key-file", keys.serviceAccountKeys.publicPath,
-      "--service-account-signing-key-file", keys.serviceAccountKeys.path,
+      "--service-account-key-file", serviceAccountKeys.publicPath,
+      "--service-account-signing-key-file", serviceAccountKeys.path,
       "--service-cluster-ip-range", "10.96.0.0/16",
-      "--disable-admission-plugins", "ServiceAccount",
-    ])
+    ]
   }
 
   private func waitUntilReady(since start: ContinuousClock.Instant) async throws {

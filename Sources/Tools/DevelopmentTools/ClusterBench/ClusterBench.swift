@@ -8,9 +8,13 @@ public struct ClusterBench: Sendable {
     case spread
     case antiAffinity = "anti-affinity"
     case large
+    case memory
     case envelope
     case proxy
   }
+
+  /// The memory per pod of three servers together that `memory` is compared with, in kB.
+  private static let targetKilobytesPerPod: Double = 28
 
   public var scenarios: Set<Scenario> = []
   /// The node counts of the scenarios. `spread` and `anti-affinity` use the medium one, `envelope`
@@ -19,6 +23,8 @@ public struct ClusterBench: Sendable {
   public var workload: BenchWorkload = BenchWorkload(deployments: 100, replicas: 50)
   /// The workload of `spread` and `anti-affinity`.
   public var constrainedWorkload: BenchWorkload = BenchWorkload(deployments: 10, replicas: 200)
+  /// The pod count of `memory`, which runs on the medium number of nodes.
+  public var memoryPods: Int = 15_000
   /// The pod counts of `envelope`; the last is compared with the first.
   public var envelopePods: [Int] = [15_000, 150_000]
   /// The Service counts of `proxy`; the last is compared with the first.
@@ -33,6 +39,7 @@ public struct ClusterBench: Sendable {
   private var envelopes: [[(name: String, value: Double)]] = []
   /// The CPU time of a change, for each number of Services.
   private var proxyCosts: [Double] = []
+  private var memory: (kilobytesPerPod: Double, steady: Double, peak: Double)?
   private var turnedNotReady: Int?
 
   private let binary: String
@@ -57,6 +64,7 @@ public struct ClusterBench: Sendable {
     }
     for scenario in Scenario.allCases where scenarios.contains(scenario) {
       switch scenario {
+      case .memory: try await runMemory()
       case .envelope: for pods in envelopePods { try await runEnvelope(pods: pods) }
       case .proxy: for count in services { try runProxy(services: count) }
       case .small, .medium, .spread, .antiAffinity, .large:
@@ -84,6 +92,10 @@ public struct ClusterBench: Sendable {
     for scenario in [Scenario.spread, .antiAffinity] {
       add("\(scenario.rawValue) / plain rate", rates[scenario], over: rates[.medium], .atLeast(0.5))
     }
+    add(
+      "memory of three servers, kB per pod", memory?.kilobytesPerPod, over: 1,
+      .atMost(Self.targetKilobytesPerPod))
+    add("rolling update, peak / steady memory", memory?.peak, over: memory?.steady, .atMost(1.3))
     if envelopes.count > 1 {
       let sizes = "\(envelopePods[envelopes.count - 1]) / \(envelopePods[0]) pods"
       for (first, last) in zip(envelopes[0], envelopes[envelopes.count - 1]) {
@@ -123,9 +135,54 @@ public struct ClusterBench: Sendable {
     return pods / result.seconds
   }
 
-  private mutating func runEnvelope(pods: Int) async throws {
+  /// Returns Deployments of the usual size with at most `pods` pods in total.
+  private func workload(pods: Int) -> BenchWorkload {
     let replicas = min(pods, workload.replicas)
-    let workload = BenchWorkload(deployments: pods / replicas, replicas: replicas)
+    return BenchWorkload(deployments: pods / replicas, replicas: replicas)
+  }
+
+  private mutating func runMemory() async throws {
+    let workload = workload(pods: memoryPods)
+    let name = "\(workload.pods) pods"
+    let ((empty, created, steady, peak), _) = try await drive(
+      workload, on: .replicated, nodes: nodes.medium, as: "\(nodes.medium) nodes, \(name)"
+    ) { driver in
+      let processes = driver.cluster.controlPlaneProcesses
+      @Sendable func megabytes() -> Double { ProcessFigures.of(processes).residentMegabytes }
+      let empty = megabytes()
+      let create = try await driver.create()
+      let created = megabytes()
+      driver.progress("up after \(create); memory grew by \(Int(created - empty)) MB")
+      // Lets the servers write their remaining Events and release freed memory.
+      try await Task.sleep(for: .milliseconds(min(workload.pods, 10_000)))
+      let steady = megabytes()
+      let sampling = Task {
+        var peak = steady
+        while !Task.isCancelled {
+          try? await Task.sleep(for: .milliseconds(100))
+          peak = max(peak, megabytes())
+        }
+        return peak
+      }
+      defer { sampling.cancel() }
+      let update = try await driver.update()
+      driver.progress("updated after \(update)")
+      sampling.cancel()
+      return (empty, created, steady, await sampling.value)
+    }
+    let perPod = (created - empty) * 1e3 / Double(workload.pods)
+    report.add("memory", "\(name): all servers", perPod, "kB/pod")
+    for (phase, megabytes) in [
+      ("before the pods", empty), ("after their creation", created), ("steady state", steady),
+      ("peak of a rolling update", peak),
+    ] {
+      report.add("memory", "\(name): \(phase)", megabytes, "MB")
+    }
+    memory = (perPod, steady, peak)
+  }
+
+  private mutating func runEnvelope(pods: Int) async throws {
+    let workload = workload(pods: pods)
     let name = "\(workload.pods) pods"
     let ((phases, megabytes), notReady) = try await drive(
       workload, on: .replicated, nodes: nodes.large, as: "\(nodes.large) nodes, \(name)"

@@ -12,6 +12,13 @@ final class HollowCluster {
     case replicated
     /// kube-apiserver, etcd, kube-controller-manager and kube-scheduler from PATH.
     case upstream
+    /// One server without controllers.
+    case apiServer
+    /// One kube-apiserver on one etcd.
+    case upstreamAPIServer
+    /// Three kube-apiservers behind an endpoint, three etcd members, kube-controller-manager and
+    /// kube-scheduler.
+    case upstreamReplicated
   }
 
   struct Failure: Error, CustomStringConvertible {
@@ -22,9 +29,18 @@ final class HollowCluster {
   private let directory: String
   private var children: [(name: String, process: ChildProcess)] = []
   private var upstream: KubeAPIServer?
+  private var etcd: EtcdCluster?
+  /// The loopback ports of the API servers behind the endpoint; empty without an endpoint.
+  private(set) var serverPorts: [Int] = []
   private(set) var kubeconfigPath: String = ""
   /// The process IDs of the control plane, without the hollow nodes.
   private(set) var controlPlaneProcesses: [Int32] = []
+
+  /// The processes that this cluster started itself, and the members of its etcd.
+  var namedProcesses: [(name: String, pid: Int32)] {
+    children.map { ($0.name, $0.process.pid) }
+      + (etcd?.processes ?? []).enumerated().map { ("etcd-\($0.offset + 1)", $0.element) }
+  }
 
   /// Runs `body` with a cluster whose nodes are all schedulable. Afterwards, also after a failure,
   /// kills its processes and removes `directory`.
@@ -103,17 +119,23 @@ final class HollowCluster {
   private func start(_ controlPlane: ControlPlane) async throws {
     kubeconfigPath = directory + "/kubeconfig"
     switch controlPlane {
-    case .standalone:
-      try spawn("server", [binary, "server", "--standalone", "--data", directory])
+    case .standalone, .apiServer:
+      let controllers = controlPlane == .apiServer ? ["--controllers", "none"] : []
+      try spawn("server", [binary, "server", "--standalone", "--data", directory] + controllers)
       try await wait(for: "the server") { FileManager.default.fileExists(atPath: kubeconfigPath) }
     case .replicated: try startReplicas()
     case .upstream: try await startUpstream()
+    case .upstreamAPIServer: try startUpstreamAPIServer()
+    case .upstreamReplicated: try await startUpstreamReplicas()
     }
-    controlPlaneProcesses = children.map(\.process.pid) + (upstream?.processes ?? [])
+    controlPlaneProcesses = namedProcesses.map(\.pid) + (upstream?.processes ?? [])
   }
 
-  private func startReplicas() throws {
-    let addresses = try EtcdCluster.freePorts(7).map { "\"127.0.0.1:\($0)\"" }
+  /// Writes the configuration and the certificates of three servers behind an endpoint.
+  private func configureReplicas() throws -> (file: String, pki: ClusterPKI) {
+    let ports = try EtcdCluster.freePorts(7)
+    serverPorts = Array(ports[4...])
+    let addresses = ports.map { "\"127.0.0.1:\($0)\"" }
     let servers = (1...3).map {
       "  - {id: \($0), peerAddress: \(addresses[$0]), apiAddress: \(addresses[$0 + 3])}"
     }
@@ -131,8 +153,14 @@ final class HollowCluster {
     """.write(toFile: file, atomically: true, encoding: .utf8)
     let home = TaffrailHome(path: directory + "/home")
     try home.prepare()
-    try ClusterPKI.ensure(configuration: ClusterConfiguration.load(path: file), home: home)
     kubeconfigPath = home.kubeconfig
+    return (
+      file, try ClusterPKI.ensure(configuration: ClusterConfiguration.load(path: file), home: home)
+    )
+  }
+
+  private func startReplicas() throws {
+    let file = try configureReplicas().file
     for id in 1...3 {
       try spawn("server-\(id)", [binary, "server", "--config", file, "--id", String(id)])
     }
@@ -141,11 +169,66 @@ final class HollowCluster {
 
   private func startUpstream() async throws {
     upstream = try await KubeAPIServer.start(folder: directory)
+    try startUpstreamControllers(electsLeader: false)
+  }
+
+  private func startUpstreamAPIServer() throws {
+    let port = try EtcdCluster.freePorts(1)[0]
+    let pki = try StandalonePKI.ensure(directory: directory + "/pki", hosts: [])
+    try pki.kubeconfig(server: "https://127.0.0.1:\(port)").write(to: kubeconfigPath)
+    try startKubeAPIServers(
+      [(port, pki.api)], clientCA: pki.authority, serviceAccountKeys: pki.serviceAccountKeys)
+  }
+
+  private func startUpstreamReplicas() async throws {
+    let (file, pki) = try configureReplicas()
+    try startKubeAPIServers(
+      Array(zip(serverPorts, pki.servers.map(\.api))), clientCA: pki.authority,
+      serviceAccountKeys: pki.serviceAccountKeys)
+    try spawn("endpoint", [binary, "endpoint", "--config", file])
+    // kube-controller-manager exits if the API takes long to start.
+    try await waitForServers()
+    try startUpstreamControllers(electsLeader: true)
+  }
+
+  /// Starts the servers on a new etcd with as many members.
+  private func startKubeAPIServers(
+    _ servers: [(Int, Credential)], clientCA: String, serviceAccountKeys: ServiceAccountKeys
+  ) throws {
+    try serviceAccountKeys.complete()
+    let etcd = try EtcdCluster(
+      binary: EtcdCluster.binary(), folder: directory + "/etcd", servers: servers.count)
+    self.etcd = etcd
+    for (offset, (port, serving)) in servers.enumerated() {
+      let arguments = KubeAPIServer.arguments(
+        port: port, etcd: etcd, serving: serving, clientCA: clientCA,
+        serviceAccountKeys: serviceAccountKeys)
+      try spawn("kube-apiserver-\(offset + 1)", ["kube-apiserver"] + arguments)
+    }
+  }
+
+  /// Waits until every API server behind the endpoint is ready.
+  func waitForServers() async throws {
+    var configuration = try KubeConfiguration.load(path: kubeconfigPath)
+    for port in serverPorts {
+      configuration.port = port
+      let client = try HTTPSClient(
+        configuration: configuration,
+        options: .init(
+          userAgent: "taffrail-bench", requestTimeoutSeconds: 5, retryBudgetMilliseconds: 0))
+      defer { client.shutDown() }
+      try await wait(for: "the API server on port \(port)") {
+        (try? await client.raw(method: "GET", path: "/readyz").status) == 200
+      }
+    }
+  }
+
+  private func startUpstreamControllers(electsLeader: Bool) throws {
     for name in ["kube-controller-manager", "kube-scheduler"] {
       try spawn(
         name,
         [
-          name, "--kubeconfig", kubeconfigPath, "--leader-elect=false", "--secure-port=0",
+          name, "--kubeconfig", kubeconfigPath, "--leader-elect=\(electsLeader)", "--secure-port=0",
           "--kube-api-qps=10000", "--kube-api-burst=10000",
         ])
     }
@@ -161,6 +244,7 @@ final class HollowCluster {
   private func stop() {
     for child in children.reversed() { child.process.killAndWait() }
     upstream?.stop()
+    etcd?.stop()
     try? FileManager.default.removeItem(atPath: directory)
   }
 }
