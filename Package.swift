@@ -170,7 +170,8 @@ let modules: [Target] = [
     "API/KubernetesClient",
     [
       "ChildProcesses", "ConnectionSupport", "JSONDocument", "KubernetesCore", "MetricFamilies",
-      "UserText", "YAMLDocument", heap, logging, nio, nioHTTP1, nioLocks, nioPosix, nioSSL, nioTLS,
+      "UserText", "YAMLDocument", heap, logging, nio, nioHPACK, nioHTTP1, nioHTTP2, nioLocks,
+      nioPosix, nioSSL, nioTLS,
     ]),
   module(
     "API/ClusterMessages",
@@ -397,7 +398,7 @@ let testTargets: [Target] = [
     "API/KubernetesClientTests",
     [
       "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "TestSupport", asn1,
-      crypto, nio, nioHTTP1, nioLocks, nioPosix, nioSSL, x509,
+      crypto, nio, nioHTTP1, nioHTTP2, nioLocks, nioPosix, nioSSL, x509,
     ]),
 
   tests(

@@ -14,9 +14,8 @@ public final class Kubelet: Sendable {
   private static let staticPodDelayMilliseconds: Int = 3_000
 
   private let configuration: KubeletConfiguration
+  private let clients: NodeClients
   private let client: HTTPSClient
-  /// For the Lease and the node status, which must not wait behind the requests of pods.
-  private let heartbeatClient: HTTPSClient
   private let runtime: ContainerRuntimeClient
   private let cgroups: NodeCgroups
   private let informers: NodeInformers
@@ -28,12 +27,10 @@ public final class Kubelet: Sendable {
   /// - Throws: `KubeConfigurationError` or `ContainerRuntimeError` for what can't be used.
   public init(configuration: KubeletConfiguration) throws {
     self.configuration = configuration
-    client = try HTTPSClient(
+    clients = try NodeClients(
       configuration: try KubeConfiguration.load(path: configuration.kubeconfig),
-      options: HTTPSClient.Options(userAgent: "kubelet/\(configuration.nodeName)"))
-    heartbeatClient = try HTTPSClient(
-      configuration: client.configuration,
-      options: HTTPSClient.Options(userAgent: client.options.userAgent, maximumConnections: 2))
+      nodeName: configuration.nodeName)
+    client = clients.main
     runtime = try ContainerRuntimeClient(
       endpoint: configuration.runtimeEndpoint, observer: metrics.runtimeObserver)
     cgroups = NodeCgroups(root: configuration.cgroupRoot)
@@ -75,7 +72,7 @@ public final class Kubelet: Sendable {
       handlers: node.storage.pluginHandlers + node.devices.pluginHandlers, logger: logger)
     let server = try await startServer(PodAccess(node: node, pods: manager), services)
     let reporter = NodeReporter(
-      configuration: services.configuration, client: heartbeatClient, runtime: runtime,
+      configuration: services.configuration, client: clients.heartbeat, runtime: runtime,
       facts: facts,
       sandboxCheck: SandboxCheck(
         runtime: runtime, cgroups: cgroups, remedy: configuration.runtimeRemedy,
@@ -104,7 +101,7 @@ public final class Kubelet: Sendable {
       runtime.close()
     }
     await server.shutDown()
-    client.shutDown()
+    clients.shutDown()
   }
 
   /// Stops all pods within the shutdown grace period. The node is NotReady from then on.

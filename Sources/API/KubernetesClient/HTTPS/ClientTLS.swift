@@ -68,7 +68,7 @@ final class ClientTLS: Sendable {
     let name = configuration.tlsServerName ?? (configuration.usesProxy ? configuration.host : nil)
     identity = configuration.skipsVerification ? nil : name.map(ServerIdentity.init)
     var settings = TLSConfiguration.makeClientConfiguration()
-    settings.applicationProtocols = ["http/1.1"]
+    settings.applicationProtocols = ["h2", "http/1.1"]
     settings.minimumTLSVersion = .tlsv12
     // A server that is busy streaming does not acknowledge a close, so do not wait for it.
     settings.shutdownTimeout = .milliseconds(100)

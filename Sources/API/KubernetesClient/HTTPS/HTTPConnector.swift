@@ -1,7 +1,6 @@
 import ConnectionSupport
 import Foundation
 import NIOCore
-import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
@@ -13,6 +12,9 @@ struct HTTPConnector: Sendable {
   let tlsServerName: String?
   let proxy: ProxyServer?
   let group: any EventLoopGroup
+  var handshakeTimeout: TimeAmount = Self.connectTimeout
+  /// The HTTP/2 flow control window of a connection and of each stream.
+  var windowBytes: Int = ReceiveWindow.defaultBytes
 
   /// A living server of the neighbourhood answers a SYN at once.
   static let connectTimeout = TimeAmount.seconds(3)
@@ -43,8 +45,7 @@ struct HTTPConnector: Sendable {
   }
 
   /// Returns when the connection stands, TLS included. Failures are `HTTPFailure.neverSent`.
-  func connect(tls: ClientTLS?) async throws -> HTTPConnection {
-    let usesTLS = tls != nil
+  func connect(tls: ClientTLS?) async throws -> NegotiatedConnection {
     let loop = group.next()
     let ready = loop.makePromise(of: Void.self)
     let bootstrap = ClientBootstrap(group: loop)
@@ -69,22 +70,19 @@ struct HTTPConnector: Sendable {
           if let identity = tls?.identity {
             try pipeline.addHandler(ServerIdentityHandler(identity, ready: ready))
           }
-          try pipeline.addHTTPClientHandlers()
-          try pipeline.addHandler(HTTPExchangeHandler(ready: ready, usesTLS: usesTLS))
+          try pipeline.addHandler(
+            ProtocolSelector(ready: ready, tls: tls, windowBytes: windowBytes))
         }
       }
     let peer = (host: proxy?.host ?? host, port: proxy?.port ?? port)
-    let handshakeTimeout = proxy == nil ? Self.connectTimeout : Self.tunnelTimeout
+    let timeout = proxy == nil ? handshakeTimeout : max(handshakeTimeout, Self.tunnelTimeout)
     do {
-      return try await bootstrap.connect(host: peer.host, port: peer.port).flatMapThrowing { channel in
-        HTTPConnection(
-          channel: channel, tls: tls,
-          handler: try channel.pipeline.syncOperations.handler(type: HTTPExchangeHandler.self))
-      }.flatMap { connection in
-        let limit = connection.channel.eventLoop.scheduleTask(in: handshakeTimeout) {
-          connection.close()
+      return try await bootstrap.connect(host: peer.host, port: peer.port).flatMap { channel in
+        let limit = loop.scheduleTask(in: timeout) { channel.close(promise: nil) }
+        return ready.futureResult.always { _ in limit.cancel() }.flatMap {
+          let selector = try? channel.pipeline.syncOperations.handler(type: ProtocolSelector.self)
+          return selector?.connection ?? loop.makeFailedFuture(ChannelError.ioOnClosedChannel)
         }
-        return ready.futureResult.map { connection }.always { _ in limit.cancel() }
       }.flatMapErrorThrowing { error in
         ready.fail(error)
         throw error

@@ -3,17 +3,30 @@ import NIOHTTP1
 
 /// One request, and where its answer goes.
 struct HTTPExchange: Sendable {
-  var head: HTTPRequestHead
-  var body: [UInt8]?
-  /// Called on the connection's event loop with each piece of a successful answer's body, and
-  /// with nil after the last piece of one read. An error thrown ends the exchange with it. Nil:
-  /// the body is collected into the answer.
-  var receive: (@Sendable (ByteBuffer?) throws -> Void)?
-  /// For the whole exchange.
-  var timeout: TimeAmount
-  /// The longest time without a byte from the server; nil for no limit.
-  var silenceTimeout: TimeAmount?
-  var promise: EventLoopPromise<HTTPAnswer>
+  struct Request: Sendable {
+    var head: HTTPRequestHead
+    var body: [UInt8]?
+    /// For the whole exchange.
+    var timeout: TimeAmount
+    /// The longest time without a byte of the response; nil for no limit.
+    var silenceTimeout: TimeAmount?
+    /// With HTTP/2, the longest time without a byte on the connection. A PING goes out halfway.
+    var pingTimeout: TimeAmount?
+    /// Whether the caller resumes a response that ends early, so that it can change connections.
+    var isWatch: Bool = false
+    /// Called on the connection's event loop with each chunk of a successful response's body, and
+    /// with nil after the last chunk of one read. An error thrown ends the exchange with it. Nil:
+    /// the body is collected into the response.
+    var receive: (@Sendable (ByteBuffer?) throws -> Void)?
+  }
+
+  let request: Request
+  let promise: EventLoopPromise<HTTPAnswer>
+
+  init(_ request: Request, promise: EventLoopPromise<HTTPAnswer>) {
+    self.request = request
+    self.promise = promise
+  }
 }
 
 /// What a server answered.
@@ -33,7 +46,7 @@ public struct HTTPAnswer: Sendable {
 
 /// Why there is no answer.
 enum HTTPFailure: Error, Sendable, CustomStringConvertible {
-  /// The request never left: trying again is safe for every verb.
+  /// The request never left, or the server refused it unprocessed: any verb can be retried.
   case neverSent(String)
   /// The connection went away after the request was sent: whether it took effect is unknown.
   case lost(String)

@@ -35,9 +35,11 @@ extension HTTPSClient {
       do {
         let answer = try await pool.withConnection(for: credential) { connection in
           let answer = try await connection.perform(
-            head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds),
-            silenceTimeout: silence)
-          return (answer, reusable: answer.keepsAlive)
+            HTTPExchange.Request(
+              head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds),
+              silenceTimeout: silence))
+          // A server without a quorum responds 503, and a new connection may reach another.
+          return (answer, reusable: answer.keepsAlive && answer.status != 503)
         }
         guard answer.status == 429, ContinuousClock.now - start < budget else { return answer }
         // The server has turned it away unread, and says when it would take it.
@@ -122,19 +124,6 @@ extension HTTPSClient: KubernetesClient {
   }
 
   public func read(path: String) async throws -> JSONValue { try await object("GET", path) }
-
-  public func list(_ resource: GroupVersionResource, namespace: String?, options: ListOptions)
-    async throws -> ObjectList
-  {
-    let path = ResourcePath.path(
-      of: resource, namespace: namespace, query: Self.selectors(options))
-    let list = try await object("GET", path)
-    guard let version = list.at("metadata", "resourceVersion")?.stringValue else {
-      throw APIStatus(
-        code: 500, reason: "InternalError", message: "the list of \(resource) has no resourceVersion")
-    }
-    return ObjectList(items: list["items"]?.arrayValue ?? [], resourceVersion: version)
-  }
 
   static func selectors(_ options: ListOptions) -> [(String, String)] {
     var query: [(String, String)] = []

@@ -5,29 +5,20 @@ import NIOCore
 import NIOHTTP1
 
 extension HTTPSClient {
+  /// The bookmark interval with HTTP/2. It bounds the history that a resumed watch has to skip.
+  private static let sharedBookmarkSeconds: Int64 = 30
+
   /// Calls `receive` on the connection's event loop, once per read from the socket.
   public func watch(
     _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
     options: ListOptions, receive: @escaping @Sendable ([WatchEvent]) -> Void
   ) async throws {
-    let seconds = self.options.watchTimeoutSeconds
-    var query = Self.selectors(options)
-    query.append(("watch", "true"))
-    query.append(("allowWatchBookmarks", "true"))
-    query.append(("resourceVersion", resourceVersion))
-    query.append(("timeoutSeconds", String(seconds)))
-    // Bookmarks keep a quiet watch from looking silent. With a server that ignores this parameter,
-    // the informer resumes such a watch on a new connection.
-    let silence = self.options.silenceTimeoutSeconds
-    query.append(("bookmarkSeconds", String(max(1, (silence - 2) / 2))))
-    let path = ResourcePath.path(of: resource, namespace: namespace, query: query)
     struct Reading {
       var decoder = WatchDecoder()
       var events: [WatchEvent] = []
     }
     let reading = NIOLockedValueBox(Reading())
-    // The server ends the watch; the rest is for one that does not.
-    try await streamed(path: path, timeoutSeconds: seconds + 30, silence: .seconds(silence)) {
+    try await watchBytes(resource, namespace: namespace, after: resourceVersion, options: options) {
       buffer in
       guard let buffer else {
         let events = reading.withLockedValue { reading in
@@ -50,6 +41,35 @@ extension HTTPSClient {
     }
   }
 
+  /// Watches without decoding. `receive` gets each chunk, and nil after each read from the socket.
+  package func watchBytes(
+    _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
+    options: ListOptions, receive: @escaping @Sendable (ByteBuffer?) throws -> Void
+  ) async throws {
+    let seconds = self.options.watchTimeoutSeconds
+    var query = Self.selectors(options)
+    query.append(("watch", "true"))
+    query.append(("allowWatchBookmarks", "true"))
+    query.append(("resourceVersion", resourceVersion))
+    query.append(("timeoutSeconds", String(seconds)))
+    let silence = self.options.silenceTimeoutSeconds
+    // A watch that ran its full time resumes on a new connection. Clients thereby leave a server
+    // that is cut off from the others, and return to one that has restarted.
+    try await streamed(maximumAge: .milliseconds(seconds * 900)) { credential, isShared in
+      // With HTTP/1.1, bookmarks keep a quiet watch from looking silent; if the server ignores the
+      // parameter, the informer resumes on a new connection. With HTTP/2, one PING serves all.
+      let interval = isShared ? Self.sharedBookmarkSeconds : max(1, (silence - 2) / 2)
+      let path = ResourcePath.path(
+        of: resource, namespace: namespace, query: query + [("bookmarkSeconds", String(interval))])
+      return HTTPExchange.Request(
+        head: head(.GET, path, contentType: nil, bodyBytes: nil, credential: credential),
+        // The server ends the watch; the rest is for one that does not.
+        timeout: .seconds(seconds + 30),
+        silenceTimeout: .seconds(isShared ? 3 * interval : silence),
+        pingTimeout: .seconds(silence), isWatch: true, receive: receive)
+    }
+  }
+
   /// Follows a streamed answer, e.g. a log: `receive` gets the pieces in order, on an event loop,
   /// and must not block. Returns when the server ends it, throws `APIStatus` for a failure; ends
   /// when the task is cancelled.
@@ -57,22 +77,28 @@ extension HTTPSClient {
     path: String, timeoutSeconds: Int64 = 86_400,
     receive: @escaping @Sendable ([UInt8]) -> Void
   ) async throws {
-    try await streamed(path: path, timeoutSeconds: timeoutSeconds) { buffer in
-      if let buffer { receive(Array(buffer.readableBytesView)) }
+    try await streamed { credential, _ in
+      HTTPExchange.Request(
+        head: head(.GET, path, contentType: nil, bodyBytes: nil, credential: credential),
+        timeout: .seconds(timeoutSeconds),
+        receive: { buffer in
+          if let buffer { receive(Array(buffer.readableBytesView)) }
+        })
     }
   }
 
   private func streamed(
-    path: String, timeoutSeconds: Int64, silence: TimeAmount? = nil,
-    receive: @escaping @Sendable (ByteBuffer?) throws -> Void
+    maximumAge: TimeAmount? = nil,
+    _ request: (IssuedCredential?, _ isShared: Bool) -> HTTPExchange.Request
   ) async throws {
     do {
       let answer = try await authenticated { credential in
-        let connection = try await connector.connect(tls: connector.currentTLS(for: credential))
-        defer { connection.close() }
-        return try await connection.perform(
-          head: head(.GET, path, contentType: nil, bodyBytes: nil, credential: credential),
-          body: nil, timeout: .seconds(timeoutSeconds), silenceTimeout: silence, receive: receive)
+        try await pool.withConnection(
+          for: credential, isLongRunning: true, maximumAge: maximumAge
+        ) { connection in
+          let answer = try await connection.perform(request(credential, connection.isShared))
+          return (answer, reusable: answer.status != 503)
+        }
       }
       guard (200..<300).contains(answer.status) else {
         throw Self.status(of: answer, parsed: try? JSONValue(parsing: answer.body))

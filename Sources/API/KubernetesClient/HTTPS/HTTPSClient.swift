@@ -4,9 +4,10 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// The API over HTTP/1.1 and TLS.
+/// The API over TLS, with HTTP/2 where the server offers it and HTTP/1.1 otherwise.
 ///
-/// Requests share kept-alive connections; each watch and stream has one of its own. Reads are
+/// With HTTP/2, requests, watches and streams share one connection. With HTTP/1.1, requests share
+/// kept-alive connections, and each watch and stream has one of its own. Reads are
 /// repeated after any loss of the connection, writes only when they provably were not sent, or
 /// when the server said that it did not take them (429). So a server that dies costs a
 /// reconnection; a write in flight at that moment throws with code 503, and its caller decides.
@@ -22,7 +23,12 @@ public final class HTTPSClient: Sendable {
     public var watchTimeoutSeconds: Int64
     /// A request or watch that receives no byte for this long gives up its connection. It does not
     /// apply to requests if `requestTimeoutSeconds` is raised above 30 to allow slow responses.
+    /// With HTTP/2, the acknowledgement of a PING counts for a watch.
     public var silenceTimeoutSeconds: Int64 = 12
+    /// For the TLS handshake; at least 10 through a proxy.
+    public var handshakeTimeoutSeconds: Int64 = 3
+    /// The number of objects that a list requests at a time.
+    public var pageSize: Int = 500
 
     public init(
       userAgent: String = "taffrail", maximumConnections: Int = 32,
@@ -43,15 +49,28 @@ public final class HTTPSClient: Sendable {
   let connector: HTTPConnector
 
   /// Throws `KubeConfigurationError` for certificates that cannot be used. Does not connect yet.
-  public init(
+  public convenience init(
     configuration: KubeConfiguration, options: Options = Options(),
     group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
   ) throws {
+    self.init(
+      configuration: configuration, options: options,
+      connector: try HTTPConnector(configuration: configuration, group: group))
+  }
+
+  init(configuration: KubeConfiguration, options: Options, connector: HTTPConnector) {
     self.configuration = configuration
     self.options = options
-    connector = try HTTPConnector(configuration: configuration, group: group)
+    var connector = connector
+    connector.handshakeTimeout = .seconds(options.handshakeTimeoutSeconds)
+    self.connector = connector
     pool = HTTPConnectionPool(
       connector: connector, maximumConnections: max(1, options.maximumConnections))
+  }
+
+  /// Returns a client that shares this one's TLS context, but not its connections.
+  public func withSeparateConnection(options: Options) -> HTTPSClient {
+    HTTPSClient(configuration: configuration, options: options, connector: connector)
   }
 
   /// Closes idle connections and refuses further requests; running ones end by themselves.

@@ -1,0 +1,33 @@
+import KubernetesClient
+import NIOCore
+import NIOPosix
+
+/// A node's two clients of the API, each with one HTTP/2 connection.
+struct NodeClients: Sendable {
+  /// For watches, and for all requests but heartbeats.
+  let main: HTTPSClient
+  /// For the Lease and the node status, which must not wait behind the traffic of pods.
+  let heartbeat: HTTPSClient
+
+  /// Does not connect yet.
+  ///
+  /// - Throws: `KubeConfigurationError` if the credentials are unusable.
+  init(
+    configuration: KubeConfiguration, nodeName: String,
+    group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
+  ) throws {
+    // Nodes that start together must not renew their watches together.
+    var options = HTTPSClient.Options(
+      userAgent: "kubelet/\(nodeName)", watchTimeoutSeconds: .random(in: 300...480))
+    // When all nodes connect at once, a shorter limit would discard finished handshakes.
+    options.handshakeTimeoutSeconds = 10
+    main = try HTTPSClient(configuration: configuration, options: options, group: group)
+    options.maximumConnections = 2
+    heartbeat = main.withSeparateConnection(options: options)
+  }
+
+  func shutDown() {
+    main.shutDown()
+    heartbeat.shutDown()
+  }
+}
