@@ -107,6 +107,7 @@ enum Names {
     #expect(refused.status != 0 && refused.output.isEmpty, "\(refused)")
     cluster.kubectl("label", "pod", "caller", "-n", "demo", "friend=yes").expect("labeled")
     cluster.shell.until(fetch, timeoutSeconds: 20) { $0.status == 0 }.expect("peer")
+    KubeletConnections.expectTwoPerNode(cluster)
     cluster.kubectl("delete", "-f", "-", input: policy).expect("deleted")
     cluster.kubectl(
       "get", "pod", "peer", "-n", "demo", "-o", "jsonpath={.status.containerStatuses[0].ready}"

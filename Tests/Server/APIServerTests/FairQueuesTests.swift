@@ -148,6 +148,16 @@ import Testing
     #expect(await limiter.enter(.longRunning, user: "a"))
   }
 
+  @Test func theWatchesOfManyNodesFitWhileOneUserIsBounded() async {
+    let limiter = RequestLimiter(reading: .init(places: 1), mutating: .init(places: 1))
+    var admitted = (nodes: 0, user: 0)
+    for watch in 0..<35_000 where await limiter.enter(.longRunning, user: "node-\(watch % 2_500)") {
+      admitted.nodes += 1
+    }
+    for _ in 0..<8_000 where await limiter.enter(.longRunning, user: "a") { admitted.user += 1 }
+    #expect(admitted == (35_000, 7_500))
+  }
+
   @Test func whoWouldBeRefusedIsKnownBefore() {
     var queues = FairQueues(limits: .init(places: 1, placesOfOne: 1, waitingOfOne: 1, waiting: 9))
     for id in 0..<2 {

@@ -48,7 +48,9 @@ extension HTTPSClient {
     continuing token: String?, isPaged: Bool = true
   ) async throws -> [UInt8] {
     var query = Self.selectors(options)
-    if isPaged { query.append(("limit", String(self.options.pageSize))) }
+    // Without a limit, the server looks a name up instead of scanning for it.
+    let isNamed = options.fieldSelector.hasPrefix("metadata.name=")
+    if isPaged, !isNamed { query.append(("limit", String(self.options.pageSize))) }
     if let token { query.append(("continue", token)) }
     let response = try await raw(
       method: "GET", path: ResourcePath.path(of: resource, namespace: namespace, query: query))

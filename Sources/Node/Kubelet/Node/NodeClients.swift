@@ -21,6 +21,8 @@ struct NodeClients: Sendable {
       userAgent: "kubelet/\(nodeName)", watchTimeoutSeconds: .random(in: 300...480))
     // When all nodes connect at once, a shorter limit would discard finished handshakes.
     options.handshakeTimeoutSeconds = 10
+    // Each unfinished list holds a snapshot on the server, which keeps few of them in memory.
+    options.pageSize = 2_000
     main = try HTTPSClient(configuration: configuration, options: options, group: group)
     options.maximumConnections = 2
     heartbeat = main.withSeparateConnection(options: options)

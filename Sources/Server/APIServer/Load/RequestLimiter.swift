@@ -14,6 +14,9 @@ final class RequestLimiter: Sendable {
     case longRunning
   }
 
+  /// The total is sized for thousands of nodes, each of which is its own user.
+  static let maximumLongRunningPerUser = 7_500
+
   private let reading: RequestQueue
   private let mutating: RequestQueue
   private let system: RequestCount
@@ -21,15 +24,15 @@ final class RequestLimiter: Sendable {
 
   init(
     reading: FairQueues.Limits, mutating: FairQueues.Limits, maximumSystem: Int = 1_000,
-    maximumLongRunning: Int = 10_000, waitMilliseconds: UInt64 = 10_000
+    maximumLongRunning: Int = 200_000, waitMilliseconds: UInt64 = 10_000
   ) {
     self.reading = RequestQueue(limits: reading, waitMilliseconds: waitMilliseconds)
     self.mutating = RequestQueue(limits: mutating, waitMilliseconds: waitMilliseconds)
     system = RequestCount(maximum: maximumSystem)
     // Nobody waits for one of these to end.
-    longRunning = RequestQueue(
-      limits: .init(places: maximumLongRunning, waitingOfOne: 0, waiting: 0),
-      waitMilliseconds: 0)
+    var limits = FairQueues.Limits(places: maximumLongRunning, waitingOfOne: 0, waiting: 0)
+    limits.placesOfOne = min(limits.placesOfOne, Self.maximumLongRunningPerUser)
+    longRunning = RequestQueue(limits: limits, waitMilliseconds: 0)
   }
 
   /// Requests that are worked on.

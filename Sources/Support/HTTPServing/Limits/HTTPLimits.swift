@@ -55,7 +55,7 @@ enum FileDescriptors {
   /// Kept for files, peers and clients of this process's own.
   private static let reserved = 256
   /// The maximum where descriptors are plentiful.
-  static let ceiling = 10_000
+  static let ceiling = 30_000
 
   static var connections: Int { max(64, min(ceiling, OpenFileLimit.raise() - reserved)) }
 }
