@@ -1,6 +1,8 @@
 import ArgumentParser
 import ChildProcesses
 import ClusterConfiguration
+import ClusterTools
+import ConnectionSupport
 import Foundation
 import Kubelet
 import KubernetesClient
@@ -51,6 +53,12 @@ struct KubeletCommand: AsyncParsableCommand {
   @Option(help: "Maximum number of pods on the node. Defaults to 110.") var maxPods: Int?
   @Option(help: "Simulate this many nodes, without running containers.") var hollow: Int?
   @Option(help: "Name prefix for hollow nodes.") var namePrefix: String = "hollow-"
+  @Flag(
+    help: """
+      Give each hollow node the certificate, connections, watches and status traffic of a kubelet. \
+      --root keeps the certificates for the next run.
+      """)
+  var realTraffic: Bool = false
 
   @Option(
     help: """
@@ -86,8 +94,15 @@ struct KubeletCommand: AsyncParsableCommand {
       guard (1...10_000).contains(hollow) else {
         throw ValidationError("--hollow must be 1 to 10000")
       }
+      let descriptors = 2 * hollow + 256
+      guard !realTraffic || descriptors <= OpenFileLimit.raise() else {
+        throw ValidationError(
+          "\(hollow) nodes with --real-traffic need \(descriptors) open files; raise the hard limit "
+            + "(ulimit -Hn), or run several processes that differ in --name-prefix")
+      }
       return
     }
+    guard !realTraffic else { throw ValidationError("--real-traffic needs --hollow") }
     for (option, value) in [
       ("--name", name), ("--root", root), ("--runtime", runtime),
       ("--pod-cidr", disable?.contains(.network) == true ? "" : podRange ?? network.cniDir),
@@ -175,6 +190,16 @@ struct KubeletCommand: AsyncParsableCommand {
 
   func run() async throws {
     logFormat.apply()
+    if let hollow, realTraffic {
+      let credentials = HollowCredentials(
+        administrator: try KubeConfiguration.load(path: kubeconfig), directory: root)
+      let names = (1...hollow).map { "\(namePrefix)\($0)" }
+      return try await Signals.untilStopped { [hollowAddress] in
+        try await HollowKubelets(
+          nodes: credentials.configurations(for: names), address: hollowAddress
+        ).run()
+      }
+    }
     if let hollow {
       let nodes = try HollowNodes(
         kubeconfig: KubeConfiguration.load(path: kubeconfig),

@@ -1,0 +1,76 @@
+import KubernetesClient
+import KubernetesCore
+import Logging
+import Synchronization
+
+/// Hollow nodes that each have the identity, connections, watches and status traffic of a kubelet.
+public final class HollowKubelets: Sendable {
+  /// The resources that only the service proxy, DNS and CSI read.
+  private static let discarded: Set<GroupVersionResource> = [
+    .services, .endpointSlices, .csiDrivers,
+  ]
+
+  private let nodes: [String: KubeConfiguration]
+  private let hostIP: String
+  /// The random start keeps the pod addresses of several processes and runs apart.
+  private let addresses: HollowAddresses = HollowAddresses(offset: .random(in: 0..<(1 << 22)))
+  private let registered: Atomic<Int> = Atomic(0)
+  private let synced: Atomic<Int> = Atomic(0)
+  private let logger: Logger = Logger(label: "taffrail.hollow")
+
+  /// - Parameters:
+  ///   - nodes: The credentials of each node, by its name.
+  ///   - address: The address of all nodes; two, separated by a comma, for dual stack.
+  public init(nodes: [String: KubeConfiguration], address: String) {
+    self.nodes = nodes
+    hostIP = address
+  }
+
+  /// Starts all nodes at once, and runs until cancelled.
+  ///
+  /// - Throws: `KubeConfigurationError` for unusable credentials.
+  public func run() async throws {
+    try await withThrowingDiscardingTaskGroup { group in
+      for (name, configuration) in nodes {
+        group.addTask { try await self.run(name, configuration) }
+      }
+    }
+  }
+
+  private func run(_ name: String, _ configuration: KubeConfiguration) async throws {
+    let clients = try NodeClients(configuration: configuration, nodeName: name)
+    defer { clients.shutDown() }
+    let client = DiscardingClient(base: clients.main, discarded: Self.discarded)
+    let informers = NodeInformers(client: client, nodeName: name)
+    let drivers = Informer(client: client, resource: .csiDrivers)
+    let peers = HollowPeers(client: clients.main)
+    let pods = HollowPodWorker(
+      pods: informers.pods, client: client, hostIP: hostIP, addresses: addresses)
+    let reporter = HollowReporter(
+      name: name, addresses: hostIP.split(separator: ",").map(String.init),
+      client: clients.heartbeat, node: informers.node, logger: logger)
+    await withDiscardingTaskGroup { group in
+      group.addTask {
+        await reporter.register()
+        if !Task.isCancelled, self.isLast(self.registered) {
+          self.logger.info("registered \(self.nodes.count) hollow nodes")
+        }
+        await reporter.run()
+      }
+      group.addTask { await informers.run() }
+      group.addTask { await drivers.run() }
+      group.addTask { await peers.run() }
+      group.addTask { await pods.run() }
+      try? await informers.waitForSync()
+      for informer in [informers.slices, drivers, peers.nodes] { try? await informer.waitForSync() }
+      if !Task.isCancelled, isLast(synced) {
+        logger.info("synced the informers of \(nodes.count) hollow nodes")
+      }
+    }
+  }
+
+  /// Counts a node, and returns whether all are counted.
+  private func isLast(_ counter: borrowing Atomic<Int>) -> Bool {
+    counter.add(1, ordering: .relaxed).newValue == nodes.count
+  }
+}
