@@ -1,0 +1,72 @@
+import ClusterConfiguration
+import ClusterTools
+import Foundation
+import KubernetesClient
+
+/// Measures three servers under hollow nodes that have the API traffic of real kubelets.
+public struct NodeBench: Sendable {
+  public struct Size: Sendable {
+    public var nodes: Int
+    /// One Service each.
+    public var deployments: Int
+    public var replicas: Int
+    /// The number of Deployments that the rollout updates.
+    public var updated: Int
+    /// The length of each measurement of a cost.
+    public var windowSeconds: Int
+
+    public init(nodes: Int, deployments: Int, replicas: Int, updated: Int, windowSeconds: Int) {
+      (self.nodes, self.deployments, self.replicas) = (nodes, deployments, replicas)
+      (self.updated, self.windowSeconds) = (updated, windowSeconds)
+    }
+  }
+
+  public private(set) var report: BenchReport = BenchReport()
+  public private(set) var targets: [BenchTarget] = []
+  /// The number of nodes that ever stopped being Ready.
+  public private(set) var turnedNotReady: Int = 0
+
+  private let binary: String
+  private let directory: String
+  private let progress: @Sendable (String) -> Void
+
+  public init(binary: String, directory: String, progress: @escaping @Sendable (String) -> Void) {
+    self.binary = binary
+    self.directory = directory
+    self.progress = progress
+  }
+
+  /// Runs all phases. After an error, `report` has the results of those that finished.
+  public mutating func run(_ size: Size) async throws {
+    let (binary, directory, progress) = (binary, directory, progress)
+    try await HollowCluster.run(.replicated, nodes: 0, binary: binary, directory: directory) {
+      cluster, client, readiness in
+      let clients = try ClusterClients(
+        configuration: ClusterConfiguration.load(path: directory + "/cluster.conf"),
+        home: TaffrailHome(path: directory + "/home"), userAgent: "taffrail-bench")
+      let fleet = NodeFleet(binary: binary, directory: directory)
+      let workload = NodeBenchWorkload(
+        BenchWorkload(deployments: size.deployments, replicas: size.replicas), client: client)
+      let leases = LeaseRenewals(client: client)
+      let watches = [
+        Task { await readiness.run() }, Task { await workload.run() }, Task { await leases.run() },
+      ]
+      let run = NodeBenchRun(
+        size: size, cluster: cluster, fleet: fleet, client: client, clients: clients,
+        workload: workload, readiness: readiness, leases: leases, progress: progress)
+      defer {
+        turnedNotReady = readiness.turnedNotReady
+        report = run.report
+        targets =
+          [
+            BenchTarget(
+              name: "nodes that turned NotReady", value: Double(turnedNotReady), bound: .atMost(0))
+          ] + run.targets
+        for watch in watches { watch.cancel() }
+        fleet.stop()
+        clients.shutDown()
+      }
+      try await run.runPhases()
+    }
+  }
+}

@@ -1,0 +1,144 @@
+import ChildProcesses
+import ClusterConfiguration
+import EtcdStore
+import Foundation
+
+/// The processes that simulate kubelets for `NodeBench`.
+///
+/// Each group of nodes has its own endpoint, which stands for the proxies of their hosts.
+final class NodeFleet {
+  private struct Group {
+    var name: String
+    var count: Int
+    var endpoint: ChildProcess
+    var simulator: ChildProcess?
+  }
+
+  /// Keeps a simulator and its endpoint below 8,192 open files each.
+  private static let groupSize: Int = 2_000
+
+  private let binary: String
+  private let directory: String
+  private var groups: [Group] = []
+  private var generation: Int = 0
+
+  /// - Parameter directory: That of a running `HollowCluster` with three servers.
+  init(binary: String, directory: String) {
+    self.binary = binary
+    self.directory = directory
+  }
+
+  var count: Int { groups.reduce(0) { $0 + $1.count } }
+
+  var processes: [Int32] { groups.flatMap { [$0.endpoint, $0.simulator].compactMap { $0?.pid } } }
+
+  var nodeNames: [String] {
+    groups.flatMap { group in (1...group.count).map { "\(group.name)-\($0)" } }
+  }
+
+  /// The number of sockets that the simulators hold.
+  var connections: Int {
+    groups.compactMap(\.simulator).reduce(0) { sum, simulator in
+      let (files, path) = (FileManager.default, "/proc/\(simulator.pid)/fd")
+      return sum
+        + ((try? files.contentsOfDirectory(atPath: path)) ?? []).count {
+          (try? files.destinationOfSymbolicLink(atPath: "\(path)/\($0)"))?.hasPrefix("socket:")
+            == true
+        }
+    }
+  }
+
+  /// Starts nodes until there are `total`.
+  func grow(to total: Int) async throws {
+    let text = try String(contentsOfFile: directory + "/cluster.conf", encoding: .utf8)
+    let shared = try ClusterConfiguration.load(path: directory + "/cluster.conf").endpointAddress
+    let kubeconfig = try String(
+      contentsOfFile: TaffrailHome(path: directory + "/home").kubeconfig, encoding: .utf8)
+    while count < total {
+      let name = "group\(groups.count + 1)"
+      let own = "127.0.0.1:\(try EtcdCluster.freePorts(1)[0])"
+      try AtomicFile.write(
+        text.replacing("\"\(shared)\"", with: "\"\(own)\""), to: "\(directory)/\(name).conf",
+        mode: 0o600)
+      try AtomicFile.write(
+        kubeconfig.replacing("https://\(shared)", with: "https://\(own)"),
+        to: "\(directory)/\(name).kubeconfig", mode: 0o600)
+      let endpoint = try spawn(
+        ["endpoint", "--config", "\(directory)/\(name).conf"], log: "\(name)-endpoint")
+      groups.append(
+        Group(name: name, count: min(Self.groupSize, total - count), endpoint: endpoint))
+      while !log("\(name)-endpoint").contains("listening on") {
+        try check(endpoint, log: "\(name)-endpoint")
+        try await Task.sleep(for: .milliseconds(20))
+      }
+      try start(groups.count - 1)
+    }
+  }
+
+  /// Kills all simulators, and starts them again with the certificates that they had.
+  func restart() throws {
+    for group in groups { group.simulator?.signal(SIGKILL) }
+    for group in groups { _ = group.simulator?.wait() }
+    generation += 1
+    for index in groups.indices { try start(index) }
+  }
+
+  /// Returns whether every node has registered and filled its informers since its last start.
+  ///
+  /// - Throws: If a process has exited.
+  func isRunning() throws -> Bool {
+    try checkProcesses()
+    return groups.allSatisfy { group in
+      let text = log("\(group.name)-\(generation)")
+      return ["registered", "synced the informers of"].allSatisfy {
+        text.contains("\($0) \(group.count) hollow nodes")
+      }
+    }
+  }
+
+  /// Throws with the end of its log if a process has exited.
+  func checkProcesses() throws {
+    for group in groups {
+      try check(group.endpoint, log: "\(group.name)-endpoint")
+      if let simulator = group.simulator {
+        try check(simulator, log: "\(group.name)-\(generation)")
+      }
+    }
+  }
+
+  func stop() {
+    for group in groups {
+      group.simulator?.killAndWait()
+      group.endpoint.killAndWait()
+    }
+  }
+
+  private func start(_ index: Int) throws {
+    let group = groups[index]
+    groups[index].simulator = try spawn(
+      [
+        "kubelet", "--hollow", String(group.count), "--real-traffic", "--name-prefix",
+        group.name + "-", "--kubeconfig", "\(directory)/\(group.name).kubeconfig", "--root",
+        "\(directory)/\(group.name)",
+      ], log: "\(group.name)-\(generation)")
+  }
+
+  private func spawn(_ arguments: [String], log: String) throws -> ChildProcess {
+    try ChildProcess.start(
+      [binary] + arguments,
+      ChildProcess.Options(
+        output: .appended(toFile: "\(directory)/\(log).log"),
+        environment: ["TAFFRAIL_HOME": directory + "/home"]))
+  }
+
+  private func check(_ process: ChildProcess, log name: String) throws {
+    guard !process.isRunning else { return }
+    throw HollowCluster.Failure(
+      description: "\(name) \(process.wait()):\n" + log(name).suffix(2_000))
+  }
+
+  private func log(_ name: String) -> String {
+    let data = FileManager.default.contents(atPath: "\(directory)/\(name).log")
+    return String(decoding: data ?? Data(), as: UTF8.self)
+  }
+}
