@@ -60,7 +60,7 @@ extension JSONParser {
     return true
   }
 
-  private func isGathered(_ key: String, from first: Int) -> Bool {
+  func isGathered(_ key: String, from first: Int) -> Bool {
     let length = JSONMember.length(of: key)
     return (first..<members.count).contains {
       members[$0].pointee.isNamed(key, length: length)
@@ -75,14 +75,14 @@ extension JSONParser {
     if mergesDuplicates { object.mergeEarlier(earlier, under: key) }
   }
 
-  private mutating func parseString(orFail place: StaticString) throws(JSONError) -> String {
+  mutating func parseString(orFail place: StaticString) throws(JSONError) -> String {
     guard position < bytes.count, bytes[position] == UInt8(ascii: "\"") else {
       throw failure(unexpected("\(place)"))
     }
     return try parseString()
   }
 
-  private mutating func skipColon() throws(JSONError) {
+  mutating func skipColon() throws(JSONError) {
     skipWhitespace()
     guard position < bytes.count, bytes[position] == UInt8(ascii: ":") else {
       throw failure(unexpected("after object key"))
@@ -99,7 +99,7 @@ extension JSONParser {
   /// Moves behind what follows a member or an element.
   ///
   /// - Returns: whether there is another one.
-  private mutating func hasMore(before end: UInt8, _ place: StaticString) throws(JSONError) -> Bool
+  mutating func hasMore(before end: UInt8, _ place: StaticString) throws(JSONError) -> Bool
   {
     skipWhitespace()
     guard position < bytes.count else { throw failure(Self.unexpectedEnd) }
@@ -145,12 +145,16 @@ extension JSONParser {
       elements.append(try parseValue())
       path?.removeLast()
     } while try hasMore(before: UInt8(ascii: "]"), "after array element")
+    return .array(takeElements(from: first))
+  }
+
+  /// Moves the gathered elements from `first` on into an array without spare capacity.
+  mutating func takeElements(from first: Int) -> [JSONValue] {
     let count = elements.count - first
-    return .array(
-      Array(unsafeUninitializedCapacity: count) { buffer, initializedCount in
-        guard let start = buffer.baseAddress else { return }
-        elements.moveLast(from: first, to: start)
-        initializedCount = count
-      })
+    return Array(unsafeUninitializedCapacity: count) { buffer, initializedCount in
+      guard let start = buffer.baseAddress else { return }
+      elements.moveLast(from: first, to: start)
+      initializedCount = count
+    }
   }
 }

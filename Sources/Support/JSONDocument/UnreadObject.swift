@@ -54,6 +54,12 @@ extension JSONValue {
   /// Whether it is an object whose text is at hand, so that it is written at no cost.
   public var isUnread: Bool { objectValue?.members?.info.pointee.unread != nil }
 
+  /// Wraps the text of an object that this module serialized. Each level is parsed on first access.
+  public init(unreadObject bytes: [UInt8]) {
+    // An unread object counts as having members.
+    self = bytes.count > 2 ? .object(JSONObject(UnreadObject(bytes, bytes.indices))) : [:]
+  }
+
   /// Reads a document that was written by this module, of which large parts may be left unread until somebody
   /// looks at them.
   ///
