@@ -23,15 +23,19 @@ package final class SharedEvent: Sendable {
 
   package let event: Event
   private let cache = Mutex(Cache())
+  private let parser: SimilarObjects
 
-  init(_ event: Event) { self.event = event }
+  init(_ event: Event, parser: SimilarObjects) {
+    self.event = event
+    self.parser = parser
+  }
 
   /// The object after the change; `nil` for a deletion.
   package var object: JSONValue? {
     guard event.kind == .put else { return nil }
     return cache.withLock { cache in
       if let object = cache.object { return object }
-      let object = try? JSONValue(parsing: event.value)
+      let object = parser.parse(event.value, of: event)
       cache.object = object
       return object
     }
@@ -42,7 +46,7 @@ package final class SharedEvent: Sendable {
     guard let previous = event.previous else { return nil }
     return cache.withLock { cache in
       if let object = cache.previous { return object }
-      let object = try? JSONValue(parsing: previous.value)
+      let object = parser.parse(previous.value, of: event)
       cache.previous = object
       return object
     }
@@ -89,13 +93,14 @@ package final class SharedEvents: Sendable {
   }
 
   package static let capacity = 1024
+  private let parser: SimilarObjects = SimilarObjects()
   private let state = Mutex(State())
 
   package func shared(_ event: Event) -> SharedEvent {
     let name = Name(revision: event.revision, key: event.key)
     return state.withLock { state in
       if let shared = state.events[name] { return shared }
-      let shared = SharedEvent(event)
+      let shared = SharedEvent(event, parser: parser)
       if state.order.count < Self.capacity {
         state.order.append(name)
       } else {

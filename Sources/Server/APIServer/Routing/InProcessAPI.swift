@@ -114,8 +114,11 @@ public struct InProcessAPI: Sendable {
         .list(selection), endpoint, request)
       guard case .list(let list) = result else { throw APIStatus.methodNotAllowed }
       var items: [JSONValue] = []
+      // Objects of one template are neighbours in key order.
+      var last: JSONValue = .null
       for object in list.objects {
-        items.append(transform(try object.value()))
+        last = try (try? JSONValue(parsing: object.bytes, like: last)) ?? object.value()
+        items.append(transform(last))
         if items.count.isMultiple(of: 256) { await Task.yield() }
       }
       return (items, String(list.revision))
@@ -238,7 +241,9 @@ public struct InProcessAPI: Sendable {
       let result = try await dispatcher.handlers.resources.perform(
         Self.decoded(operation, endpoint, request.resource), endpoint, request)
       switch result {
-      case .object(let object, _): return try object.value()
+      case .object(let object, _):
+        // Most callers ignore the result of a write, which the registry has just serialized.
+        return verb == "get" ? try object.value() : JSONValue(unreadObject: object.bytes)
       case .unstored(let value), .scale(let value): return value
       case .list, .deletion: return .null
       }
