@@ -182,6 +182,7 @@ let modules: [Target] = [
   module(
     "API/HostEnrollment", ["ClusterConfiguration", "JSONDocument", "KubernetesCore", crypto, x509]),
   module("API/KubernetesRules", ["CEL", "JSONDocument", "KubernetesCore", "KubernetesSchema"]),
+  module("API/PeerViews", ["JSONDocument", "KubernetesCore"]),
   module("API/LogHistory", ["JSONDocument", "Keyspace", "KubernetesCore"]),
 
   module(
@@ -201,7 +202,7 @@ let modules: [Target] = [
     [
       "APIRegistry", "Admission", "CEL", "CZlib", "ClusterConfiguration", "ConnectionSupport",
       "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules",
-      "KubernetesSchema", "LogHistory", "MetricFamilies", "UserText", "YAMLDocument", asn1, crypto,
+      "KubernetesSchema", "LogHistory", "MetricFamilies", "PeerViews", "UserText", "YAMLDocument", asn1, crypto,
       cryptoExtras, logging, nio, nioHTTP1, nioPosix, nioSSL, nioWebSocket, x509, yams,
     ]),
   module(
@@ -250,14 +251,14 @@ let modules: [Target] = [
     "Node/ServiceProxy",
     [
       "ChildProcesses", "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore",
-      "MetricFamilies", "PodNetwork", logging, nio, nioHTTP1, nioPosix,
+      "MetricFamilies", "PeerViews", "PodNetwork", logging, nio, nioHTTP1, nioPosix,
     ]),
   module(
     "Node/Kubelet",
     [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionSupport",
       "ContainerRuntime", "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "MetricFamilies", "PluginProtocols", "PodNetwork",
+      "KubernetesRules", "KubernetesSchema", "MetricFamilies", "PeerViews", "PluginProtocols", "PodNetwork",
       "ServiceProxy", "UserText", "YAMLDocument", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL,
       protobuf, x509,
     ]),
@@ -406,7 +407,7 @@ let testTargets: [Target] = [
     [
       "APIRegistry", "APIServer", "Admission", "CZlib", "ChildProcesses", "ClusterConfiguration",
       "EventStore", "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "TestSupport", "YAMLDocument", asn1, crypto,
+      "KubernetesRules", "KubernetesSchema", "PeerViews", "TestSupport", "YAMLDocument", asn1, crypto,
       cryptoExtras, logging, nio, nioEmbedded, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
       nioWebSocket, x509,
     ]),
@@ -446,7 +447,7 @@ let testTargets: [Target] = [
     [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ContainerRuntime", "JSONDocument",
       "Kubelet", "KubernetesClient", "KubernetesCore", "KubernetesSchema", "MetricFamilies",
-      "PluginProtocols", "PodNetwork", "TestSupport", "YAMLDocument", asn1, logging, nio, nioHTTP1,
+      "PeerViews", "PluginProtocols", "PodNetwork", "TestSupport", "YAMLDocument", asn1, logging, nio, nioHTTP1,
       nioPosix, nioSSL, x509,
     ]),
   tests(
@@ -454,7 +455,7 @@ let testTargets: [Target] = [
   tests(
     "Node/ServiceProxyTests",
     [
-      "ChildProcesses", "JSONDocument", "KubernetesCore", "MetricFamilies", "PodNetwork",
+      "ChildProcesses", "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "PeerViews", "PodNetwork",
       "ServiceProxy", "TestSupport", logging,
     ]),
 

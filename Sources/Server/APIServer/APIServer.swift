@@ -152,6 +152,10 @@ public final class APIServer: Sendable {
         group.addTask { await definitions.run() }
         group.addTask { await aggregations.run() }
         group.addTask {
+          _ = await bootstrapping.result
+          await dispatcher.handlers.peerViews.run()
+        }
+        group.addTask {
           guard (try? await bootstrapping.value) != nil else { return }
           await bootstrap.keepObjects()
         }

@@ -59,6 +59,8 @@ public struct APIServerConfiguration: Sendable {
   public var createsDNSService: Bool = true
   /// Whether the server deletes an unmodified built-in `kube-dns`, so that an add-on can create it.
   public var removesDNSService: Bool = false
+  /// False if the kubelets leave NetworkPolicies to an add-on.
+  public var nodesEnforceNetworkPolicies: Bool = true
   public var disabledAdmissionPlugins: Set<String>
   /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for a node that is not ready.
   public var defaultNotReadyTolerationSeconds: Int64 = 300

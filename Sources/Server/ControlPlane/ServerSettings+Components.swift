@@ -58,6 +58,7 @@ extension APIServerConfiguration {
     removesDNSService = settings.network.disabled.contains(.dns)
     createsDNSService = !removesDNSService
     hasExternalPodNetwork = settings.network.disabled.contains(.network)
+    nodesEnforceNetworkPolicies = !settings.network.disabled.contains(.networkPolicy)
     servesResourceMetrics = settings.enabledReconcilers.contains("resourcemetrics")
     defaultNotReadyTolerationSeconds = Int64(settings.defaultTolerationSeconds)
     defaultUnreachableTolerationSeconds = Int64(settings.defaultTolerationSeconds)

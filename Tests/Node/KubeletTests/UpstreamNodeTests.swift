@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesCore
+import PeerViews
 import PodNetwork
 import Testing
 
@@ -34,9 +35,10 @@ import Testing
     return node
   }
 
-  @Test(arguments: cases) func cachedNodeIsAPeerWithoutAnAnnotation(_ example: Case) {
+  @Test(arguments: cases) func cachedNodeIsAPeerWithoutAnAnnotation(_ example: Case) throws {
     let peer = NodeNetworkAgent.overlayNode(
-      NodeNetworkAgent.trimmed(node(example).json), usesFixedRanges: example.usesFixedRanges)
+      try #require(PeerView.nodes.reduce(node(example).json)),
+      usesFixedRanges: example.usesFixedRanges)
     #expect(peer?.networks.description == example.gateway)
     #expect(peer?.hasTunnel != true)
     #expect(peer?.podRanges.description == example.gateway.map { _ in example.podRange })
@@ -61,11 +63,11 @@ import Testing
     #expect(peer?.wireGuardKey?.description == key)
   }
 
-  @Test func hostNetworkAnnotationTakesPrecedence() {
+  @Test func hostNetworkAnnotationTakesPrecedence() throws {
     var node = node(Case())
     node.metadata.annotations[NodeAnnotation.hostNetwork] = "192.0.2.30/24"
     let peer = NodeNetworkAgent.overlayNode(
-      NodeNetworkAgent.trimmed(node.json), usesFixedRanges: false)
+      try #require(PeerView.nodes.reduce(node.json)), usesFixedRanges: false)
     #expect(peer?.networks.description == "192.0.2.30/24")
   }
 }

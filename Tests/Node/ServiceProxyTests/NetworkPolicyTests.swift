@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesCore
+import PeerViews
 import PodNetwork
 import Testing
 
@@ -192,7 +193,8 @@ struct NetworkPolicyTests {
 
   @Test func passesOverPodsWithoutAnAddressOfTheirOwn() throws {
     var pod = try Self.pod("x/a", "10.0.1.1", node: "here")
-    #expect(PolicyPod(PolicyPod.reduced(pod)) == PolicyPod(pod))
+    let peer = PeerView.pods.reduce(pod).flatMap(PolicyPod.init)
+    #expect(peer?.addresses == PolicyPod(pod)?.addresses && peer?.ports == PolicyPod(pod)?.ports)
     pod.set("Succeeded", at: "status", "phase")
     #expect(PolicyPod(pod)?.addresses == [])
     pod.set(true, at: "spec", "hostNetwork")

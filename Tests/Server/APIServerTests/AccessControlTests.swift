@@ -167,14 +167,15 @@ import Testing
     }
   }
 
-  @Test func aNodeFindsAllPodsWhileThereIsANetworkPolicy() async throws {
+  @Test func aNodeFindsItsPeersWhileThereIsANetworkPolicy() async throws {
     try await TestServer.run { server in
       let node = server.admin.with("Impersonate-User", "system:node:one")
         .with("Impersonate-Group", "system:nodes")
       let policies = "/apis/networking.k8s.io/v1/networkpolicies"
       func answers() async throws -> [Int] {
         var answers: [Int] = []
-        for path in [policies, "/api/v1/pods", "/api/v1/namespaces", "/api/v1/secrets"] {
+        let views = "/apis/peers.taffrail.dev/v1/"
+        for path in [policies, views + "pods", views + "namespaces", "/api/v1/pods"] {
           answers.append(try await node.get(path).status)
         }
         return answers

@@ -4,6 +4,7 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import Logging
+import PeerViews
 import PodNetwork
 import ServiceProxy
 
@@ -21,13 +22,19 @@ struct NodeNetworkAgent: Sendable {
   private let servesDNS: Bool
   private let client: any KubernetesClient
   private let slices: Informer
+  /// The whole object of this node, which has annotations that its peers do not receive.
+  private let ownNode: Informer
+  private let changes: AsyncStream<Void>
+  private let changed: AsyncStream<Void>.Continuation
   private let host: OverlayHost
   private let logger: Logger = Logger(label: "taffrail.node-network")
 
   /// Returns nil for a kubelet whose network is set up by others.
   ///
-  /// - Parameter slices: All EndpointSlices; the caller runs this informer.
-  init?(_ configuration: KubeletConfiguration, client: any KubernetesClient, slices: Informer) {
+  /// - Parameter informers: The caller runs them afterwards.
+  init?(
+    _ configuration: KubeletConfiguration, client: any KubernetesClient, informers: NodeInformers
+  ) {
     guard let settings = configuration.network, let ranges = configuration.podRanges
     else { return nil }
     self.settings = settings
@@ -39,16 +46,21 @@ struct NodeNetworkAgent: Sendable {
       configuration.networkEncryption == .wireguard ? WireGuardDevice.name(node: node) : nil
     servesDNS = configuration.servesDNS
     self.client = client
-    self.slices = slices
+    slices = informers.slices
+    ownNode = informers.node
+    (changes, changed) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    ownNode.addHandler { [changed] delta in
+      if delta.old.flatMap(PeerView.nodes.reduce) != delta.new.flatMap(PeerView.nodes.reduce) {
+        changed.yield()
+      }
+    }
   }
 
   /// Runs until cancelled, or until the node gets another pod range and the kubelet must restart.
   ///
   /// Routes and rules stay in place, so pods remain reachable without the kubelet.
   func run() async {
-    let (changes, changed) = AsyncStream.makeStream(
-      of: Void.self, bufferingPolicy: .bufferingNewest(1))
-    let nodes = Informer(client: client, resource: .nodes, transform: Self.trimmed)
+    let nodes = Informer(client: PeerViewClient(client), resource: PeerView.nodes.resource)
     nodes.addHandler { delta in
       if delta.old.flatMap(overlayNode) != delta.new.flatMap(overlayNode) {
         changed.yield()
@@ -65,11 +77,12 @@ struct NodeNetworkAgent: Sendable {
       }
       defer { group.cancelAll() }
       // A plan from a partial list would delete working routes.
-      guard (try? await nodes.waitForSync()) != nil, (try? await slices.waitForSync()) != nil
-      else { return }
+      for informer in [nodes, ownNode, slices] {
+        guard (try? await informer.waitForSync()) != nil else { return }
+      }
       var reported: [String] = []
       for await _ in changes {
-        let allocated = nodes.get(name: nodeName).flatMap { CoreV1.Node($0).allocatedPodRanges }
+        let allocated = ownNode.get(name: nodeName).flatMap { CoreV1.Node($0).allocatedPodRanges }
         if settings.fixedPodRanges == nil, let allocated, allocated != podRanges {
           return logger.error("the node's pod range changed to \(allocated); the kubelet stops")
         }
@@ -101,7 +114,7 @@ struct NodeNetworkAgent: Sendable {
     var uplinks: [OverlayHost.Uplink] = []
     for address in settings.addresses { uplinks.append(try await host.uplink(address: address)) }
     guard let networks = IPRanges(uplinks.map(\.network)) else { return [] }
-    let own = nodes.first { $0.meta.name == nodeName }
+    let own = ownNode.get(name: nodeName)
     var node = OverlayPlan.Node(
       networks: networks, podRanges: podRanges, requiresTunnel: own.map(Self.requiresTunnel) ?? true
     )
@@ -220,12 +233,5 @@ struct NodeNetworkAgent: Sendable {
   /// also follow. Nodes that those set up keep their plain routes, so an upgrade moves no traffic.
   static func requiresTunnel(_ node: JSONValue) -> Bool {
     node.meta.annotation(NodeAnnotation.forcesVXLAN).map { $0 == "true" } ?? isNew(node)
-  }
-
-  /// Drops nearly all of the status, which is most of a Node and is cached by every host.
-  @Sendable static func trimmed(_ node: JSONValue) -> JSONValue {
-    var node = Informer.withoutManagedFields(node)
-    node["status"] = isNew(node) ? UpstreamNode.trimmed(CoreV1.Node(node).status).json : nil
-    return node
   }
 }

@@ -20,12 +20,4 @@ enum UpstreamNode {
     else { return nil }
     return OverlayPlan.Node(networks: networks, podRanges: podRanges, hasTunnel: false)
   }
-
-  /// Returns the part of a status that `peer` reads.
-  static func trimmed(_ status: CoreV1.NodeStatus) -> CoreV1.NodeStatus {
-    var trimmed = CoreV1.NodeStatus([:])
-    trimmed.addresses = status.addresses
-    trimmed.nodeInfo.kubeletVersion = status.nodeInfo.kubeletVersion
-    return trimmed
-  }
 }

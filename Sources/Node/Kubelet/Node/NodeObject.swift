@@ -4,6 +4,7 @@ import Glibc
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import PeerViews
 
 /// What this machine offers, read once.
 struct MachineFacts: Sendable, Hashable {
@@ -217,7 +218,7 @@ struct NodeObject: Sendable {
   /// what isn't here are refused by the API.
   static let features: JSONValue = [
     "InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers",
-    "RestartAllContainersOnContainerExits",
+    "RestartAllContainersOnContainerExits", .string(PeerView.nodeFeature),
   ]
 
   private func conditions(_ old: JSONValue?) -> [JSONValue] {

@@ -2,7 +2,9 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import Logging
+import PeerViews
 import PodNetwork
+import ServiceProxy
 
 /// Publishes the host's ports for the `loadbalancer` controller, and withdraws the node from the
 /// built-in pod network, while that is disabled.
@@ -44,7 +46,7 @@ struct DNSGuardService: NodeService {
   var logger: Logger
 
   func run() async {
-    let nodes = Informer(client: client, resource: .nodes, transform: Self.trimmed)
+    let nodes = Informer(client: PeerViewClient(client), resource: PeerView.nodes.resource)
     let changed = Signal()
     nodes.addHandler { if $0.old?["status"] != $0.new?["status"] { changed.set() } }
     await withDiscardingTaskGroup { group in
@@ -58,13 +60,6 @@ struct DNSGuardService: NodeService {
             nodes: addresses.compactMap { IPAddress($0.address) }))
       }
     }
-  }
-
-  /// Drops all of the status but the addresses.
-  @Sendable private static func trimmed(_ node: JSONValue) -> JSONValue {
-    var node = Informer.withoutManagedFields(node)
-    node["status"] = ["addresses": node.at("status", "addresses") ?? []]
-    return node
   }
 }
 

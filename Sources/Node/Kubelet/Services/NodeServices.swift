@@ -33,7 +33,7 @@ struct NodeServices: Sendable {
     }
     if isEnabled(.networkPolicy) {
       let policies = NetworkPolicies(
-        client: client, nodeName: configuration.nodeName, families: families,
+        client: client, nodeName: configuration.nodeName, pods: informers.pods, families: families,
         podsMayShareLink: !isEnabled(.network))
       enabled.append(NetworkPolicyService(policies: policies))
     }
@@ -62,7 +62,7 @@ struct NodeServices: Sendable {
     }
     enabled.append(HostPortService(families: families, logger: logger))
     if let settings = configuration.network,
-      let agent = NodeNetworkAgent(self.configuration, client: client, slices: informers.slices)
+      let agent = NodeNetworkAgent(self.configuration, client: client, informers: informers)
     {
       let addresses = AddressRecordRepair(settings, runtime: runtime)
       enabled.append(PodNetworkService(agent: agent, addresses: addresses))

@@ -10,24 +10,31 @@ public final class NetworkPolicies: Sendable {
   public struct Failure: Error, CustomStringConvertible { public var description: String }
 
   private struct State {
+    static let unsynced: String = "the pod and namespace caches have not synced yet"
+
     var policies: [ObjectKey: NetworkPolicy] = [:]
     /// Those that the node runs, by uid.
     var pods: [String: PolicyPod] = [:]
-    /// Counts changes of either.
+    /// The pods that the API has bound to the node. They include those that ran before a restart.
+    var boundPods: [ObjectKey: PolicyPod] = [:]
+    /// Counts changes of policies and pods.
     var changes = 0
     /// How many of them the rules in force know of.
     var enforced = 0
-    var problem = "the pod and namespace caches have not synced yet"
+    var problem = Self.unsynced
 
     func isSelected(_ pod: PolicyPod) -> Bool { policies.values.contains { $0.selects(pod) } }
   }
 
   private static let pauseMilliseconds = 20
   private static let patienceSeconds = 5
+  /// How long the rules wait for the watches of new peers, before they deny those peers.
+  private static let peerTimeout: Duration = .seconds(5)
 
   private let client: any KubernetesClient
   private let node: String
   private let objects: Informer
+  private let boundPods: Informer
   private let changes = Changes()
   private let flushes: FlushDetector
   /// One table per family, with unknown contents.
@@ -35,14 +42,19 @@ public final class NetworkPolicies: Sendable {
   private let state = Mutex(State())
   private let logger = Logger(label: "taffrail.network-policies")
 
-  /// - Parameter podsMayShareLink: Whether the CNI plugin may attach pods to a bridge.
+  /// - Parameters:
+  ///   - pods: The pods that are bound to the node. The caller runs this informer afterwards.
+  ///   - families: Empty for a simulated node, which opens the same watches and writes no rules.
+  ///   - podsMayShareLink: Whether the CNI plugin may attach pods to a bridge.
   public init(
-    client: any KubernetesClient, nodeName: String, families: [IPFamily], podsMayShareLink: Bool
+    client: any KubernetesClient, nodeName: String, pods: Informer, families: [IPFamily],
+    podsMayShareLink: Bool
   ) {
     flushes = FlushDetector(families: families, table: ProxyTable.policies.name, chain: "forward")
     initialTables = families.map { PolicyTable(family: $0, podsMayShareLink: podsMayShareLink) }
     self.client = client
     node = nodeName
+    boundPods = pods
     objects = Informer(
       client: client,
       resource: GroupVersionResource(group: "networking.k8s.io", resource: "networkpolicies"))
@@ -51,6 +63,14 @@ public final class NetworkPolicies: Sendable {
       self?.change { state in
         defer { state.policies[delta.key] = policy }
         return state.policies[delta.key] != policy
+      }
+    }
+    pods.addHandler { [weak self] delta in
+      let pod = delta.new.flatMap { CoreV1.Pod($0).isTerminal ? nil : PolicyPod($0) }
+      self?.change { state in
+        let old = state.boundPods[delta.key]
+        state.boundPods[delta.key] = pod
+        return !state.policies.isEmpty && !(pod.map { old?.isAlike($0) == true } ?? (old == nil))
       }
     }
   }
@@ -120,17 +140,24 @@ public final class NetworkPolicies: Sendable {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await self.objects.run() }
       group.addTask { await self.reconcile() }
-      group.addTask { await self.flushes.run { self.changes.mark() } }
+      if !initialTables.isEmpty {
+        group.addTask { await self.flushes.run { self.changes.mark() } }
+      }
       await group.next()
       group.cancelAll()
     }
   }
 
   private func reconcile() async {
-    guard (try? await objects.waitForSync()) != nil else { return }
+    guard (try? await objects.waitForSync()) != nil, (try? await boundPods.waitForSync()) != nil
+    else { return }
     var tables = initialTables
-    var peers: PolicyPeers?
-    defer { peers?.stop() }
+    let peers = PolicyPeers(client: client, keepsAddresses: !tables.isEmpty) { [changes] in
+      changes.mark()
+    }
+    var gate = PeerGate(timeout: Self.peerTimeout)
+    var alarm: Task<Void, Never>?
+    defer { alarm?.cancel() }
     var earliest = ContinuousClock.now
     while !Task.isCancelled {
       await changes.wait()
@@ -139,18 +166,26 @@ public final class NetworkPolicies: Sendable {
       try? await Task.sleep(until: max(soon, earliest), clock: .continuous)
       if Task.isCancelled { return }
       changes.clear()
+      alarm?.cancel()
       let start = ContinuousClock.now
       let state = self.state.withLock { $0 }
-      if state.policies.isEmpty {
-        peers?.stop()
-        peers = nil
-      } else if peers == nil {
-        peers = PolicyPeers(client: client) { [changes] in changes.mark() }
+      let policies = state.policies.sorted { $0.key < $1.key }.map(\.value)
+      let own = Array(state.pods.values) + state.boundPods.values
+      let isKnown = peers.watch(policies: policies, own: own)
+      if !isKnown { self.state.withLock { $0.problem = State.unsynced } }
+      guard gate.allowsWrite(knowsPeers: isKnown, now: start) else {
+        alarm = gate.deadline.map { deadline in
+          Task { [changes] in
+            if (try? await Task.sleep(until: deadline)) != nil { changes.mark() }
+          }
+        }
+        continue
       }
-      // Rules made from half of what there is would cut pods off.
-      if peers?.isKnown == false { continue }
-      let wanted = peers.map { rules(state, $0) } ?? tables.map { _ in PolicyRules() }
-      await write(wanted, to: &tables, knowing: state.changes)
+      if tables.isEmpty { continue }
+      // A container waits until its peers are known.
+      await write(
+        rules(policies, state, peers), to: &tables,
+        knowing: isKnown ? state.changes : state.enforced)
       // However much changes, the node has most of its time for other things.
       let end = ContinuousClock.now
       earliest = end + min((end - start) * 4, .seconds(1))
@@ -158,10 +193,15 @@ public final class NetworkPolicies: Sendable {
   }
 
   /// Returns the rules for each of the tables.
-  private func rules(_ state: State, _ peers: PolicyPeers) -> [PolicyRules] {
-    let policies = state.policies.sorted { $0.key < $1.key }.map(\.value)
+  private func rules(_ policies: [NetworkPolicy], _ state: State, _ peers: PolicyPeers)
+    -> [PolicyRules]
+  {
     let namespaces = peers.namespaces
-    let pods = PolicyPod.joined(peers.pods, own: Array(state.pods.values))
+    // The pod view does not name a pod's node, so it must not replace a local pod.
+    let local = Set(state.boundPods.values.map(\.uid)).union(state.pods.keys)
+    let pods = PolicyPod.joined(
+      peers.pods.filter { !local.contains($0.uid) } + state.boundPods.values,
+      own: Array(state.pods.values))
     return initialTables.map {
       PolicyRules(
         policies: policies, namespaces: namespaces, pods: pods, node: node, family: $0.family)

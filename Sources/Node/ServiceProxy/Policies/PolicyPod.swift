@@ -61,26 +61,6 @@ struct PolicyPod: Sendable, Hashable {
     other.revision = revision
     return self == other
   }
-
-  /// Keeps of a Pod object what is read here: there may be thousands.
-  static let reduced: @Sendable (JSONValue) -> JSONValue = { object in
-    func kept(_ value: JSONValue?, _ names: String...) -> JSONValue {
-      .object(JSONObject(names.compactMap { name in value?[name].map { (name, $0) } }))
-    }
-    func containers(_ name: String) -> JSONValue {
-      .array(
-        (object.at("spec", name)?.arrayValue ?? []).filter { $0["ports"] != nil }
-          .map { kept($0, "ports", "restartPolicy") })
-    }
-    var spec = kept(object["spec"], "nodeName", "hostNetwork")
-    spec["containers"] = containers("containers")
-    spec["initContainers"] = containers("initContainers")
-    return [
-      "metadata": kept(
-        object["metadata"], "name", "namespace", "uid", "resourceVersion", "labels"),
-      "spec": spec, "status": kept(object["status"], "phase", "podIP", "podIPs"),
-    ]
-  }
 }
 
 extension PolicyPod {

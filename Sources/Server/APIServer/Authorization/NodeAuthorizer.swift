@@ -2,6 +2,7 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import Logging
+import PeerViews
 import Synchronization
 
 /// Lets a node read what the pods bound to it need, and write what is its own.
@@ -82,7 +83,8 @@ final class NodeAuthorizer: Sendable {
     case ("resource.k8s.io", "resourceslices"): return slice(access, node)
     case ("", "nodes"): return nodeObject(access, node)
     case ("", "pods"): return pod(access, node)
-    case ("", "namespaces") where isForPolicies(access): return .allowed
+    case ("", "namespaces") where isLegacyPeerList(access, node): return .allowed
+    case (PeerView.group, _): return peerView(access)
     default:
       return BootstrapPolicy.nodeRules.contains { $0.allows(access) } ? .allowed : .refused()
     }
@@ -223,18 +225,29 @@ final class NodeAuthorizer: Sendable {
     case ("", "list"), ("", "watch"):
       if access.selectedFields["spec.nodeName"] == node { return .allowed }
       if !access.name.isEmpty { return own(access, node, at: "spec", "nodeName") }
-      if isForPolicies(access) { return .allowed }
+      if isLegacyPeerList(access, node) { return .allowed }
       return .refused("can only list/watch pods with spec.nodeName field selector")
     default: return .refused()
     }
   }
 
-  /// Who enforces network policies has to know whom their selectors mean: for as long as there is
-  /// one, nodes follow all pods and namespaces.
-  private func isForPolicies(_ access: AccessAttributes) -> Bool {
+  private var hasNetworkPolicy: Bool {
+    !store.current().entries(prefix: Self.policies, limit: 1).isEmpty
+  }
+
+  private func peerView(_ access: AccessAttributes) -> AccessDecision {
+    guard let view = PeerView(rawValue: access.resource), access.subresource.isEmpty,
+      ["list", "watch"].contains(access.verb)
+    else { return .refused() }
+    return view == .nodes || hasNetworkPolicy
+      ? .allowed : .refused("can only read pod and namespace peers while a NetworkPolicy exists")
+  }
+
+  /// Whether a kubelet without peer views reads all pods or namespaces to enforce NetworkPolicies.
+  private func isLegacyPeerList(_ access: AccessAttributes, _ node: String) -> Bool {
     ["list", "watch"].contains(access.verb) && access.subresource.isEmpty
-      && access.namespace.isEmpty && access.name.isEmpty
-      && !store.current().entries(prefix: Self.policies, limit: 1).isEmpty
+      && access.namespace.isEmpty && access.name.isEmpty && hasNetworkPolicy
+      && LegacyPodAccess.isGranted(to: node, in: store.current())
   }
 
   // MARK: The graph

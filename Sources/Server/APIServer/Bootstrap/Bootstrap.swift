@@ -68,6 +68,11 @@ struct Bootstrap: Sendable {
       } catch {
         logger.debug("cannot reconcile the kubernetes Service: \(error)")
       }
+      do throws(APIStatus) {
+        try await revokeLegacyPodAccess()
+      } catch {
+        logger.debug("cannot revoke the permission of nodes to list all pods: \(error)")
+      }
       round += 1
       if round % Self.roundsBetweenLooks == 0 {
         do throws(APIStatus) {

@@ -12,6 +12,7 @@ final class Handlers: Sendable {
   let resourceMetrics: ResourceMetricsHandler
   /// Nil if the store keeps no history.
   let history: HistoryHandler?
+  let peerViews: PeerViewHandler
   let aggregation: AggregationHandler
 
   // Non-resource paths.
@@ -52,6 +53,7 @@ final class Handlers: Sendable {
     self.history = history.map {
       HistoryHandler(store: $0, registry: registry, authorizer: authorizer, logger: logger)
     }
+    peerViews = PeerViewHandler(registry: registry, metrics: requests)
     aggregation = AggregationHandler(
       apis: aggregatedAPIs,
       client: AggregationClient(

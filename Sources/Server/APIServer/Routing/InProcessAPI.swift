@@ -208,7 +208,7 @@ public struct InProcessAPI: Sendable {
         ResourceRequest(
           resource: resource, subresource: target.subresource, namespace: target.namespace,
           name: target.name, context: context))
-    case .nonResource, .resourceMetrics, .history, .unknownGroup: throw .unknownResource
+    case .nonResource, .resourceMetrics, .history, .peerView, .unknownGroup: throw .unknownResource
     }
   }
 

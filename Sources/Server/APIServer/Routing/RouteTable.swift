@@ -1,6 +1,7 @@
 import KubernetesCore
 import LogHistory
 import NIOHTTP1
+import PeerViews
 
 /// The destination of an authorized request.
 enum Route: Sendable {
@@ -12,6 +13,8 @@ enum Route: Sendable {
   case resourceMetrics
   /// The history API; `HistoryEndpoint` selects the query.
   case history(HistoryHandler)
+  /// A reduced view of Nodes, pods or namespaces.
+  case peerView(PeerView)
   /// A built-in or custom resource; `ResourceEndpoint` selects the handler.
   case resource(ResourceInfo)
   /// A resource outside the built-in groups that does not exist.
@@ -70,10 +73,11 @@ final class RouteTable: Sendable {
     if info.group == HistoryAPI.group, info.version == HistoryAPI.version, let history {
       return .history(history)
     }
+    let name = GroupVersionResource(
+      group: info.group, version: info.version, resource: info.resource)
+    if let view = PeerView(name) { return .peerView(view) }
     do throws(APIStatus) {
-      return .resource(
-        try registry.resource(
-          GroupVersionResource(group: info.group, version: info.version, resource: info.resource)))
+      return .resource(try registry.resource(name))
     } catch {
       if registry.catalogue.groups.contains(where: { $0.group == info.group }) { throw error }
       return .unknownGroup

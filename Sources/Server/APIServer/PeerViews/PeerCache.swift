@@ -1,0 +1,135 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import NIOCore
+import PeerViews
+
+/// The objects that a list or watch of a view asks for.
+struct PeerSelection: Sendable, Hashable {
+  /// Empty for all namespaces.
+  var namespace: String = ""
+  var labels: LabelSelector = .everything
+}
+
+/// One version of a reduced object, serialized once for all clients.
+final class PeerObject: Sendable {
+  private static let opening: StaticString = #"{"metadata":{"#
+
+  /// The revision of the last change to a field of the view, or a later one.
+  let revision: Revision
+  let labels: JSONObject?
+  /// The serialized object after `opening`, without a `resourceVersion`.
+  let fields: [UInt8]
+
+  init(_ reduced: JSONValue, revision: Revision) {
+    self.revision = revision
+    labels = reduced.meta.labelObject
+    fields = Array(reduced.serialized().dropFirst(Self.opening.utf8CodeUnitCount))
+  }
+
+  /// Writes the object as an item of a list.
+  func write(to output: inout ByteBuffer) {
+    output.writeStaticString("{")
+    writeMembers(revision: revision, to: &output)
+  }
+
+  /// Writes the object as one line of a watch.
+  func write(
+    _ kind: WatchEventKind, of view: PeerView, revision: Revision, to output: inout ByteBuffer
+  ) {
+    output.writeString(#"{"type":"\#(kind.rawValue)","object":{"kind":"\#(view.kind)","#)
+    output.writeString(#""apiVersion":"\#(view.resource.apiVersion)","#)
+    writeMembers(revision: revision, to: &output)
+    output.writeStaticString("}\n")
+  }
+
+  private func writeMembers(revision: Revision, to output: inout ByteBuffer) {
+    output.writeString(#""metadata":{"resourceVersion":"\#(revision)","#)
+    output.writeBytes(fields)
+  }
+}
+
+/// A write that changed a view.
+struct PeerChange: Sendable {
+  var revision: Revision
+  var namespace: String
+  var old: PeerObject?
+  var new: PeerObject?
+
+  /// Writes the watch event that the change is for `selection`, if any.
+  func write(for selection: PeerSelection, of view: PeerView, to output: inout ByteBuffer) {
+    guard selection.namespace.isEmpty || selection.namespace == namespace else { return }
+    let wasSelected = old.map { selection.labels.matches($0.labels) } ?? false
+    if let new, selection.labels.matches(new.labels) {
+      new.write(wasSelected ? .modified : .added, of: view, revision: revision, to: &output)
+    } else if wasSelected {
+      old?.write(.deleted, of: view, revision: revision, to: &output)
+    }
+  }
+}
+
+/// The objects of a view and its recent changes. Pure.
+struct PeerCache: Sendable {
+  private let view: PeerView
+  private let retainedChanges: Int
+  /// By namespace.
+  private var objects: [String: [Key: PeerObject]] = [:]
+  private var history: [PeerChange] = []
+  /// The oldest revision after which `history` is complete.
+  private(set) var oldestRevision: Revision
+
+  /// - Parameter retainedChanges: The history holds between this many changes and twice as many.
+  init(_ view: PeerView, state: any KeyspaceReader, retainedChanges: Int = 10_000) {
+    self.view = view
+    self.retainedChanges = retainedChanges
+    oldestRevision = state.revision
+    state.forEach(from: view.prefix, to: view.prefix.prefixEnd) { entry in
+      if let reduced = view.reduce(stored: entry.value) {
+        objects[namespace(of: entry.key), default: [:]][entry.key] =
+          PeerObject(reduced, revision: entry.modRevision)
+      }
+      return true
+    }
+  }
+
+  /// Applies an event of the source resource. Returns nil if the view stays the same.
+  mutating func apply(_ event: Event) -> PeerChange? {
+    let namespace = namespace(of: event.key)
+    let old = objects[namespace]?[event.key]
+    let new = (event.kind == .put ? view.reduce(stored: event.value) : nil)
+      .map { PeerObject($0, revision: event.revision) }
+    guard old?.fields != new?.fields else { return nil }
+    objects[namespace, default: [:]][event.key] = new
+    if objects[namespace]?.isEmpty == true { objects[namespace] = nil }
+    let change = PeerChange(revision: event.revision, namespace: namespace, old: old, new: new)
+    history.append(change)
+    if history.count > 2 * retainedChanges {
+      oldestRevision = history[retainedChanges - 1].revision
+      history.removeFirst(retainedChanges)
+    }
+    return change
+  }
+
+  /// Returns the selected objects in no order.
+  func list(_ selection: PeerSelection) -> [PeerObject] {
+    let namespaces =
+      selection.namespace.isEmpty ? Array(objects.values) : [objects[selection.namespace] ?? [:]]
+    return namespaces.flatMap { $0.values.filter { selection.labels.matches($0.labels) } }
+  }
+
+  /// Returns nil if some of the changes after `revision` are no longer retained.
+  func changes(after revision: Revision) -> ArraySlice<PeerChange>? {
+    guard revision >= oldestRevision else { return nil }
+    return history[(history.lastIndex { $0.revision <= revision }.map { $0 + 1 } ?? 0)...]
+  }
+
+  private func namespace(of key: Key) -> String {
+    let rest = key.bytes.dropFirst(view.rawValue.utf8.count + 1)
+    return String(decoding: rest.prefix { $0 != UInt8(ascii: "/") }, as: UTF8.self)
+  }
+}
+
+extension PeerView {
+  /// The key prefix of the source resource.
+  var prefix: Key { Key(resource: source.resource, group: "", namespace: nil, name: "") }
+}

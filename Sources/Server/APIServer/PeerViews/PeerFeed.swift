@@ -1,0 +1,183 @@
+import Keyspace
+import KubernetesCore
+import NIOCore
+import PeerViews
+
+/// The response body of a watch. Both methods are called from any thread and must not block.
+protocol PeerWatchOutput: AnyObject, Sendable {
+  func send(_ events: ByteBuffer)
+  func finish()
+}
+
+/// Serves all lists and watches of one view from a single watch of the store.
+///
+/// An event is reduced once. If the view changes, the event is matched and encoded once per
+/// distinct selection; otherwise no watch is touched.
+actor PeerFeed {
+  /// Returns the revision through which a watch has been sent all its events.
+  typealias Progress = @Sendable () -> Revision
+
+  private struct Watch {
+    var output: any PeerWatchOutput
+    /// Ahead of this replica if the client comes from another server.
+    var after: Revision
+  }
+
+  /// The watches with one selection.
+  private final class Group {
+    var watches: [ObjectIdentifier: Watch] = [:]
+    /// The selected objects, from a list until their next change.
+    var list: [PeerObject]?
+  }
+
+  /// How long events gather between two batches.
+  private static let pause: Duration = .milliseconds(4)
+  /// How long a view without watches stays in memory.
+  private static let idleLifetime: Duration = .seconds(600)
+  private static let catchUpTimeout: Duration = .seconds(3)
+
+  private let view: PeerView
+  private let store: any EventStore
+  private var cache: PeerCache?
+  private var source: (inbox: PeerInbox, handle: any WatchHandle)?
+  /// By the selection's namespace.
+  private var groups: [String: [LabelSelector: Group]] = [:]
+  private var lastUse: ContinuousClock.Instant = .now
+  private var isResident: Bool = false
+  private var isShutDown: Bool = false
+
+  init(_ view: PeerView, store: any EventStore) {
+    self.view = view
+    self.store = store
+  }
+
+  /// Builds the view now and keeps it, so that watches from other servers resume without a list.
+  func keepResident() {
+    isResident = true
+    _ = try? update()
+  }
+
+  func shutDown() {
+    isShutDown = true
+    discard()
+  }
+
+  /// Returns the selected objects as of `revision` or later.
+  func list(_ selection: PeerSelection, notOlderThan revision: Revision) async throws(APIStatus)
+    -> (objects: [PeerObject], revision: Revision)
+  {
+    let deadline = ContinuousClock.now + Self.catchUpTimeout
+    var reached = try update().revision
+    // The store publishes a state just before it delivers the events.
+    while reached < revision {
+      guard ContinuousClock.now < deadline, (try? await Task.sleep(for: .milliseconds(1))) != nil
+      else { throw .tooLarge(revision, current: reached) }
+      reached = try update().revision
+    }
+    let group = groups[selection.namespace]?[selection.labels]
+    let objects = group?.list ?? cache?.list(selection) ?? []
+    group?.list = objects
+    return (objects, reached)
+  }
+
+  /// Sends the changes after `revision` to `output` until `removeWatch`.
+  ///
+  /// - Throws: 410 if they are no longer retained.
+  func addWatch(_ selection: PeerSelection, after revision: Revision, output: any PeerWatchOutput)
+    throws(APIStatus) -> Progress
+  {
+    let inbox = try update()
+    guard let missed = cache?.changes(after: revision) else {
+      throw APIStatus(
+        code: 410, reason: "Expired",
+        message: "too old resource version: \(revision) (\(cache?.oldestRevision ?? 0))")
+    }
+    let events = encode(missed, for: selection)
+    if events.readableBytes > 0 { output.send(events) }
+    let group = groups[selection.namespace]?[selection.labels] ?? Group()
+    group.watches[ObjectIdentifier(output)] = Watch(output: output, after: revision)
+    groups[selection.namespace, default: [:]][selection.labels] = group
+    return { max(revision, inbox.revision) }
+  }
+
+  func removeWatch(_ selection: PeerSelection, output: any PeerWatchOutput) {
+    lastUse = .now
+    guard let group = groups[selection.namespace]?[selection.labels] else { return }
+    group.watches[ObjectIdentifier(output)] = nil
+    guard group.watches.isEmpty else { return }
+    groups[selection.namespace]?[selection.labels] = nil
+    if groups[selection.namespace]?.isEmpty == true { groups[selection.namespace] = nil }
+  }
+
+  /// Applies the waiting events, or builds the view.
+  private func update() throws(APIStatus) -> PeerInbox {
+    guard !isShutDown else { throw .unavailable("the server is shutting down") }
+    lastUse = .now
+    drain()
+    if let source { return source.inbox }
+    let state = store.current()
+    let inbox = PeerInbox(after: state.revision)
+    do throws(StoreError) {
+      source = (inbox, try store.watch(prefix: view.prefix, after: state.revision, sink: inbox))
+    } catch {
+      throw .unavailable("cannot watch \(view.source) in the store: \(error); try again")
+    }
+    cache = PeerCache(view, state: state)
+    Task { await follow(inbox) }
+    return inbox
+  }
+
+  private func follow(_ inbox: PeerInbox) async {
+    for await _ in inbox.arrivals {
+      drain()
+      if !isResident, groups.isEmpty, .now - lastUse > Self.idleLifetime { discard() }
+      try? await Task.sleep(for: Self.pause)
+    }
+  }
+
+  private func drain() {
+    guard let inbox = source?.inbox else { return }
+    if !inbox.process({ events in publish(events.compactMap { cache?.apply($0) }) }) { discard() }
+  }
+
+  /// Frees the view and ends its watches. The next request builds it again.
+  private func discard() {
+    source?.handle.cancel()
+    source?.inbox.close()
+    for group in groups.values.flatMap(\.values) {
+      for watch in group.watches.values { watch.output.finish() }
+    }
+    (source, cache, groups) = (nil, nil, [:])
+  }
+
+  private func publish(_ changes: [PeerChange]) {
+    guard !changes.isEmpty else { return }
+    var byNamespace = Dictionary(grouping: changes, by: \.namespace)
+    byNamespace[""] = changes
+    for (namespace, changes) in byNamespace {
+      for (labels, group) in groups[namespace] ?? [:] {
+        send(changes, to: group, PeerSelection(namespace: namespace, labels: labels))
+      }
+    }
+  }
+
+  private func send(_ changes: [PeerChange], to group: Group, _ selection: PeerSelection) {
+    let shared = encode(changes, for: selection)
+    guard shared.readableBytes > 0, let first = changes.first?.revision else { return }
+    group.list = nil
+    for watch in group.watches.values {
+      let events =
+        watch.after < first
+        ? shared : encode(changes.drop { $0.revision <= watch.after }, for: selection)
+      if events.readableBytes > 0 { watch.output.send(events) }
+    }
+  }
+
+  private func encode(_ changes: some Sequence<PeerChange>, for selection: PeerSelection)
+    -> ByteBuffer
+  {
+    var output = ByteBuffer()
+    for change in changes { change.write(for: selection, of: view, to: &output) }
+    return output
+  }
+}

@@ -1,0 +1,130 @@
+import HTTPServing
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import NIOCore
+import PeerViews
+
+/// Serves lists and watches of the peer views, as JSON.
+final class PeerViewHandler: Sendable {
+  private struct WatchOptions: Sendable {
+    var timeoutSeconds: Int64
+    /// Nil without bookmarks.
+    var bookmarkSeconds: Int64?
+    var marksInitialEvents: Bool
+  }
+
+  private let registry: Registry
+  private let metrics: Metrics
+  private let feeds: [PeerView: PeerFeed]
+
+  init(registry: Registry, metrics: Metrics) {
+    self.registry = registry
+    self.metrics = metrics
+    feeds = Dictionary(
+      uniqueKeysWithValues: PeerView.allCases.map { ($0, PeerFeed($0, store: registry.store)) })
+  }
+
+  /// Keeps the view of Nodes current, which every node watches. Cancellation ends all watches.
+  func run() async {
+    await feeds[.nodes]?.keepResident()
+    while (try? await Task.sleep(for: .seconds(3_600))) != nil {}
+    for feed in feeds.values { await feed.shutDown() }
+  }
+
+  func respond(to request: APIRequest, _ info: RequestInfo, view: PeerView) async throws(APIStatus)
+    -> HTTPResponse
+  {
+    guard let feed = feeds[view], info.name.isEmpty, view == .pods || info.namespace.isEmpty
+    else { throw .unknownResource }
+    guard request.method == .GET else { throw .methodNotAllowed }
+    let query = request.query
+    let version = try Self.resourceVersion(query, isWatch: info.verb == "watch")
+    let selection = PeerSelection(
+      namespace: info.namespace, labels: try LabelSelector(parsing: query["labelSelector"] ?? ""))
+    func list() async throws(APIStatus) -> (objects: [PeerObject], revision: Revision) {
+      let revision = try await registry.reader(resourceVersion: version).revision
+      return try await feed.list(selection, notOlderThan: revision)
+    }
+    guard info.verb == "watch" else { return Self.response(try await list(), of: view) }
+
+    let after = Revision(version) ?? 0
+    let sendsState =
+      query["sendInitialEvents"] == nil ? after == 0 : query.isTrue("sendInitialEvents")
+    let options = try Self.watchOptions(query, sendsState: sendsState)
+    let state: (objects: [PeerObject], revision: Revision) =
+      sendsState || after == 0 ? try await list() : ([], after)
+    // The closure lives as long as the watch, and must not keep the objects.
+    let initial = LockedValue(sendsState ? state.objects : [])
+    let start = state.revision
+    return HTTPResponse(contentType: "application/json") { [metrics] stream in
+      metrics.watchStarted(info)
+      defer { metrics.watchEnded(info) }
+      let watch = PeerWatchStream(view, stream: stream)
+      let timeout = stream.eventLoop.scheduleTask(in: .seconds(options.timeoutSeconds)) {
+        stream.finish()
+      }
+      defer { timeout.cancel() }
+      await watch.sendInitialEvents(initial.get())
+      initial.set([])
+      if options.marksInitialEvents { watch.bookmark(start, endsInitialEvents: true) }
+      await watch.follow(feed, selection, after: start, bookmarkSeconds: options.bookmarkSeconds)
+    }
+  }
+
+  /// Returns the requested resource version, after rejecting the options that a view lacks.
+  private static func resourceVersion(_ query: QueryParameters, isWatch: Bool) throws(APIStatus)
+    -> String
+  {
+    for name in ["fieldSelector", "continue"] where query[name]?.isEmpty == false {
+      throw .badRequest("\(PeerView.group) does not support \(name); remove the parameter")
+    }
+    let selection = ListSelection(
+      resourceVersion: query["resourceVersion"] ?? "",
+      resourceVersionMatch: query["resourceVersionMatch"] ?? "")
+    guard selection.resourceVersionMatch != "Exact" else {
+      throw .badRequest("\(PeerView.group) serves no past revisions; use NotOlderThan")
+    }
+    try ListOptions.check(
+      selection, isWatch: isWatch, sendInitialEvents: query["sendInitialEvents"])
+    return selection.resourceVersion
+  }
+
+  private static func watchOptions(_ query: QueryParameters, sendsState: Bool) throws(APIStatus)
+    -> WatchOptions
+  {
+    let timeout = try query.integer("timeoutSeconds") ?? 0
+    let interval = min(max(try query.integer("bookmarkSeconds") ?? 55, 1), 55)
+    let hasBookmarks = query.isTrue("allowWatchBookmarks")
+    return WatchOptions(
+      timeoutSeconds: timeout == 0 ? .random(in: 1_800...3_600) : max(0, min(timeout, 86_400)),
+      bookmarkSeconds: hasBookmarks ? interval : nil,
+      marksInitialEvents: hasBookmarks && sendsState)
+  }
+
+  /// Returns a list that is written as the client reads it.
+  private static func response(
+    _ list: (objects: [PeerObject], revision: Revision), of view: PeerView
+  ) -> HTTPResponse {
+    let head =
+      #"{"kind":"\#(view.kind)List","apiVersion":"\#(view.resource.apiVersion)","#
+      + #""metadata":{"resourceVersion":"\#(list.revision)"},"items":["#
+    let position = LockedValue<Int?>(0)
+    var response = HTTPResponse(bytes: [])
+    response.body = .pieces(
+      ResponsePieces {
+        guard var next = position.get() else { return nil }
+        var output = ByteBuffer()
+        if next == 0 { output.writeString(head) }
+        while next < list.objects.count, output.readableBytes < ListPieces.smallBytes {
+          if next > 0 { output.writeStaticString(",") }
+          list.objects[next].write(to: &output)
+          next += 1
+        }
+        if next == list.objects.count { output.writeStaticString("]}\n") }
+        position.set(next < list.objects.count ? next : nil)
+        return output
+      })
+    return response
+  }
+}
