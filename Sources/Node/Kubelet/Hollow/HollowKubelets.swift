@@ -1,13 +1,15 @@
 import KubernetesClient
 import KubernetesCore
 import Logging
+import PeerViews
+import ServiceProxy
 import Synchronization
 
 /// Hollow nodes that each have the identity, connections, watches and status traffic of a kubelet.
 public final class HollowKubelets: Sendable {
-  /// The resources that only the service proxy, DNS and CSI read.
+  /// The resources that only the service proxy, DNS, CSI and the pod network read.
   private static let discarded: Set<GroupVersionResource> = [
-    .services, .endpointSlices, .csiDrivers,
+    .services, .endpointSlices, .csiDrivers, PeerView.nodes.resource, PeerView.pods.resource,
   ]
 
   private let nodes: [String: KubeConfiguration]
@@ -42,8 +44,12 @@ public final class HollowKubelets: Sendable {
     defer { clients.shutDown() }
     let client = DiscardingClient(base: clients.main, discarded: Self.discarded)
     let informers = NodeInformers(client: client, nodeName: name)
-    let drivers = Informer(client: client, resource: .csiDrivers)
-    let peers = HollowPeers(client: clients.main)
+    let others = [
+      Informer(client: client, resource: .csiDrivers),
+      Informer(client: client, resource: PeerView.nodes.resource),
+    ]
+    let policies = NetworkPolicies(
+      client: client, nodeName: name, pods: informers.pods, families: [], podsMayShareLink: false)
     let pods = HollowPodWorker(
       pods: informers.pods, client: client, hostIP: hostIP, addresses: addresses)
     let reporter = HollowReporter(
@@ -58,11 +64,13 @@ public final class HollowKubelets: Sendable {
         await reporter.run()
       }
       group.addTask { await informers.run() }
-      group.addTask { await drivers.run() }
-      group.addTask { await peers.run() }
+      for informer in others { group.addTask { await informer.run() } }
+      group.addTask { await policies.run() }
       group.addTask { await pods.run() }
-      try? await informers.waitForSync()
-      for informer in [informers.slices, drivers, peers.nodes] { try? await informer.waitForSync() }
+      for informer in others + [informers.services, informers.slices, informers.node, informers.pods]
+      {
+        try? await informer.waitForSync()
+      }
       if !Task.isCancelled, isLast(synced) {
         logger.info("synced the informers of \(nodes.count) hollow nodes")
       }
