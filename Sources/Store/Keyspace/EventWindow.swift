@@ -9,18 +9,22 @@ public struct EventWindow: Sendable {
     var event: Event?
     var revision: Revision
     var cost: Int
+    var bucket: UInt8
   }
 
   public let maximumCount: Int
   public let maximumBytes: Int
+  /// Bytes that the window may hold in addition to `maximumBytes`.
+  public var extraBytes: Int = 0
 
   /// What stands before `head` is gone, and holds nothing any more.
   private var ring: [Slot] = []
   private var head = 0
   private var held = 0
+  /// The newest evicted revision of each bucket of resources.
+  private var evicted: [Revision]
 
-  /// The oldest revision after which every event is here: the lowest `after` that `events`
-  /// answers.
+  /// The oldest revision after which every event is here.
   public private(set) var oldestRevision: Revision
   /// The revision of the newest event; `oldestRevision` where there is none.
   public private(set) var newestRevision: Revision
@@ -32,6 +36,7 @@ public struct EventWindow: Sendable {
     precondition(maximumCount > 0 && maximumBytes > 0, "the window limits must be positive")
     oldestRevision = revision
     newestRevision = revision
+    evicted = Array(repeating: revision, count: 256)
     self.maximumCount = maximumCount
     self.maximumBytes = maximumBytes
   }
@@ -48,9 +53,12 @@ public struct EventWindow: Sendable {
       newestRevision = event.revision
       let cost = Self.cost(event)
       held += cost
-      ring.append(Slot(event: event, revision: event.revision, cost: cost))
+      let bucket = Self.bucket(of: event.key) ?? 0
+      ring.append(Slot(event: event, revision: event.revision, cost: cost, bucket: bucket))
     }
-    while count > maximumCount || held > maximumBytes, count > 0 { evictOldestRevision() }
+    while count > maximumCount || held > maximumBytes + extraBytes, count > 0 {
+      evictOldestRevision()
+    }
     if head > 1024, head > ring.count / 2 {
       ring.removeFirst(head)
       head = 0
@@ -58,9 +66,10 @@ public struct EventWindow: Sendable {
   }
 
   /// Events after `revision` whose key has `prefix`, in order; `nil` where some that came after
-  /// it are gone.
+  /// it are gone. Evictions of other resources usually do not count for a prefix within one resource.
   public func events(after revision: Revision, prefix: Key) -> [Event]? {
-    guard revision >= oldestRevision else { return nil }
+    let bucket = Self.bucket(of: prefix)
+    guard revision >= bucket.map({ evicted[Int($0)] }) ?? oldestRevision else { return nil }
     var low = head
     var high = ring.count
     while low < high {
@@ -68,14 +77,26 @@ public struct EventWindow: Sendable {
       if ring[middle].revision > revision { high = middle } else { low = middle + 1 }
     }
     return ring[low...].compactMap { slot in
-      slot.event.flatMap { $0.key.hasPrefix(prefix) ? $0 : nil }
+      guard bucket == nil || bucket == slot.bucket else { return nil }
+      return slot.event.flatMap { $0.key.hasPrefix(prefix) ? $0 : nil }
     }
+  }
+
+  /// Hashes the resource of a key, which ends at its first slash; nil if there is no slash.
+  private static func bucket(of key: Key) -> UInt8? {
+    var hash: UInt32 = 2_166_136_261
+    for byte in key.bytes {
+      if byte == UInt8(ascii: "/") { return UInt8(truncatingIfNeeded: hash ^ hash >> 16) }
+      hash = (hash ^ UInt32(byte)) &* 16_777_619
+    }
+    return nil
   }
 
   private mutating func evictOldestRevision() {
     let revision = ring[head].revision
     while head < ring.count, ring[head].revision == revision {
       held -= ring[head].cost
+      evicted[Int(ring[head].bucket)] = revision
       ring[head].event = nil
       head += 1
     }

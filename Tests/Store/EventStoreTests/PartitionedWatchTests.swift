@@ -27,6 +27,26 @@ import Testing
     func end(_ error: StoreError) {}
   }
 
+  @Test func theWindowGrowsWithTheNumberOfWatches() throws {
+    var state = KeyspaceState()
+    let hub = WatchHub(
+      snapshot: state.snapshot, window: EventWindow(maximumBytes: 1), wake: {}, replay: { _ in })
+    func write() -> Int {
+      let put = Mutation.put(key: Key("pods/a/x"), value: [1], revisionOffset: nil)
+      let transaction = Transaction(
+        mutations: [put], provenance: Provenance(user: "test", verb: "update"), timeMilliseconds: 0)
+      let events = state.apply(transaction).events
+      hub.publish(state.snapshot, events: events)
+      return hub.counts.windowEvents
+    }
+    let watch = try hub.watch(prefix: Key("pods/"), after: 0, oldest: 0, sink: Sink(value: 1))
+    #expect([write(), write()] == [1, 2])
+    watch.cancel()
+    watch.cancel()
+    #expect(write() == 0)
+    #expect(hub.counts.live == 0)
+  }
+
   @Test(arguments: 0..<5 as Range<UInt64>)
   func aWatchIsCalledOnlyForItsPartitionAndMissesNothing(seed: UInt64) throws {
     var random = SplitMix64(seed: seed)

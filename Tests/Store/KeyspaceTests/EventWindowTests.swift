@@ -22,6 +22,21 @@ import Testing
     #expect(window.newestRevision == 12)
   }
 
+  @Test func heartbeatsDoNotExpireTheWatchesOfOtherResources() {
+    var window = EventWindow(after: 10, maximumCount: 4)
+    window.append([Self.event(11, "pods/a")])
+    for revision in 12...30 as ClosedRange<Revision> {
+      window.append([Self.event(revision, "leases.coordination.k8s.io/a")])
+    }
+    window.append([Self.event(31, "pods/b")])
+    #expect(window.events(after: 11, prefix: Key("pods/"))?.map(\.revision) == [31])
+    #expect(window.events(after: 10, prefix: Key("services/a/"))?.isEmpty == true)
+    for (after, prefix) in [(10, "pods/b"), (9, "services/"), (11, "pods"), (11, "")] {
+      #expect(window.events(after: Revision(after), prefix: Key(prefix)) == nil)
+    }
+    #expect(window.events(after: 11, prefix: Key("leases.coordination.k8s.io/")) == nil)
+  }
+
   @Test func aRevisionIsEvictedWhole() {
     var window = EventWindow(maximumCount: 4)
     window.append([Self.event(1, "a"), Self.event(1, "b"), Self.event(1, "c")])

@@ -14,6 +14,7 @@ struct PartitionedWatches {
   }
 
   private var indexes: [IndexID: Index] = [:]
+  private(set) var count: Int = 0
 
   var all: [Watch] {
     indexes.values.flatMap { $0.watches.values.flatMap { $0.values.flatMap(\.values) } }
@@ -24,11 +25,16 @@ struct PartitionedWatches {
     indexes[id, default: Index(values: partition.index)]
       .watches[partition.value, default: [:]][watch.prefix, default: [:]][ObjectIdentifier(watch)] =
       watch
+    count += 1
   }
 
   mutating func remove(_ watch: Watch, _ partition: WatchPartition) {
     let (id, value) = (IndexID(scope: partition.scope, name: partition.indexName), partition.value)
-    indexes[id]?.watches[value]?[watch.prefix]?[ObjectIdentifier(watch)] = nil
+    if indexes[id]?.watches[value]?[watch.prefix]?.removeValue(forKey: ObjectIdentifier(watch))
+      != nil
+    {
+      count -= 1
+    }
     guard indexes[id]?.watches[value]?[watch.prefix]?.isEmpty == true else { return }
     indexes[id]?.watches[value]?[watch.prefix] = nil
     if indexes[id]?.watches[value]?.isEmpty == true { indexes[id]?.watches[value] = nil }

@@ -69,6 +69,10 @@ package final class WatchHub: @unchecked Sendable {
   /// What was read lately, oldest first.
   private var recents: [KeyspaceSnapshot] = []
   private static let maximumRecents = 512
+  /// Heartbeats fill the window in proportion to the number of nodes, as their watches grow. At this
+  /// rate it keeps the 30 seconds between two bookmarks, so those watches resume from memory.
+  private static let windowBytesPerWatch: Int = 2 << 10
+  private static let maximumExtraWindowBytes: Int = 56 << 20
   /// Live watches by prefix, so that each event is compared once with each prefix.
   private var live: [Key: [ObjectIdentifier: Watch]] = [:]
   private var partitioned: PartitionedWatches = PartitionedWatches()
@@ -162,7 +166,7 @@ package final class WatchHub: @unchecked Sendable {
   package var counts: Counts {
     monitor.withLock {
       Counts(
-        live: live.values.reduce(partitioned.all.count) { $0 + $1.count },
+        live: live.values.reduce(partitioned.count) { $0 + $1.count },
         replaying: replaying.count, windowEvents: window.count, windowBytes: window.bytes)
     }
   }
@@ -187,8 +191,10 @@ package final class WatchHub: @unchecked Sendable {
       if let stopped { return .failed(stopped) }
       if revision > self.revision { return .failed(.future(current: self.revision)) }
       if revision < floor { return .failed(.compacted(oldest: max(floor, oldest))) }
+      if revision < min(oldest, window.oldestRevision) {
+        return .failed(.compacted(oldest: oldest))
+      }
       if goLive(watch, after: revision) { return .live }
-      if revision < oldest { return .failed(.compacted(oldest: oldest)) }
       replaying[ObjectIdentifier(watch)] = watch
       return .history
     }
@@ -278,6 +284,8 @@ package final class WatchHub: @unchecked Sendable {
     let deliveries = monitor.withLock {
       let backlogs = takeBacklogs()
       replace(snapshot)
+      window.extraBytes = min(
+        partitioned.count * Self.windowBytesPerWatch, Self.maximumExtraWindowBytes)
       window.append(events)
       return backlogs + route(events)
     }
