@@ -76,16 +76,42 @@ final class SnapshotCache: Sendable {
   static let capacity = 32
 
   private let kept = Mutex<[Kept]>([])
+  private let isSweeping: Atomic<Bool> = Atomic(false)
+  private let lifetime: UInt64
+
+  init(lifetimeMilliseconds: UInt64 = SnapshotCache.lifetimeMilliseconds) {
+    lifetime = lifetimeMilliseconds
+  }
 
   func keep(_ reader: any KeyspaceReader) {
+    defer { scheduleSweep() }
     let now = WallClock.milliseconds()
     kept.withLock { kept in
       kept.removeAll {
         $0.untilMilliseconds < now || $0.reader.revision == reader.revision
       }
       if kept.count >= Self.capacity { kept.removeFirst() }
-      kept.append(Kept(reader: reader, untilMilliseconds: now + Self.lifetimeMilliseconds))
+      kept.append(Kept(reader: reader, untilMilliseconds: now + lifetime))
     }
+  }
+
+  /// Releases expired snapshots without a further list: each retains all objects replaced since.
+  private func scheduleSweep() {
+    guard !isSweeping.exchange(true, ordering: .sequentiallyConsistent) else { return }
+    Task { [weak self, lifetime] in
+      try? await Task.sleep(for: .milliseconds(lifetime / 10))
+      self?.sweep()
+    }
+  }
+
+  private func sweep() {
+    isSweeping.store(false, ordering: .sequentiallyConsistent)
+    let now = WallClock.milliseconds()
+    let isEmpty = kept.withLock { kept in
+      kept.removeAll { $0.untilMilliseconds < now }
+      return kept.isEmpty
+    }
+    if !isEmpty { scheduleSweep() }
   }
 
   func reader(at revision: Revision) -> (any KeyspaceReader)? {
