@@ -35,16 +35,35 @@ import Testing
     var allocator = PodRangeAllocator(clusterRange: try #require(IPRange(cluster)))
     let new = node("new", previous: previous)
     let others = used.split(separator: " ").map { node(String($0), String($0)) }
-    #expect(allocator.allocate(for: new, among: others + [new])?.description ?? "none" == expected)
+    for node in others + [new] { allocator.update(uid: node.metadata.uid, to: node) }
+    #expect(allocator.allocate(for: new)?.description ?? "none" == expected)
   }
 
   @Test func aRangeStaysReservedUntilItsNodeIsGone() throws {
     var allocator = PodRangeAllocator(clusterRange: try #require(IPRange("10.0.0.0/22")))
     let nodes = ["a", "b", "c", "d", "e"].map { node($0) }
-    let ranges = (nodes + nodes).map { allocator.allocate(for: $0, among: nodes) }
+    for node in nodes { allocator.update(uid: node.metadata.uid, to: node) }
+    let ranges = (nodes + nodes).map { allocator.allocate(for: $0) }
     #expect(ranges.prefix(5) == ranges.suffix(5))
     #expect(Set(ranges.compactMap { $0 }).count == 4 && ranges[4] == nil)
-    #expect(allocator.allocate(for: nodes[4], among: Array(nodes[1...])) == ranges[0])
+    allocator.update(uid: "b", to: node("b", try #require(ranges[1]).description))
+    #expect(allocator.allocate(for: nodes[4]) == nil)
+    allocator.update(uid: "a", to: nil)
+    #expect(!allocator.isWaiting(uid: "a") && !allocator.isWaiting(uid: "b"))
+    #expect(allocator.allocate(for: nodes[4]) == ranges[0])
+    allocator.update(uid: "b", to: nil)
+    #expect(allocator.allocate(for: node("f")) == ranges[1])
+  }
+
+  @Test func fiveThousandNodesGetDistinctRanges() throws {
+    var allocator = PodRangeAllocator(clusterRange: try #require(IPRange("10.0.0.0/11")))
+    let ranges = (0..<5_000).compactMap { number -> IPRange? in
+      allocator.update(uid: "\(number)", to: node("\(number)"))
+      let range = allocator.allocate(for: node("\(number)"))
+      allocator.update(uid: "\(number)", to: node("\(number)", range?.description ?? ""))
+      return range
+    }
+    #expect(Set(ranges).count == 5_000)
   }
 }
 

@@ -1,14 +1,16 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
-import Synchronization
+import NIOConcurrencyHelpers
 
 /// Sets `spec.podCIDRs` of nodes that registered without them, with one range per family.
 final class NodeIPAMController: Sendable {
+  private static let waitingIndex: String = "withoutPodCIDR"
+
   private let context: ControllerContext
   private let queue: WorkQueue<ObjectKey> = WorkQueue()
   private let nodes: Informer
-  private let allocators: Mutex<[PodRangeAllocator]>
+  private let allocators: NIOLockedValueBox<[PodRangeAllocator]>
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
     guard let ranges = context.options.podRanges else { return {} }
@@ -18,11 +20,16 @@ final class NodeIPAMController: Sendable {
 
   private init(_ context: ControllerContext, clusterRanges: IPRanges) {
     self.context = context
-    allocators = Mutex(clusterRanges.map(PodRangeAllocator.init))
+    allocators = NIOLockedValueBox(clusterRanges.map(PodRangeAllocator.init))
     nodes = context.informers.informer(.nodes)
-    nodes.addHandler { [queue, nodes] delta in
+    nodes.addIndex(Self.waitingIndex) { CoreV1.Node($0).spec.podCIDR.isEmpty ? [""] : [] }
+    nodes.addHandler { [queue, nodes, allocators] delta in
+      let (uid, new) = (delta.object.meta.uid, delta.new.map { CoreV1.Node($0) })
+      allocators.withLockedValue { allocators in
+        for index in allocators.indices { allocators[index].update(uid: uid, to: new) }
+      }
       // A deleted node frees a range for those that wait.
-      for node in delta.new.map({ [$0] }) ?? nodes.list()
+      for node in delta.new.map({ [$0] }) ?? nodes.list(index: Self.waitingIndex, value: "")
       where CoreV1.Node(node).spec.podCIDR.isEmpty {
         queue.add(node.key, for: delta)
       }
@@ -30,13 +37,17 @@ final class NodeIPAMController: Sendable {
   }
 
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
-    let all = nodes.list().map { CoreV1.Node($0) }
-    guard let node = all.first(where: { $0.metadata.name == key.name }), node.spec.podCIDR.isEmpty
+    guard let node = nodes[key].map({ CoreV1.Node($0) }), node.spec.podCIDR.isEmpty
     else { return nil }
+    let allocated: [(cluster: IPRange, range: IPRange?)] = allocators.withLockedValue { all in
+      // The handler queues a node that it has yet to see. A deleted one must reserve nothing.
+      guard all.first?.isWaiting(uid: node.metadata.uid) == true else { return [] }
+      return all.indices.map { (all[$0].clusterRange, all[$0].allocate(for: node)) }
+    }
+    guard !allocated.isEmpty else { return nil }
     var ranges: [JSONValue] = []
-    let clusterRanges: [IPRange] = allocators.withLock { $0.map(\.clusterRange) }
-    for (index, cluster) in clusterRanges.enumerated() {
-      guard let range = allocators.withLock({ $0[index].allocate(for: node, among: all) }) else {
+    for (cluster, range) in allocated {
+      guard let range else {
         context.recorder.record(
           about: ObjectReference(apiVersion: "v1", kind: "Node", object: node.json), .warning,
           reason: "CIDRNotAvailable",

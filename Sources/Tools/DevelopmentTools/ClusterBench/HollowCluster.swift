@@ -145,7 +145,7 @@ final class HollowCluster {
     servers:
     \(servers.joined(separator: "\n"))
     endpointAddress: \(addresses[0])
-    podRange: 10.246.0.0/16
+    podRange: 10.224.0.0/11
     serviceRange: 10.98.0.0/16
     nodeNetwork: 172.29.68.0/24
     nodes: []
