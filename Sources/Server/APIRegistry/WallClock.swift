@@ -91,9 +91,14 @@ package enum Identifier {
   /// no words come out.
   package static func suffix(_ count: Int = 5) -> String {
     let alphabet = Array("bcdfghjklmnpqrstvwxz2456789".utf8)
-    return String(
-      decoding: (0..<count).map { _ in alphabet[Int.random(in: 0..<alphabet.count)] },
-      as: UTF8.self)
+    var random: UInt64 = 0
+    let characters = (0..<count).map { (index: Int) -> UInt8 in
+      // Eight characters take 39 of the 64 bits of one system call.
+      if index.isMultiple(of: 8) { random = .random(in: 0 ... .max) }
+      defer { random /= UInt64(alphabet.count) }
+      return alphabet[Int(random % UInt64(alphabet.count))]
+    }
+    return String(decoding: characters, as: UTF8.self)
   }
 
   /// A name from `generateName`, cut so that it stays within 63 characters.

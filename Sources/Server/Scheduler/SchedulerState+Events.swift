@@ -19,12 +19,14 @@ extension SchedulerState {
       podRemoved(old, revision: revision)
       return podChanged(nil, new, revision: revision, now: now)
     }
-    let pod = SchedulingPod(new)
-    if !pod.nodeName.isEmpty { return boundPodChanged(pod, revision: revision) }
-    guard !pod.isBeingDeleted,
+    guard CoreV1.Pod(new).spec.nodeName.isEmpty else {
+      return boundPodChanged(SchedulingPod(new), revision: revision)
+    }
+    guard !new.meta.isBeingDeleted,
       new.at("spec", "schedulerName")?.stringValue ?? Self.name == Self.name,
       new.at("spec", "schedulingGates")?.arrayValue?.isEmpty ?? true
     else { return podRemoved(new, revision: revision) }
+    let pod = SchedulingPod(new)
     guard assumed[pod.uid] == nil else {
       assumed[pod.uid] = pod
       return

@@ -243,6 +243,9 @@ public final class Informer: Sendable {
     if let replica = client as? any ReplicaClient {
       list = try await replica.list(
         resource, namespace: namespace, options: options, transform: transform)
+    } else if let paging = client as? HTTPSClient {
+      list = try await paging.list(
+        resource, namespace: namespace, options: options, transform: transform)
     } else {
       list = try await client.list(resource, namespace: namespace, options: options)
       list.items = list.items.map(transform)
