@@ -205,6 +205,24 @@ import Testing
     }
   }
 
+  @Test func aControllersPodsOfOneTemplateUseTheSpecCache() async throws {
+    try await TestServer.run(disabledAdmissionPlugins: []) { server in
+      _ = try await server.admin.send(
+        .POST, Self.core + "/serviceaccounts",
+        ["apiVersion": "v1", "kind": "ServiceAccount", "metadata": ["name": "default"]])
+      let api = server.api.inProcess(as: UserInfo(name: "a", groups: ["system:masters"]))
+      var pod = Self.pod("template")
+      var specs: [JSONValue?] = []
+      for name: JSONValue in ["a", "b", "c"] {
+        pod.set(name, at: "metadata", "name")
+        specs.append(try await api.create(pod, in: .init(.pods, namespace: "default"))["spec"])
+      }
+      // Without the cache, each token volume has its own random name.
+      #expect(specs[0]?["volumes"]?.arrayValue?.count == 1)
+      #expect(specs.allSatisfy { $0 == specs[0] })
+    }
+  }
+
   @Test func podsGetATokenOfTheirAccount() async throws {
     try await TestServer.run(disabledAdmissionPlugins: []) { server in
       let admin = server.admin

@@ -239,7 +239,7 @@ public struct InProcessAPI: Sendable {
         form.method, target.path(query: form.query), body: form.body, to: api, as: user)
     case .local(let endpoint, let request):
       let result = try await dispatcher.handlers.resources.perform(
-        Self.decoded(operation, endpoint, request.resource), endpoint, request)
+        try decoded(operation, endpoint, request.resource), endpoint, request)
       switch result {
       case .object(let object, _):
         // Most callers ignore the result of a write, which the registry has just serialized.
@@ -252,18 +252,30 @@ public struct InProcessAPI: Sendable {
 
   /// Treats an object as decoding would: defaults its kind and version, which list items lack, and
   /// prunes unknown fields.
-  private static func decoded(
+  private func decoded(
     _ operation: ResourceOperation, _ endpoint: ResourceEndpoint, _ resource: ResourceInfo
-  ) -> ResourceOperation {
-    func complete(_ object: JSONValue) -> JSONValue {
+  ) throws(APIStatus) -> ResourceOperation {
+    func prune(_ object: inout JSONValue, stored: JSONValue?) -> FieldValidation.Findings {
+      FieldValidation.prune(&object, resource: resource, stored: stored)
+    }
+    func typed(_ object: JSONValue) -> JSONValue {
       var object = object
       if object["kind"] == nil { object["kind"] = .string(resource.kind) }
       if object["apiVersion"] == nil { object["apiVersion"] = .string(resource.apiVersion) }
-      FieldValidation.prune(&object, resource: resource)
+      return object
+    }
+    func complete(_ object: JSONValue) -> JSONValue {
+      var object = typed(object)
+      _ = prune(&object, stored: nil)
       return object
     }
     switch (operation, endpoint) {
-    case (.create(let object), .object), (.create(let object), .review):
+    case (.create(let object), .object):
+      // Objects that a controller makes from one template share its subtrees.
+      var object = typed(object)
+      try registry.decode(shared: &object, resource, prune)
+      return .create(object)
+    case (.create(let object), .review):
       return .create(complete(object))
     case (.update(let object, let mayCreate), .object):
       return .update(complete(object), mayCreate: mayCreate)
