@@ -11,6 +11,8 @@ package enum PeerView: String, Sendable, CaseIterable {
   case pods
   /// Labels, for NetworkPolicies.
   case namespaces
+  /// All but the references to pods, for the service proxy and DNS.
+  case endpointSlices = "endpointslices"
 
   /// The API group of the views. Discovery does not list it.
   package static let group: String = "peers.taffrail.dev"
@@ -22,6 +24,7 @@ package enum PeerView: String, Sendable, CaseIterable {
     NodeAnnotation.hostNetwork, NodeAnnotation.secondaryHostNetwork, NodeAnnotation.wireGuardKey,
     NodeAnnotation.fixedPodRange, NodeAnnotation.forcesVXLAN,
   ]
+  private static let triggerAnnotation: String = "endpoints.kubernetes.io/last-change-trigger-time"
   private static let podIPPath: [[UInt8]] = [Array("status".utf8), Array("podIP".utf8)]
 
   /// Returns nil for a resource that is no view.
@@ -35,13 +38,19 @@ package enum PeerView: String, Sendable, CaseIterable {
   }
 
   /// The resource with the whole objects.
-  package var source: GroupVersionResource { GroupVersionResource(resource: rawValue) }
+  package var source: GroupVersionResource {
+    self == .endpointSlices ? .endpointSlices : GroupVersionResource(resource: rawValue)
+  }
+
+  /// Whether every node watches the whole view. Such a watch may skip superseded versions.
+  package var isBroadcast: Bool { self == .nodes || self == .endpointSlices }
 
   package var kind: String {
     switch self {
     case .nodes: "Node"
     case .pods: "Pod"
     case .namespaces: "Namespace"
+    case .endpointSlices: "EndpointSlice"
     }
   }
 
@@ -52,13 +61,32 @@ package enum PeerView: String, Sendable, CaseIterable {
     case .nodes: Self.reduce(CoreV1.Node(object))
     case .pods: Self.reduce(CoreV1.Pod(object))
     case .namespaces: ["metadata": Self.members(of: object.meta.json, "name", "labels")]
+    case .endpointSlices: Self.reduce(DiscoveryV1.EndpointSlice(object))
     }
   }
 
   /// Reduces a stored object. A pod without an address is not parsed.
-  package func reduce(stored bytes: [UInt8]) -> JSONValue? {
+  ///
+  /// - Parameter sample: The last parsed object, whose equal parts are reused.
+  package func reduce(stored bytes: [UInt8], sample: inout JSONValue) -> JSONValue? {
     if self == .pods, JSONScan.range(of: Self.podIPPath, in: bytes) == nil { return nil }
-    return (try? JSONValue(parsing: bytes)).flatMap(reduce)
+    guard let object = try? JSONValue(parsing: bytes, like: sample) else { return nil }
+    sample = object
+    return reduce(object)
+  }
+
+  private static func reduce(_ slice: DiscoveryV1.EndpointSlice) -> JSONValue {
+    var metadata = members(of: slice.metadata.json, "name", "namespace", "labels")
+    if let trigger = slice.metadata.annotation(triggerAnnotation) {
+      metadata.set(.string(trigger), at: "annotations", triggerAnnotation)
+    }
+    let endpoints = slice.endpoints.map {
+      members(of: $0.json, "addresses", "conditions", "hostname", "nodeName", "zone", "hints")
+    }
+    return [
+      "metadata": metadata, "addressType": .string(slice.addressType),
+      "ports": .array(slice.ports.map(\.json)), "endpoints": .array(endpoints),
+    ]
   }
 
   private static func reduce(_ node: CoreV1.Node) -> JSONValue {

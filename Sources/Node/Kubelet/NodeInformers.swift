@@ -1,6 +1,8 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import PeerViews
+import ServiceProxy
 
 /// The kubelet's watches, which its parts share.
 struct NodeInformers: Sendable {
@@ -21,7 +23,7 @@ struct NodeInformers: Sendable {
       client: client, resource: .pods,
       options: ListOptions(fieldSelector: "spec.nodeName=\(nodeName)"))
     services = Informer(client: client, resource: .services)
-    slices = Informer(client: client, resource: .endpointSlices)
+    slices = Informer(client: PeerViewClient(client), resource: PeerView.endpointSlices.resource)
   }
 
   /// Returns the cached Node; nil before it is known.

@@ -97,6 +97,31 @@ import Testing
     }
   }
 
+  @Test func aNodeWatchesEndpointSlicesWithoutTheirPods() async throws {
+    try await TestServer.run { server in
+      let node = server.admin.with("Impersonate-User", "system:node:one")
+        .with("Impersonate-Group", "system:nodes")
+      let watch = try await node.open(.GET, Self.views + "/endpointslices?watch=true")
+      defer { watch.close() }
+      #expect(try await watch.head().status == .ok)
+      let kept: JSONValue = [
+        "addresses": ["10.1.0.2"], "conditions": ["ready": false], "hostname": "h",
+        "nodeName": "one", "zone": "z", "hints": ["forZones": [["name": "z"]]],
+      ]
+      var endpoint = kept
+      endpoint["targetRef"] = ["kind": "Pod", "name": "web"]
+      try await create(
+        server, "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices",
+        [
+          "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice",
+          "metadata": ["name": "web"], "addressType": "IPv4", "endpoints": [endpoint],
+        ])
+      var event = try #require(try await watch.event())
+      while event.object.meta.name != "web" { event = try #require(try await watch.event()) }
+      #expect(event.object["endpoints"] == [kept] && event.object.meta.namespace == "default")
+    }
+  }
+
   @Test func viewsAreHiddenAndRejectWhatTheyLack() async throws {
     try await TestServer.run { server in
       let admin = server.admin
@@ -105,7 +130,7 @@ import Testing
       for (path, status) in [
         ("/nodes/one", 404), ("/secrets", 404), ("/namespaces/default/nodes", 404),
         ("/pods?fieldSelector=a%3Db", 400), ("/pods?labelSelector=%3D%3D", 400),
-        ("/pods?resourceVersion=x", 400),
+        ("/pods?resourceVersion=x", 400), ("/endpointslices?labelSelector=a", 400),
       ] {
         #expect(try await admin.get(Self.views + path).status == status, "\(path)")
       }

@@ -27,6 +27,8 @@ public final class HTTPSClient: Sendable {
     public var silenceTimeoutSeconds: Int64 = 12
     /// For the TLS handshake; at least 10 through a proxy.
     public var handshakeTimeoutSeconds: Int64 = 3
+    /// The HTTP/2 flow control window, at least 65,536; nil leaves flow control to TCP.
+    public var receiveWindowBytes: Int?
     /// The number of objects that a list requests at a time.
     public var pageSize: Int = 500
 
@@ -63,6 +65,7 @@ public final class HTTPSClient: Sendable {
     self.options = options
     var connector = connector
     connector.handshakeTimeout = .seconds(options.handshakeTimeoutSeconds)
+    if let bytes = options.receiveWindowBytes { connector.windowBytes = max(bytes, 1 << 16) }
     self.connector = connector
     pool = HTTPConnectionPool(
       connector: connector, maximumConnections: max(1, options.maximumConnections))

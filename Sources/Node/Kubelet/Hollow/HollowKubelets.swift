@@ -9,7 +9,8 @@ import Synchronization
 public final class HollowKubelets: Sendable {
   /// The resources that only the service proxy, DNS, CSI and the pod network read.
   private static let discarded: Set<GroupVersionResource> = [
-    .services, .endpointSlices, .csiDrivers, PeerView.nodes.resource, PeerView.pods.resource,
+    .services, .csiDrivers, PeerView.endpointSlices.resource, PeerView.nodes.resource,
+    PeerView.pods.resource,
   ]
 
   private let nodes: [String: KubeConfiguration]
@@ -67,8 +68,9 @@ public final class HollowKubelets: Sendable {
       for informer in others { group.addTask { await informer.run() } }
       group.addTask { await policies.run() }
       group.addTask { await pods.run() }
-      for informer in others + [informers.services, informers.slices, informers.node, informers.pods]
-      {
+      for informer in others + [
+        informers.services, informers.slices, informers.node, informers.pods,
+      ] {
         try? await informer.waitForSync()
       }
       if !Task.isCancelled, isLast(synced) {

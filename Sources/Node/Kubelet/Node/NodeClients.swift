@@ -23,6 +23,8 @@ struct NodeClients: Sendable {
     options.handshakeTimeoutSeconds = 10
     // Each unfinished list holds a snapshot on the server, which keeps few of them in memory.
     options.pageSize = 2_000
+    // Bounds the data in flight when all nodes list at once, and the queue ahead of a response.
+    options.receiveWindowBytes = 256 << 10
     main = try HTTPSClient(configuration: configuration, options: options, group: group)
     options.maximumConnections = 2
     heartbeat = main.withSeparateConnection(options: options)

@@ -13,6 +13,8 @@ final class NodeAuthorizer: Sendable {
   private struct State {
     var graph: NodeGraph?
     var isFollowing = false
+    /// The last parsed pod, whose equal parts the next one reuses.
+    var sample: JSONValue = .null
   }
 
   /// What the watch delivers: filled on the replica's apply thread, so its lock is held briefly.
@@ -239,7 +241,7 @@ final class NodeAuthorizer: Sendable {
     guard let view = PeerView(rawValue: access.resource), access.subresource.isEmpty,
       ["list", "watch"].contains(access.verb)
     else { return .refused() }
-    return view == .nodes || hasNetworkPolicy
+    return view.isBroadcast || hasNetworkPolicy
       ? .allowed : .refused("can only read pod and namespace peers while a NetworkPolicy exists")
   }
 
@@ -324,20 +326,23 @@ final class NodeAuthorizer: Sendable {
       // Events that the snapshot holds already are applied again later, in their order.
       var graph = NodeGraph()
       for entry in store.current().entries(prefix: Self.pods) {
-        graph.set(entry.key.description, Self.bound(entry.value))
+        graph.set(entry.key.description, Self.bound(entry.value, like: &state.sample))
       }
       state.graph = graph
     }
     for event in events {
-      let pod = event.kind == .put ? Self.bound(event.value) : nil
+      let pod = event.kind == .put ? Self.bound(event.value, like: &state.sample) : nil
       state.graph?.set(event.key.description, pod)
     }
   }
 
   /// The pod if it is bound to a node.
-  private static func bound(_ bytes: [UInt8]) -> JSONValue? {
-    guard JSONScan.range(of: nodePath, in: bytes) != nil else { return nil }
-    return try? JSONValue(parsing: bytes)
+  private static func bound(_ bytes: [UInt8], like sample: inout JSONValue) -> JSONValue? {
+    guard JSONScan.range(of: nodePath, in: bytes) != nil,
+      let pod = try? JSONValue(parsing: bytes, like: sample)
+    else { return nil }
+    sample = pod
+    return pod
   }
 
   private func follow() -> Bool {

@@ -52,7 +52,9 @@ final class PeerObject: Sendable {
 /// A write that changed a view.
 struct PeerChange: Sendable {
   var revision: Revision
+  var key: Key
   var namespace: String
+  /// Both are nil once a later change of a broadcast view has superseded this one.
   var old: PeerObject?
   var new: PeerObject?
 
@@ -75,6 +77,10 @@ struct PeerCache: Sendable {
   /// By namespace.
   private var objects: [String: [Key: PeerObject]] = [:]
   private var history: [PeerChange] = []
+  /// The position in `history` of each object's last change; only for a broadcast view.
+  private var positions: [Key: Int] = [:]
+  private var sample: JSONValue = .null
+  private let prefixLength: Int
   /// The oldest revision after which `history` is complete.
   private(set) var oldestRevision: Revision
 
@@ -83,8 +89,9 @@ struct PeerCache: Sendable {
     self.view = view
     self.retainedChanges = retainedChanges
     oldestRevision = state.revision
+    prefixLength = view.prefix.bytes.count
     state.forEach(from: view.prefix, to: view.prefix.prefixEnd) { entry in
-      if let reduced = view.reduce(stored: entry.value) {
+      if let reduced = view.reduce(stored: entry.value, sample: &sample) {
         objects[namespace(of: entry.key), default: [:]][entry.key] =
           PeerObject(reduced, revision: entry.modRevision)
       }
@@ -96,16 +103,23 @@ struct PeerCache: Sendable {
   mutating func apply(_ event: Event) -> PeerChange? {
     let namespace = namespace(of: event.key)
     let old = objects[namespace]?[event.key]
-    let new = (event.kind == .put ? view.reduce(stored: event.value) : nil)
+    let new = (event.kind == .put ? view.reduce(stored: event.value, sample: &sample) : nil)
       .map { PeerObject($0, revision: event.revision) }
     guard old?.fields != new?.fields else { return nil }
     objects[namespace, default: [:]][event.key] = new
     if objects[namespace]?.isEmpty == true { objects[namespace] = nil }
-    let change = PeerChange(revision: event.revision, namespace: namespace, old: old, new: new)
+    let change = PeerChange(
+      revision: event.revision, key: event.key, namespace: namespace, old: old, new: new)
+    if view.isBroadcast, let superseded = positions.updateValue(history.count, forKey: event.key) {
+      history[superseded].old = nil
+      history[superseded].new = nil
+    }
     history.append(change)
     if history.count > 2 * retainedChanges {
       oldestRevision = history[retainedChanges - 1].revision
       history.removeFirst(retainedChanges)
+      let removed = retainedChanges
+      positions = positions.compactMapValues { $0 < removed ? nil : $0 - removed }
     }
     return change
   }
@@ -123,13 +137,29 @@ struct PeerCache: Sendable {
     return history[(history.lastIndex { $0.revision <= revision }.map { $0 + 1 } ?? 0)...]
   }
 
+  /// Encodes the changes after `revision` up to about `limit` bytes, in whole revisions.
+  ///
+  /// - Returns: The events and the revision through which they reach; nil as for `changes`.
+  func events(after revision: Revision, limit: Int) -> (bytes: ByteBuffer, through: Revision)? {
+    guard let changes = changes(after: revision) else { return nil }
+    var (output, through) = (ByteBuffer(), revision)
+    for change in changes {
+      if output.readableBytes >= limit, change.revision > through { break }
+      change.write(for: PeerSelection(), of: view, to: &output)
+      through = change.revision
+    }
+    return (output, through)
+  }
+
   private func namespace(of key: Key) -> String {
-    let rest = key.bytes.dropFirst(view.rawValue.utf8.count + 1)
+    let rest = key.bytes.dropFirst(prefixLength)
     return String(decoding: rest.prefix { $0 != UInt8(ascii: "/") }, as: UTF8.self)
   }
 }
 
 extension PeerView {
   /// The key prefix of the source resource.
-  var prefix: Key { Key(resource: source.resource, group: "", namespace: nil, name: "") }
+  var prefix: Key {
+    Key(resource: source.resource, group: source.group, namespace: nil, name: "")
+  }
 }

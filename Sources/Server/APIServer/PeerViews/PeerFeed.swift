@@ -3,8 +3,10 @@ import KubernetesCore
 import NIOCore
 import PeerViews
 
-/// The response body of a watch. Both methods are called from any thread and must not block.
+/// The response body of a watch. Its members are called from any thread and must not block.
 protocol PeerWatchOutput: AnyObject, Sendable {
+  /// Whether the client has read most of what was sent.
+  var isWritable: Bool { get }
   func send(_ events: ByteBuffer)
   func finish()
 }
@@ -12,7 +14,7 @@ protocol PeerWatchOutput: AnyObject, Sendable {
 /// Serves all lists and watches of one view from a single watch of the store.
 ///
 /// An event is reduced once. If the view changes, the event is matched and encoded once per
-/// distinct selection; otherwise no watch is touched.
+/// distinct selection; otherwise no watch is touched. `PeerBroadcast` serves a broadcast view.
 actor PeerFeed {
   /// Returns the revision through which a watch has been sent all its events.
   typealias Progress = @Sendable () -> Revision
@@ -42,6 +44,10 @@ actor PeerFeed {
   private var source: (inbox: PeerInbox, handle: any WatchHandle)?
   /// By the selection's namespace.
   private var groups: [String: [LabelSelector: Group]] = [:]
+  private var broadcast: PeerBroadcast = PeerBroadcast()
+  private var isBroadcasting: Bool = false
+  /// The selected objects of a broadcast view, from a list until their next change.
+  private var broadcastList: [PeerObject]?
   private var lastUse: ContinuousClock.Instant = .now
   private var isResident: Bool = false
   private var isShutDown: Bool = false
@@ -74,6 +80,11 @@ actor PeerFeed {
       else { throw .tooLarge(revision, current: reached) }
       reached = try update().revision
     }
+    if view.isBroadcast {
+      let objects = broadcastList ?? cache?.list(selection) ?? []
+      broadcastList = objects
+      return (objects, reached)
+    }
     let group = groups[selection.namespace]?[selection.labels]
     let objects = group?.list ?? cache?.list(selection) ?? []
     group?.list = objects
@@ -92,6 +103,11 @@ actor PeerFeed {
         code: 410, reason: "Expired",
         message: "too old resource version: \(revision) (\(cache?.oldestRevision ?? 0))")
     }
+    if view.isBroadcast {
+      let progress = broadcast.add(output, after: revision, inbox: inbox)
+      if !missed.isEmpty { startBroadcast() }
+      return progress
+    }
     let events = encode(missed, for: selection)
     if events.readableBytes > 0 { output.send(events) }
     let group = groups[selection.namespace]?[selection.labels] ?? Group()
@@ -102,6 +118,7 @@ actor PeerFeed {
 
   func removeWatch(_ selection: PeerSelection, output: any PeerWatchOutput) {
     lastUse = .now
+    broadcast.remove(output)
     guard let group = groups[selection.namespace]?[selection.labels] else { return }
     group.watches[ObjectIdentifier(output)] = nil
     guard group.watches.isEmpty else { return }
@@ -130,7 +147,8 @@ actor PeerFeed {
   private func follow(_ inbox: PeerInbox) async {
     for await _ in inbox.arrivals {
       drain()
-      if !isResident, groups.isEmpty, .now - lastUse > Self.idleLifetime { discard() }
+      let isUnused = groups.isEmpty && broadcast.isEmpty
+      if !isResident, isUnused, .now - lastUse > Self.idleLifetime { discard() }
       try? await Task.sleep(for: Self.pause)
     }
   }
@@ -147,11 +165,27 @@ actor PeerFeed {
     for group in groups.values.flatMap(\.values) {
       for watch in group.watches.values { watch.output.finish() }
     }
-    (source, cache, groups) = (nil, nil, [:])
+    exchange(&broadcast, with: PeerBroadcast()).finishAll()
+    (source, cache, groups, broadcastList) = (nil, nil, [:], nil)
+  }
+
+  /// Runs steps until every watch of a broadcast view is current.
+  private func startBroadcast() {
+    guard !isBroadcasting else { return }
+    isBroadcasting = true
+    Task {
+      while let pause = cache.flatMap({ broadcast.step($0) }) { try? await Task.sleep(for: pause) }
+      isBroadcasting = false
+    }
   }
 
   private func publish(_ changes: [PeerChange]) {
-    guard !changes.isEmpty else { return }
+    guard let last = changes.last else { return }
+    if view.isBroadcast {
+      broadcastList = nil
+      broadcast.changed(at: last.revision)
+      return startBroadcast()
+    }
     var byNamespace = Dictionary(grouping: changes, by: \.namespace)
     byNamespace[""] = changes
     for (namespace, changes) in byNamespace {

@@ -25,9 +25,9 @@ final class PeerViewHandler: Sendable {
       uniqueKeysWithValues: PeerView.allCases.map { ($0, PeerFeed($0, store: registry.store)) })
   }
 
-  /// Keeps the view of Nodes current, which every node watches. Cancellation ends all watches.
+  /// Keeps the broadcast views current. Cancellation ends all watches.
   func run() async {
-    await feeds[.nodes]?.keepResident()
+    for (view, feed) in feeds where view.isBroadcast { await feed.keepResident() }
     while (try? await Task.sleep(for: .seconds(3_600))) != nil {}
     for feed in feeds.values { await feed.shutDown() }
   }
@@ -42,6 +42,9 @@ final class PeerViewHandler: Sendable {
     let version = try Self.resourceVersion(query, isWatch: info.verb == "watch")
     let selection = PeerSelection(
       namespace: info.namespace, labels: try LabelSelector(parsing: query["labelSelector"] ?? ""))
+    guard !view.isBroadcast || query["labelSelector"]?.isEmpty ?? true else {
+      throw .badRequest("\(view.resource) does not support labelSelector; remove the parameter")
+    }
     func list() async throws(APIStatus) -> (objects: [PeerObject], revision: Revision) {
       let revision = try await registry.reader(resourceVersion: version).revision
       return try await feed.list(selection, notOlderThan: revision)

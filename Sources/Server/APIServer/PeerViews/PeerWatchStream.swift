@@ -4,16 +4,28 @@ import Keyspace
 import KubernetesCore
 import NIOCore
 import PeerViews
+import Synchronization
 
 /// Writes one watch of a peer view to its HTTP response.
 final class PeerWatchStream: PeerWatchOutput {
   private let view: PeerView
   private let stream: ResponseStream
+  private let isBlocked: Atomic<Bool> = Atomic(false)
 
   init(_ view: PeerView, stream: ResponseStream) {
     self.view = view
     self.stream = stream
   }
+
+  var isWritable: Bool {
+    // At most one callback waits.
+    guard !isBlocked.exchange(true, ordering: .sequentiallyConsistent) else { return false }
+    if stream.callWhenTaken({ self.unblock() }) { return false }
+    unblock()
+    return true
+  }
+
+  private func unblock() { isBlocked.store(false, ordering: .sequentiallyConsistent) }
 
   /// The stream closes itself if the client falls too far behind.
   func send(_ events: ByteBuffer) { stream.write(events) }

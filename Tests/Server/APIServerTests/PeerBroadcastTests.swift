@@ -1,0 +1,123 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import NIOCore
+import PeerViews
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import APIServer
+
+@Suite struct PeerBroadcastTests {
+  /// Applies the events of a watch, as an informer does.
+  private final class Client: PeerWatchOutput {
+    struct State {
+      var ranges: [String: String] = [:]
+      var revision: Revision = 0
+      var events: Int = 0
+      var isWritable: Bool = true
+      var isFinished: Bool = false
+    }
+
+    let state: Mutex<State> = Mutex(State())
+
+    var isWritable: Bool { state.withLock { $0.isWritable } }
+
+    func finish() { state.withLock { $0.isFinished = true } }
+
+    func send(_ events: ByteBuffer) {
+      for line in events.readableBytesView.split(separator: UInt8(ascii: "\n")) {
+        let event = (try? JSONValue(parsing: Array(line))) ?? .null
+        let node = CoreV1.Node(event["object"] ?? .null)
+        let revision = Revision(node.metadata.resourceVersion) ?? 0
+        state.withLock { state in
+          #expect(state.isWritable && revision > state.revision)
+          state.ranges[node.metadata.name] = event["type"] == "DELETED" ? nil : node.spec.podCIDR
+          state.revision = revision
+          state.events += 1
+        }
+      }
+    }
+  }
+
+  private struct Server {
+    var cache: PeerCache
+    var broadcast: PeerBroadcast = PeerBroadcast()
+    var revision: Revision = 1
+    let inbox: PeerInbox = PeerInbox(after: 1)
+
+    init(retainedChanges: Int = 10_000) {
+      cache = PeerCache(
+        .nodes, state: FrozenStore(entries: [], revision: 1).current(),
+        retainedChanges: retainedChanges)
+    }
+
+    /// Deletes the node if `range` is nil.
+    mutating func write(_ name: String, range: String?) {
+      revision += 1
+      let node: JSONValue = [
+        "metadata": ["name": .string(name)], "spec": ["podCIDR": .string(range ?? "")],
+      ]
+      let event = Event(
+        revision: revision, kind: range == nil ? .delete : .put, key: Key("nodes//\(name)"),
+        value: node.serialized(), previous: nil, provenance: Provenance(user: "u", verb: "update"),
+        timeMilliseconds: 0, requestID: 0)
+      if cache.apply(event) != nil { broadcast.changed(at: revision) }
+      inbox.receive([], upTo: revision)
+    }
+
+    /// Returns the sum of the pauses.
+    mutating func settle() -> Duration {
+      var total: Duration = .zero
+      while let pause = broadcast.step(cache) { total += pause }
+      return total
+    }
+  }
+
+  @Test(arguments: 0..<10 as Range<UInt64>)
+  func clientsConvergeThroughStallsAndResumptions(seed: UInt64) {
+    var random = SplitMix64(seed: seed)
+    var server = Server(retainedChanges: 200)
+    let clients = (0..<5).map { _ in Client() }
+    var progress = clients.map { server.broadcast.add($0, after: 1, inbox: server.inbox) }
+    var expected: [String: String] = [:]
+    for step in 0..<2_000 {
+      let index = Int.random(in: clients.indices, using: &random)
+      switch Int.random(in: 0..<6, using: &random) {
+      case 0: clients[index].state.withLock { $0.isWritable.toggle() }
+      case 1: _ = server.broadcast.step(server.cache)
+      case 2:
+        progress[index] = server.broadcast.add(
+          clients[index], after: progress[index](), inbox: server.inbox)
+      default:
+        let name = "n\(Int.random(in: 0..<8, using: &random))"
+        expected[name] = step.isMultiple(of: 4) ? nil : "\(step)"
+        server.write(name, range: expected[name])
+      }
+    }
+    for client in clients { client.state.withLock { $0.isWritable = true } }
+    _ = server.settle()
+    #expect(clients.allSatisfy { $0.state.withLock { $0.ranges == expected && !$0.isFinished } })
+    #expect(progress.allSatisfy { $0() == server.revision })
+  }
+
+  @Test func aBusyObjectIsSentOnceAndAtTheBoundedRate() {
+    var server = Server()
+    let clients = (0..<1_000).map { _ in Client() }
+    for client in clients { _ = server.broadcast.add(client, after: 1, inbox: server.inbox) }
+    for number in 0..<100 { server.write("a", range: "\(number)") }
+    let least = Duration.seconds(1_000 * PeerBroadcast.bytesPerWrite) / PeerBroadcast.bytesPerSecond
+    #expect((least..<least * 1.1).contains(server.settle()))
+    #expect(clients.allSatisfy { $0.state.withLock { $0.events == 1 && $0.ranges == ["a": "99"] } })
+  }
+
+  @Test func aWatchBehindTheHistoryEnds() {
+    var server = Server(retainedChanges: 2)
+    let client = Client()
+    let progress = server.broadcast.add(client, after: 1, inbox: server.inbox)
+    for number in 0..<5 { server.write("n\(number)", range: "r") }
+    _ = server.settle()
+    #expect(client.state.withLock { $0.isFinished && $0.events == 0 } && progress() == 1)
+  }
+}
