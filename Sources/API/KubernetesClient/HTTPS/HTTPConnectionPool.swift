@@ -116,7 +116,9 @@ final class HTTPConnectionPool: Sendable {
       if takesIdle, let idle = takeIdle(tls: tls) { return .exclusive(idle) }
       let step: Step = try state.withLockedValue { state in
         guard !state.isShutDown else { throw Self.shutDownFailure }
-        if let connection = state.reserveStream(tls: tls, oldest: oldest) { return .use(connection) }
+        if let connection = state.reserveStream(tls: tls, oldest: oldest) {
+          return .use(connection)
+        }
         if state.expectsHTTP1 { return .dial(nil) }
         if let dial = state.dial { return .wait(dial) }
         let promise = connector.group.any().makePromise(of: Void.self)
