@@ -131,8 +131,8 @@ let modules: [Target] = [
   module(
     "Support/HTTPServing",
     [
-      "ConnectionSupport", "HTTPRelay", nio, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
-      nioWebSocket,
+      "ConnectionSupport", "HTTPRelay", "JSONDocument", nio, nioHPACK, nioHTTP1, nioHTTP2, nioPosix,
+      nioSSL, nioWebSocket,
     ]),
   module("Support/JSONDocument"),
   module("Support/MetricFamilies", ["ChildProcesses"]),
@@ -169,9 +169,9 @@ let modules: [Target] = [
   module(
     "API/KubernetesClient",
     [
-      "ChildProcesses", "ConnectionSupport", "JSONDocument", "KubernetesCore", "MetricFamilies",
-      "UserText", "YAMLDocument", heap, logging, nio, nioHPACK, nioHTTP1, nioHTTP2, nioLocks,
-      nioPosix, nioSSL, nioTLS,
+      "ChildProcesses", "ConnectionSupport", "HTTPRelay", "JSONDocument", "KubernetesCore",
+      "MetricFamilies", "UserText", "YAMLDocument", heap, logging, nio, nioHPACK, nioHTTP1,
+      nioHTTP2, nioLocks, nioPosix, nioSSL, nioTLS,
     ]),
   module(
     "API/ClusterMessages",
@@ -201,9 +201,10 @@ let modules: [Target] = [
     "Server/APIServer",
     [
       "APIRegistry", "Admission", "CEL", "CZlib", "ClusterConfiguration", "ConnectionSupport",
-      "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules",
-      "KubernetesSchema", "LogHistory", "MetricFamilies", "PeerViews", "UserText", "YAMLDocument", asn1, crypto,
-      cryptoExtras, logging, nio, nioHTTP1, nioPosix, nioSSL, nioWebSocket, x509, yams,
+      "HTTPRelay", "HTTPServing", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", "LogHistory", "MetricFamilies", "PeerViews",
+      "UserText", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio, nioHTTP1, nioPosix,
+      nioSSL, nioWebSocket, x509, yams,
     ]),
   module(
     "Server/ClusterBackups",
@@ -348,9 +349,9 @@ let modules: [Target] = [
       "ClusterFork", "ClusterMessages", "ClusterTools", "ConnectionSupport", "ContainerRuntime",
       "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore", "HostAgent", "HostEnrollment",
       "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore",
-      "KubernetesSchema", "LocalCluster", "LogRevert", "LogTools", "PodNetwork", "Raft", "S3Client",
-      "SecretEncryption", "StoreSimulation", "Supervision", "TestAssets", "TimelineUI", "UserText",
-      argumentParser, logging,
+      "KubernetesSchema", "LocalCluster", "LogHistory", "LogRevert", "LogTools", "PodNetwork", "Raft",
+      "S3Client", "SecretEncryption", "StoreSimulation", "Supervision", "TestAssets", "TimelineUI",
+      "UserText", argumentParser, logging,
     ]),
 ]
 
@@ -406,17 +407,20 @@ let testTargets: [Target] = [
     "Server/APIServerTests",
     [
       "APIRegistry", "APIServer", "Admission", "CZlib", "ChildProcesses", "ClusterConfiguration",
-      "EventStore", "HTTPRelay", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "PeerViews", "TestSupport", "YAMLDocument", asn1, crypto,
-      cryptoExtras, logging, nio, nioEmbedded, nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL,
-      nioWebSocket, x509,
+      "EventStore", "HTTPRelay", "HTTPServing", "HostEnrollment", "JSONDocument", "Keyspace",
+      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory", "PeerViews",
+      "TestSupport", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio, nioEmbedded,
+      nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
     ]),
   tests(
     "Server/ClusterBackupsTests",
     ["ClusterBackups", "EventStore", "Keyspace", "S3Client", "TestSupport"]),
   tests(
     "Server/ControlPlaneTests",
-    ["ControlPlane", "JSONDocument", "KubernetesClient", "KubernetesCore", "TestSupport", logging]),
+    [
+      "APIServer", "ControlPlane", "JSONDocument", "KubernetesClient", "KubernetesCore",
+      "TestSupport", logging,
+    ]),
   tests(
     "Server/ControllerManagerTests",
     [
@@ -518,7 +522,7 @@ let testTargets: [Target] = [
       "ClusterMessages", "ConnectionSupport", "EtcdStore", "EventStore", "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesSchema", "LogTools", "S3Client",
       "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
-    ], exclude: ["KubectlTour", "Monitoring", "Releases", "TimelinePage"]),
+    ], exclude: ["Clients", "KubectlTour", "Monitoring", "Releases", "TimelinePage"]),
   tests(
     "EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Guest", "Host", "Plugins", "Registry"]),
 ]

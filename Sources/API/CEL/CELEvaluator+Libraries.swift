@@ -205,7 +205,7 @@ extension CELEvaluator {
       .map(
         Dictionary(
           uniqueKeysWithValues: address.parameters.map { name, values in
-            (CELKey.string(name), CELValue.list(values.map { .string($0) }))
+            (CELKey.string(ExactString(name)), CELValue.list(values.map { .string($0) }))
           }))
     default: nil
     }

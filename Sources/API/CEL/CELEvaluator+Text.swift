@@ -32,7 +32,7 @@ extension CELEvaluator {
       if case .int(let number) = argument { numbers.append(Int(clamping: number)) }
     }
     switch (name, words.count, numbers.count) {
-    case ("contains", 1, 0): return .bool(words[0].isEmpty || text.contains(words[0]))
+    case ("contains", 1, 0): return .bool(text.hasExactSubstring(words[0]))
     case ("startsWith", 1, 0): return .bool(text.utf8.starts(with: words[0].utf8))
     case ("endsWith", 1, 0):
       return .bool(text.utf8.reversed().starts(with: words[0].utf8.reversed()))

@@ -1,3 +1,5 @@
+import JSONDocument
+
 /// Why an expression has no value.
 package struct CELError: Error, Sendable {
   package var message: String
@@ -84,7 +86,7 @@ package struct CELEvaluator {
       var members: [CELKey: CELValue] = [:]
       for (field, value, optional) in fields {
         try Self.checkNames(value, "\(type).\(field)")
-        let name = CELKey.string(CELNames.unescaped(field))
+        let name = CELKey.string(ExactString(CELNames.unescaped(field)))
         let content = try evaluate(value)
         if optional, case .optional(let inner) = content {
           if let inner { members[name] = inner }

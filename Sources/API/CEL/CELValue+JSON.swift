@@ -47,7 +47,7 @@ extension CELValue {
       // In the order of their names, whatever the order in memory.
       let named = entries.compactMap { entry -> (name: String, value: CELValue)? in
         guard case .string(let name) = entry.key else { return nil }
-        return (name, entry.value)
+        return (name.string, entry.value)
       }
       guard named.count == entries.count else { return nil }
       for (name, value) in named.sorted(by: { $0.name < $1.name }) {

@@ -150,7 +150,7 @@ package enum CELKey: Hashable, Sendable {
   case bool(Bool)
   case int(Int64)
   case uint(UInt64)
-  case string(String)
+  case string(ExactString)
 
   package init?(_ value: CELValue) {
     switch value {
@@ -160,7 +160,7 @@ package enum CELKey: Hashable, Sendable {
     case .double(let number):
       guard let whole = Int64(exactly: number) else { return nil }
       self = .int(whole)
-    case .string(let text): self = .string(text)
+    case .string(let text): self = .string(ExactString(text))
     default: return nil
     }
   }
@@ -170,7 +170,7 @@ package enum CELKey: Hashable, Sendable {
     case .bool(let flag): .bool(flag)
     case .int(let number): .int(number)
     case .uint(let number): .uint(number)
-    case .string(let text): .string(text)
+    case .string(let text): .string(text.string)
     }
   }
 }
@@ -249,7 +249,7 @@ extension CELValue {
     switch (left, right) {
     case (.null, .null): true
     case (.bool(let a), .bool(let b)): a == b
-    case (.string(let a), .string(let b)): a == b
+    case (.string(let a), .string(let b)): a.isExactly(b)
     case (.bytes(let a), .bytes(let b)): a == b
     case (.duration(let a), .duration(let b)): a == b
     case (.timestamp(let a), .timestamp(let b)): a == b
@@ -279,7 +279,7 @@ extension CELValue {
     case (.double(let a), .uint(let b)): return a.isNaN ? nil : compare(a, Double(b))
     case (.uint(let a), .double(let b)): return b.isNaN ? nil : compare(Double(a), b)
     case (.string(let a), .string(let b)):
-      return a == b ? 0 : a.utf8.lexicographicallyPrecedes(b.utf8) ? -1 : 1
+      return a.isExactly(b) ? 0 : a.utf8.lexicographicallyPrecedes(b.utf8) ? -1 : 1
     case (.bytes(let a), .bytes(let b)):
       return a == b ? 0 : a.lexicographicallyPrecedes(b) ? -1 : 1
     case (.duration(let a), .duration(let b)): return compare(a, b)

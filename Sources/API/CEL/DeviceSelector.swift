@@ -38,7 +38,7 @@ public struct DeviceSelector: Sendable {
     }
 
     private static func map(_ members: [String: CELValue]) -> CELValue {
-      .map(Dictionary(uniqueKeysWithValues: members.map { (.string($0), $1) }))
+      .map(Dictionary(uniqueKeysWithValues: members.map { (.string(ExactString($0)), $1) }))
     }
 
     private static func value(_ attribute: JSONValue) -> CELValue? {

@@ -1,3 +1,4 @@
+import JSONDocument
 import Keyspace
 
 /// Groups external changes into the runs of the clients that made them.
@@ -17,8 +18,8 @@ struct ChangeGrouper: Sendable {
   private static let preparationPauseMilliseconds: UInt64 = 60_000
 
   private struct Writer: Hashable {
-    var user: String
-    var impersonator: String
+    var user: ExactString
+    var impersonator: ExactString
     var agent: String
   }
 
@@ -82,7 +83,8 @@ struct ChangeGrouper: Sendable {
   private mutating func place(_ change: Change) -> Int {
     let event = change.event
     let writer = Writer(
-      user: event.provenance.user, impersonator: event.provenance.impersonator,
+      user: ExactString(event.provenance.user),
+      impersonator: ExactString(event.provenance.impersonator),
       agent: event.provenance.agent)
     var candidates = writers.removeValue(forKey: writer) ?? Candidates()
     defer { writers[writer] = candidates }

@@ -1,3 +1,4 @@
+import JSONDocument
 import Keyspace
 import KubernetesCore
 
@@ -41,12 +42,12 @@ public struct LogFilter: Sendable {
     } else if let verb, event.verb != verb, event.provenance.verb != verb {
       return false
     }
-    if let user, !event.provenance.user.contains(user),
-      !event.provenance.impersonator.contains(user)
+    if let user, !event.provenance.user.hasExactSubstring(user),
+      !event.provenance.impersonator.hasExactSubstring(user)
     {
       return false
     }
-    if let writers, !writers.contains(event.provenance.user) { return false }
+    if let writers, !writers.containsExactly(event.provenance.user) { return false }
     if isExternalOnly, !event.isExternal { return false }
     return includesInternal || !event.isInternal
   }

@@ -102,6 +102,18 @@ public struct Provenance: Sendable, Hashable {
     self.cause = cause
     self.reason = reason
   }
+
+  /// Compares the identities by their bytes, because `String` equates different user names.
+  public static func == (left: Provenance, right: Provenance) -> Bool {
+    left.cause == right.cause && left.hasSameWriter(as: right)
+  }
+
+  /// Whether all fields but the cause are equal.
+  package func hasSameWriter(as other: Provenance) -> Bool {
+    user.utf8.elementsEqual(other.user.utf8) && verb == other.verb && agent == other.agent
+      && subresource == other.subresource && reason == other.reason
+      && impersonator.utf8.elementsEqual(other.impersonator.utf8)
+  }
 }
 
 /// A condition on one key, checked when the transaction is applied.

@@ -15,14 +15,16 @@ struct JSONMember {
   static func length(of key: String) -> UInt32 { UInt32(truncatingIfNeeded: key.utf8.count) }
 
   /// - Parameter length: that of `name`.
-  func isNamed(_ name: String, length: UInt32) -> Bool { self.length == length && key == name }
+  func isNamed(_ name: String, length: UInt32) -> Bool {
+    self.length == length && key.isExactly(name)
+  }
 }
 
 struct JSONMembersHeader {
   var count = 0
   var capacity: Int
   /// The places of the keys, for objects of very many: as they were before members were removed.
-  var index: [String: Int]?
+  var index: [ExactString: Int]?
   /// How many members were removed since the index was made, which moved others up by as many at
   /// most.
   var removedCount = 0
@@ -140,7 +142,7 @@ final class JSONMembers: ManagedBuffer<JSONMembersHeader, JSONMember> {
       _ = remove(at: position)
       return
     }
-    info.pointee.index?[start[position].key] = nil
+    info.pointee.index?[ExactString(start[position].key)] = nil
     info.pointee.removedCount += 1
     _ = remove(at: position)
     // Making it anew each time would take as long as going through all members.
@@ -160,7 +162,7 @@ final class JSONMembers: ManagedBuffer<JSONMembersHeader, JSONMember> {
     }
     let start = start
     info.pointee.index = Dictionary(
-      (0..<info.pointee.count).lazy.map { (start[$0].key, $0) },
+      (0..<info.pointee.count).lazy.map { (ExactString(start[$0].key), $0) },
       uniquingKeysWith: { first, _ in first })
   }
 }
@@ -197,10 +199,10 @@ struct JSONMembersView {
   }
 
   private func indexedPosition(of key: String) -> Int? {
-    guard let place = info.pointee.index?[key] else { return nil }
+    guard let place = info.pointee.index?[ExactString(key)] else { return nil }
     if info.pointee.removedCount == 0 { return place }
     var position = min(place, count - 1)
-    while position > 0, start[position].key != key { position -= 1 }
+    while position > 0, !start[position].key.isExactly(key) { position -= 1 }
     return position
   }
 }

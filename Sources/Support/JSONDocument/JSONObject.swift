@@ -111,8 +111,8 @@ public struct JSONObject: Sendable {
       for key in keys { self[key] = nil }
       return
     }
-    let keys = Set(keys)
-    editAll { key, _ in !keys.contains(key) }
+    let keys = Set(keys.map { ExactString($0) })
+    editAll { key, _ in !keys.contains(ExactString(key)) }
   }
 
   /// Sets a member, and gives what was there before.
@@ -196,7 +196,7 @@ public struct JSONObject: Sendable {
     let members = unique(capacity: place == 0 ? Self.firstCapacity : place + 1)
     members.append(JSONMember(key: key, value: value))
     if members.info.pointee.index != nil {
-      members.info.pointee.index?[key] = place
+      members.info.pointee.index?[ExactString(key)] = place
     } else if place >= Self.indexThreshold {
       members.rebuildIndex(above: Self.indexThreshold)
     }
@@ -278,7 +278,7 @@ extension JSONObject: Sequence, ExpressibleByDictionaryLiteral, Hashable {
     for position in 0..<members.count {
       let member = members[position]
       // Most objects that are equal have their members in one order.
-      let isInPlace = member.pointee.key == others[position].pointee.key
+      let isInPlace = member.pointee.key.isExactly(others[position].pointee.key)
       guard let place = isInPlace ? position : others.position(of: member.pointee.key),
         member.pointee.value == others[place].pointee.value
       else { return false }
@@ -290,7 +290,7 @@ extension JSONObject: Sequence, ExpressibleByDictionaryLiteral, Hashable {
     var combined = 0
     for (key, value) in self {
       var member = Hasher()
-      member.combine(key)
+      member.combine(ExactString(key))
       member.combine(value)
       combined ^= member.finalize()
     }

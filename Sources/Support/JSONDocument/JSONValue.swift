@@ -14,6 +14,34 @@ public enum JSONValue: Sendable, Hashable {
 }
 
 extension JSONValue {
+  /// Compares strings by their bytes; see `ExactString`.
+  public static func == (left: JSONValue, right: JSONValue) -> Bool {
+    switch (left, right) {
+    case (.string(let left), .string(let right)): left.isExactly(right)
+    case (.object(let left), .object(let right)): left == right
+    case (.array(let left), .array(let right)): left == right
+    case (.int(let left), .int(let right)): left == right
+    case (.bool(let left), .bool(let right)): left == right
+    case (.double(let left), .double(let right)): left == right
+    case (.null, .null): true
+    default: false
+    }
+  }
+
+  public func hash(into hasher: inout Hasher) {
+    switch self {
+    case .null: hasher.combine(UInt8(0))
+    case .bool(let value): hasher.combine(UInt8(value ? 1 : 2))
+    case .int(let value): hasher.combine(value)
+    case .double(let value): hasher.combine(value)
+    case .string(let value): hasher.combine(ExactString(value))
+    case .array(let value): hasher.combine(value)
+    case .object(let value): hasher.combine(value)
+    }
+  }
+}
+
+extension JSONValue {
   public var isNull: Bool { if case .null = self { true } else { false } }
 
   /// The type as Go's encoding/json calls it in errors.

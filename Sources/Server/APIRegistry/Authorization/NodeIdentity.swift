@@ -1,3 +1,5 @@
+import JSONDocument
+
 /// Which user is which node.
 package enum NodeIdentity {
   package static let group = "system:nodes"
@@ -5,7 +7,7 @@ package enum NodeIdentity {
 
   /// The name of the node that a user is; `nil` for everybody else.
   package static func nodeName(of user: UserInfo) -> String? {
-    guard user.name.hasPrefix(prefix), user.groups.contains(group) else { return nil }
-    return String(user.name.dropFirst(prefix.count))
+    guard user.name.hasExactPrefix(prefix), user.groups.contains(group) else { return nil }
+    return String(decoding: user.name.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
   }
 }

@@ -48,46 +48,58 @@ package struct PolicyRule: Sendable, Hashable {
     return value
   }
 
+  /// Compares every field by its bytes; see `ExactString`.
+  package static func == (left: PolicyRule, right: PolicyRule) -> Bool { left.json == right.json }
+
   package func allows(_ access: AccessAttributes) -> Bool {
-    guard verbs.contains("*") || verbs.contains(access.verb) else { return false }
+    guard verbs.contains("*") || verbs.containsExactly(access.verb) else { return false }
     guard access.isResource else {
       return paths.contains { Self.path($0, matches: access.path) }
     }
-    guard groups.contains("*") || groups.contains(access.group) else { return false }
+    guard groups.contains("*") || groups.containsExactly(access.group) else { return false }
     guard
       resources.contains(where: { resource in
         if resource == "*" { return true }
-        guard !access.subresource.isEmpty else { return resource == access.resource }
+        guard !access.subresource.isEmpty else { return resource.isExactly(access.resource) }
         return Self.names(resource, access.resource, access.subresource)
       })
     else { return false }
-    return names.isEmpty || names.contains(access.name)
+    return names.isEmpty || names.containsExactly(access.name)
   }
 
   package static func path(_ pattern: String, matches path: String) -> Bool {
-    pattern == "*" || pattern == path
-      || pattern.hasSuffix("*") && path.hasPrefix(pattern.dropLast())
+    pattern.isExactly(path)
+      || pattern.utf8.last == UInt8(ascii: "*") && path.utf8.starts(with: pattern.utf8.dropLast())
   }
 
   /// Whether `pattern` is `resource/subresource` or `*/subresource`.
   private static func names(_ pattern: String, _ resource: String, _ subresource: String) -> Bool {
-    guard let slash = pattern.firstIndex(of: "/"),
-      pattern[pattern.index(after: slash)...] == subresource
+    guard let slash = pattern.utf8.firstIndex(of: UInt8(ascii: "/")),
+      pattern.utf8[slash...].dropFirst().elementsEqual(subresource.utf8)
     else { return false }
-    let parent = pattern[..<slash]
-    return parent == "*" || parent == resource
+    let parent = pattern.utf8[..<slash]
+    return parent.elementsEqual("*".utf8) || parent.elementsEqual(resource.utf8)
   }
 }
 
 /// Whether somebody who holds some rules may hand out others (escalation).
 package enum RuleCoverage {
+  /// The search for missing permissions ends after this many. A rule stands for the product of its
+  /// lists, so a small one can have millions.
+  private static let maximumMissing: Int = 1_000
+
   /// What of `wanted` none of `held` covers, in single pieces.
   package static func missing(_ wanted: [PolicyRule], from held: [PolicyRule]) -> [PolicyRule] {
     var missing: [PolicyRule] = []
     for rule in wanted {
-      for piece in pieces(of: rule) where !held.contains(where: { covers($0, piece) }) {
-        missing.append(piece)
+      // Paths and resources are judged separately.
+      let isMixed = !rule.paths.isEmpty && !rule.resources.isEmpty
+      if !isMixed, held.contains(where: { covers($0, rule) }) { continue }
+      forEachPiece(of: rule) { piece in
+        if !held.contains(where: { covers($0, piece) }) { missing.append(piece) }
+        return missing.count < maximumMissing
       }
+      if missing.count >= maximumMissing { break }
     }
     return missing
   }
@@ -95,28 +107,43 @@ package enum RuleCoverage {
   /// Rules with one verb on one thing each.
   package static func pieces(of rule: PolicyRule) -> [PolicyRule] {
     var pieces: [PolicyRule] = []
-    for group in rule.groups {
-      for resource in rule.resources {
-        for verb in rule.verbs {
-          if rule.names.isEmpty {
-            pieces.append(PolicyRule(verbs: [verb], groups: [group], resources: [resource]))
-          }
-          for name in rule.names {
-            pieces.append(
-              PolicyRule(verbs: [verb], groups: [group], resources: [resource], names: [name]))
-          }
-        }
-      }
-    }
-    for path in rule.paths {
-      for verb in rule.verbs { pieces.append(PolicyRule(verbs: [verb], paths: [path])) }
+    forEachPiece(of: rule) { piece in
+      pieces.append(piece)
+      return true
     }
     return pieces
   }
 
+  /// Calls `body` with each distinct piece until it returns false.
+  private static func forEachPiece(of rule: PolicyRule, _ body: (PolicyRule) -> Bool) {
+    func distinct(_ values: [String]) -> [String] {
+      var seen: Set<ExactString> = []
+      return values.filter { seen.insert(ExactString($0)).inserted }
+    }
+    let (verbs, resources) = (distinct(rule.verbs), distinct(rule.resources))
+    guard !verbs.isEmpty else { return }
+    let names = rule.names.isEmpty ? [[]] : distinct(rule.names).map { [$0] }
+    for group in distinct(rule.groups) {
+      for resource in resources {
+        for verb in verbs {
+          for name in names {
+            let piece = PolicyRule(
+              verbs: [verb], groups: [group], resources: [resource], names: name)
+            guard body(piece) else { return }
+          }
+        }
+      }
+    }
+    for path in distinct(rule.paths) {
+      for verb in verbs {
+        guard body(PolicyRule(verbs: [verb], paths: [path])) else { return }
+      }
+    }
+  }
+
   static func covers(_ held: PolicyRule, _ wanted: PolicyRule) -> Bool {
     func all(_ values: [String], _ wanted: [String]) -> Bool {
-      values.contains("*") || wanted.allSatisfy(values.contains)
+      values.contains("*") || wanted.allSatisfy(values.containsExactly)
     }
     guard all(held.verbs, wanted.verbs) else { return false }
     guard wanted.paths.isEmpty else {
@@ -128,13 +155,13 @@ package enum RuleCoverage {
     let hasResources =
       held.resources.contains("*")
       || wanted.resources.allSatisfy { resource in
-        if held.resources.contains(resource) { return true }
+        if held.resources.containsExactly(resource) { return true }
         guard let slash = resource.firstIndex(of: "/") else { return false }
-        return held.resources.contains("*" + resource[slash...])
+        return held.resources.containsExactly("*" + resource[slash...])
       }
     guard hasResources else { return false }
     if held.names.isEmpty { return true }
-    return !wanted.names.isEmpty && wanted.names.allSatisfy(held.names.contains)
+    return !wanted.names.isEmpty && wanted.names.allSatisfy(held.names.containsExactly)
   }
 
   /// Pieces that differ only by their verb as one rule each.

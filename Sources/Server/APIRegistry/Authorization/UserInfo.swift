@@ -1,3 +1,5 @@
+import JSONDocument
+
 /// The identity of a client.
 public struct UserInfo: Sendable, Hashable {
   public var name: String
@@ -17,6 +19,11 @@ public struct UserInfo: Sendable, Hashable {
 
   public static let anonymous: UserInfo = UserInfo(
     name: "system:anonymous", groups: ["system:unauthenticated"])
+
+  /// Compares every attribute by its bytes; see `ExactString`.
+  public static func == (left: UserInfo, right: UserInfo) -> Bool {
+    left.reviewObject == right.reviewObject
+  }
 
   /// Whether the user is in `system:masters`, which bypasses authorization.
   public var isMaster: Bool { groups.contains("system:masters") }

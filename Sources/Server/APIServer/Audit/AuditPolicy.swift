@@ -1,4 +1,6 @@
+import JSONDocument
 import KubernetesCore
+import LogHistory
 
 enum AuditLevel: String, Sendable, CaseIterable {
   case off = "None"
@@ -26,17 +28,17 @@ struct AuditPolicy: Sendable {
   fileprivate struct Resources: Sendable {
     var group: String
     var resources: [String]
-    var names: Set<String>
+    var names: [String]
   }
 
   /// An empty list matches every request.
   fileprivate struct Rule: Sendable {
     var decision: Decision
-    var users: Set<String> = []
-    var groups: Set<String> = []
-    var verbs: Set<String> = []
+    var users: Set<ExactString> = []
+    var groups: Set<ExactString> = []
+    var verbs: [String] = []
     var resources: [Resources] = []
-    var namespaces: Set<String> = []
+    var namespaces: [String] = []
     var paths: [String] = []
   }
 
@@ -49,7 +51,20 @@ struct AuditPolicy: Sendable {
 
   /// - Parameter user: The authenticated user, before impersonation; nil if authentication failed.
   func decision(for info: RequestInfo, user: UserInfo?) -> Decision {
-    rules.first { $0.matches(info, user) }?.decision ?? Decision(level: .off)
+    guard info.isResource, info.group == HistoryAPI.group else {
+      return rules.first { $0.matches(info, user) }?.decision ?? Decision(level: .off)
+    }
+    // The history holds objects of every resource, so a rule that records reads of Secrets records
+    // it too, and its responses are never recorded.
+    let hasObjects = info.resource == "changes" || info.resource == "objects"
+    // A `get` names its object by revision or key, in any namespace that the user may see.
+    let scope = info.verb == "get" ? "" : info.namespace
+    let rule = rules.first {
+      $0.matches(info, user) || hasObjects && $0.recordsSecretReads(in: scope, by: user)
+    }
+    var decision = rule?.decision ?? Decision(level: .off)
+    if decision.level == .requestResponse { decision.level = .request }
+    return decision
   }
 }
 
@@ -81,9 +96,10 @@ extension AuditPolicy {
         level: node["level"].choice(of: AuditLevel.self) ?? .off,
         omittedStages: defaults.omittedStages.union(stages(node)),
         omitsManagedFields: node["omitManagedFields"].bool ?? defaults.omitsManagedFields),
-      users: Set(node["users"].strings), groups: Set(node["userGroups"].strings),
-      verbs: Set(node["verbs"].strings), resources: node["resources"].items.map(resources),
-      namespaces: Set(node["namespaces"].strings), paths: node["nonResourceURLs"].strings)
+      users: Set(node["users"].strings.map { ExactString($0) }),
+      groups: Set(node["userGroups"].strings.map { ExactString($0) }),
+      verbs: node["verbs"].strings, resources: node["resources"].items.map(resources),
+      namespaces: node["namespaces"].strings, paths: node["nonResourceURLs"].strings)
     for path in rule.paths
     where path != "*" && (!path.hasPrefix("/") || path.dropLast().contains("*")) {
       node["nonResourceURLs"].fail(
@@ -99,7 +115,7 @@ extension AuditPolicy {
     node.fields("group", "resources", "resourceNames")
     let result = Resources(
       group: node["group"].string, resources: node["resources"].strings,
-      names: Set(node["resourceNames"].strings))
+      names: node["resourceNames"].strings)
     if !result.group.isEmpty, result.group != "*", !NameRules.dns1123Subdomain(result.group).isEmpty
     {
       node["group"].fail("must be an API group without a version, \"\" or \"*\"")
@@ -113,33 +129,48 @@ extension AuditPolicy {
 
 extension AuditPolicy.Rule {
   fileprivate func matches(_ info: RequestInfo, _ user: UserInfo?) -> Bool {
-    guard users.isEmpty || user.map({ users.contains($0.name) }) == true,
-      groups.isEmpty || user?.groups.contains(where: { groups.contains($0) }) == true,
-      verbs.isEmpty || verbs.contains(info.verb)
-    else { return false }
+    guard matches(user), verbs.isEmpty || verbs.containsExactly(info.verb) else { return false }
     if !namespaces.isEmpty || !resources.isEmpty {
-      return info.isResource && (namespaces.isEmpty || namespaces.contains(info.namespace))
+      return info.isResource && (namespaces.isEmpty || namespaces.containsExactly(info.namespace))
         && (resources.isEmpty || resources.contains { $0.matches(info) })
     }
     if paths.isEmpty { return true }
     return !info.isResource
       && paths.contains {
-        $0.hasSuffix("*") ? info.path.utf8.starts(with: $0.utf8.dropLast()) : $0 == info.path
+        $0.hasSuffix("*")
+          ? info.path.utf8.starts(with: $0.utf8.dropLast()) : $0.isExactly(info.path)
       }
+  }
+
+  private func matches(_ user: UserInfo?) -> Bool {
+    (users.isEmpty || user.map { users.contains(ExactString($0.name)) } == true)
+      && (groups.isEmpty || user?.groups.contains { groups.contains(ExactString($0)) } == true)
+  }
+
+  /// Whether the rule records a read of at least one Secret in a namespace, or in any if it is empty.
+  fileprivate func recordsSecretReads(in namespace: String, by user: UserInfo?) -> Bool {
+    decision.level != .off && paths.isEmpty && matches(user)
+      && (verbs.isEmpty || ["get", "list", "watch"].contains(where: verbs.contains))
+      && (namespaces.isEmpty || namespace.isEmpty || namespaces.containsExactly(namespace))
+      && (resources.isEmpty || resources.contains(where: \.includesSecrets))
   }
 }
 
 extension AuditPolicy.Resources {
+  fileprivate var includesSecrets: Bool {
+    (group.isEmpty || group == "*")
+      && (resources.isEmpty || ["*", "secrets", "secrets/*"].contains(where: resources.contains))
+  }
+
   fileprivate func matches(_ info: RequestInfo) -> Bool {
-    guard group == "*" || group == info.group else { return false }
+    guard group == "*" || group.isExactly(info.group) else { return false }
     if resources.isEmpty { return true }
-    guard names.isEmpty || names.contains(info.name.isEmpty ? info.listedName : info.name) else {
-      return false
-    }
+    let name = info.name.isEmpty ? info.listedName : info.name
+    guard names.isEmpty || names.containsExactly(name) else { return false }
     let own =
       info.subresource.isEmpty
       ? [info.resource] : ["\(info.resource)/\(info.subresource)", "*/\(info.subresource)"]
     let anyPart = "\(info.resource)/*"
-    return resources.contains { $0 == "*" || $0 == anyPart || own.contains($0) }
+    return resources.contains { $0 == "*" || $0.isExactly(anyPart) || own.containsExactly($0) }
   }
 }

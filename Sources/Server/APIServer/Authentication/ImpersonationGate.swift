@@ -1,3 +1,4 @@
+import JSONDocument
 import KubernetesCore
 import Synchronization
 
@@ -9,7 +10,7 @@ final class ImpersonationGate: Sendable {
   private static let many = 4
 
   private let authorizer: Authorizer
-  private let remembered = Mutex<[String: Impersonation.Mode]>([:])
+  private let remembered = Mutex<[ExactString: Impersonation.Mode]>([:])
 
   init(authorizer: Authorizer) { self.authorizer = authorizer }
 
@@ -19,7 +20,7 @@ final class ImpersonationGate: Sendable {
   func identity(_ asked: UserInfo, by caller: UserInfo, action: AccessAttributes) throws(APIStatus)
     -> UserInfo
   {
-    let last = remembered.withLock { $0[caller.name] }
+    let last = remembered.withLock { $0[ExactString(caller.name)] }
     var refusal: APIStatus?
     let modes = (last.map { [$0] } ?? []) + Impersonation.Mode.allCases.filter { $0 != last }
     for mode in modes where mode.fits(asked, by: caller) {
@@ -30,7 +31,7 @@ final class ImpersonationGate: Sendable {
       if mode != last {
         remembered.withLock { modes in
           if modes.count >= Self.maximumRemembered { modes = [:] }
-          modes[caller.name] = mode
+          modes[ExactString(caller.name)] = mode
         }
       }
       return mode.identity(of: asked)

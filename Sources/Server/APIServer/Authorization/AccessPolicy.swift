@@ -8,8 +8,8 @@ import KubernetesCore
 /// distinct roles that the user holds.
 struct AccessPolicy: StoreIndex {
   private enum Subject: Sendable, Hashable {
-    case user(String)
-    case group(String)
+    case user(ExactString)
+    case group(ExactString)
   }
 
   private struct Grantee: Sendable, Hashable {
@@ -110,14 +110,14 @@ struct AccessPolicy: StoreIndex {
   private static func subject(_ value: JSONValue, bindingNamespace: String) -> (Subject, String)? {
     let name = value["name"]?.stringValue ?? ""
     switch value["kind"]?.stringValue {
-    case "User": return (.user(name), "User \"\(name)\"")
-    case "Group": return (.group(name), "Group \"\(name)\"")
+    case "User": return (.user(ExactString(name)), "User \"\(name)\"")
+    case "Group": return (.group(ExactString(name)), "Group \"\(name)\"")
     case "ServiceAccount":
       let own = value["namespace"]?.stringValue ?? ""
       let namespace = own.isEmpty ? bindingNamespace : own
       guard !namespace.isEmpty else { return nil }
       return (
-        .user("system:serviceaccount:\(namespace):\(name)"),
+        .user(ExactString("system:serviceaccount:\(namespace):\(name)")),
         "ServiceAccount \"\(name)/\(namespace)\""
       )
     default: return nil
@@ -135,7 +135,8 @@ struct AccessPolicy: StoreIndex {
       func visit(subject: Subject) -> Bool {
         grants[Grantee(namespace: scope, subject: subject)].map(body) ?? false
       }
-      return visit(subject: .user(user.name)) || user.groups.contains { visit(subject: .group($0)) }
+      return visit(subject: .user(ExactString(user.name)))
+        || user.groups.contains { visit(subject: .group(ExactString($0))) }
     }
     return visit(scope: "") || !namespace.isEmpty && visit(scope: namespace)
   }

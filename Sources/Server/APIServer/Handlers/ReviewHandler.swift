@@ -102,7 +102,7 @@ struct ReviewHandler: Sendable {
     let token = review.at("spec", "token")?.stringValue ?? ""
     let audiences = review["spec"]?.strings("audiences") ?? []
     // An OIDC token is valid only for this server, whichever audience its issuer has named.
-    if audiences.isEmpty || audiences.contains(tokens.defaultAudience) {
+    if audiences.isEmpty || audiences.containsExactly(tokens.defaultAudience) {
       switch await jwt?.result(for: token) {
       case .success(let user):
         return [
@@ -119,7 +119,7 @@ struct ReviewHandler: Sendable {
       let joining = BootstrapTokens.user(
         of: token, reader: reader, nowSeconds: WallClock.seconds())
       // A bootstrap token is valid only for this server.
-      if let joining, audiences.isEmpty || audiences.contains(tokens.defaultAudience) {
+      if let joining, audiences.isEmpty || audiences.containsExactly(tokens.defaultAudience) {
         return [
           "authenticated": true, "user": joining.reviewObject,
           "audiences": [.string(tokens.defaultAudience)],

@@ -98,9 +98,9 @@ private struct FlowRule: Sendable {
 
     func matches(_ user: UserInfo) -> Bool {
       switch self {
-      case .user(let name): name == "*" || name == user.name
-      case .group(let name): name == "*" || user.groups.contains(name)
-      case .accounts(let prefix): user.name.hasPrefix(prefix)
+      case .user(let name): name == "*" || name.isExactly(user.name)
+      case .group(let name): name == "*" || user.groups.containsExactly(name)
+      case .accounts(let prefix): user.name.hasExactPrefix(prefix)
       }
     }
   }

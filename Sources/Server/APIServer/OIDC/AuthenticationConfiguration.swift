@@ -1,3 +1,4 @@
+import JSONDocument
 import KubernetesCore
 import NIOSSL
 
@@ -8,7 +9,9 @@ struct AuthenticationConfiguration: Sendable {
     /// Empty for all paths.
     var paths: Set<String> = []
 
-    func allows(path: String) -> Bool { isEnabled && (paths.isEmpty || paths.contains(path)) }
+    func allows(path: String) -> Bool {
+      isEnabled && (paths.isEmpty || paths.containsExactly(path))
+    }
   }
 
   private static let maximumIssuers: Int = 64

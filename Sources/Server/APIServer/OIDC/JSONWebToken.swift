@@ -54,7 +54,7 @@ struct JSONWebToken: Sendable {
     let signed = Array(parts[0]) + [UInt8(ascii: ".")] + Array(parts[1])
     let id = header["kid"]?.stringValue ?? ""
     let isValid = keys.contains {
-      (id.isEmpty || $0.id == id) && $0.isValid(signature, for: signed, algorithm)
+      (id.isEmpty || $0.id.isExactly(id)) && $0.isValid(signature, for: signed, algorithm)
     }
     guard isValid else {
       throw JWTError("no key of the issuer verifies the signature", needsKeys: true)

@@ -1,3 +1,4 @@
+import JSONDocument
 import Logging
 import MetricFamilies
 import Synchronization
@@ -5,7 +6,7 @@ import Synchronization
 /// Authenticates the tokens of the issuers in an AuthenticationConfiguration file, which it reloads.
 final class JWTAuthentication: Sendable {
   private struct Issuers: Sendable {
-    var byURL: [String: (authenticator: JWTAuthenticator, keys: IssuerKeys)] = [:]
+    var byURL: [ExactString: (authenticator: JWTAuthenticator, keys: IssuerKeys)] = [:]
     var anonymous: AuthenticationConfiguration.Anonymous?
   }
 
@@ -30,9 +31,10 @@ final class JWTAuthentication: Sendable {
       var issuers = Issuers(anonymous: configuration.anonymous)
       for authenticator in configuration.authenticators {
         let issuer = authenticator.issuer
+        let url = ExactString(issuer.url)
         // Cached keys survive a reload, so that an edit during an issuer's outage locks nobody out.
-        let cached = (previous?.byURL[issuer.url]?.keys).flatMap { $0.issuer == issuer ? $0 : nil }
-        issuers.byURL[issuer.url] = (
+        let cached = (previous?.byURL[url]?.keys).flatMap { $0.issuer == issuer ? $0 : nil }
+        issuers.byURL[url] = (
           authenticator, cached ?? IssuerKeys(issuer, client: client, logger: logger)
         )
       }
@@ -57,17 +59,15 @@ final class JWTAuthentication: Sendable {
   ///
   /// - Returns: Nil if the token is not a JWT of a configured issuer.
   func cachedResult(for text: String) -> Result<UserInfo, JWTError>? {
-    guard let token = JSONWebToken(text), let issuer = file.current.byURL[token.issuer] else {
-      return nil
-    }
+    guard let token = JSONWebToken(text), let issuer = file.current.byURL[ExactString(token.issuer)]
+    else { return nil }
     return Self.result(for: token, issuer.authenticator, issuer.keys)
   }
 
   /// As `cachedResult`, but fetches the keys if none verifies the token, and logs a rejection.
   func result(for text: String) async -> Result<UserInfo, JWTError>? {
-    guard let token = JSONWebToken(text), let issuer = file.current.byURL[token.issuer] else {
-      return nil
-    }
+    guard let token = JSONWebToken(text), let issuer = file.current.byURL[ExactString(token.issuer)]
+    else { return nil }
     var result = Self.result(for: token, issuer.authenticator, issuer.keys)
     if case .failure(let error) = result, error.needsKeys {
       await issuer.keys.refresh()
@@ -106,9 +106,9 @@ final class JWTAuthentication: Sendable {
     var family = MetricFamily(
       "taffrail_oidc_issuer_up", .gauge,
       "1 if the latest fetch from an issuer returned signing keys, otherwise 0.")
-    for (url, issuer) in file.current.byURL.sorted(by: { $0.key < $1.key }) {
+    for (url, issuer) in file.current.byURL.sorted(by: { $0.key.string < $1.key.string }) {
       let (keys, error) = issuer.keys.current
-      family.add(error == nil && !keys.isEmpty ? 1 : 0, ["issuer": url])
+      family.add(error == nil && !keys.isEmpty ? 1 : 0, ["issuer": url.string])
     }
     return [family]
   }

@@ -39,7 +39,7 @@ struct JWTAuthenticator: Sendable {
   func user(claims: JSONValue, nowSeconds: Double) throws(JWTError) -> UserInfo {
     try checkRegisteredClaims(claims, nowSeconds: nowSeconds)
     let input = ClaimExpression.input(claims: claims)
-    for (name, value) in requiredClaims where input[name]?.stringValue != value {
+    for (name, value) in requiredClaims where input[name] != .string(value) {
       throw JWTError("the claim \(name) must be \(GoFormat.quoted(value))")
     }
     try check(claimRules, input)
@@ -68,7 +68,7 @@ struct JWTAuthenticator: Sendable {
   }
 
   private func checkRegisteredClaims(_ claims: JSONValue, nowSeconds: Double) throws(JWTError) {
-    guard claims["aud"]?.stringOrStrings?.contains(where: audiences.contains) == true else {
+    guard claims["aud"]?.stringOrStrings?.contains(where: audiences.containsExactly) == true else {
       throw JWTError("the audience \(JWTError.shown(claims["aud"])) is not one of \(audiences)")
     }
     guard let expiry = claims["exp"]?.doubleValue else {

@@ -48,7 +48,7 @@ struct NodeTokenRestriction {
         resource: resource.resource, group: resource.group, namespace: namespace, name: name)
       return reader.get(key).flatMap { try? JSONValue(parsing: $0.value) }
     }
-    if used.audiences.contains(audience) { return nil }
+    if used.audiences.contains(ExactString(audience)) { return nil }
     let quoted = GoFormat.quoted(audience)
     if !used.missingObjects.isEmpty {
       let list = used.missingObjects.joined(separator: ", ")

@@ -40,7 +40,7 @@ final class PodSecurityPlugin: ValidatingAdmission {
     if settings.exemptNamespaces.contains(request.namespace) {
       return annotate(request, "exempt", "namespace")
     }
-    if settings.exemptUsers.contains(request.user.name) {
+    if settings.exemptUsers.containsExactly(request.user.name) {
       return annotate(request, "exempt", "user")
     }
     let policy = securityLabels(request).map(policy(of:)) ?? defaults

@@ -8,7 +8,7 @@ struct PodAudiences: Sendable {
   /// Returns a stored object, or nil. The namespace is empty for a cluster-scoped resource.
   typealias Lookup = (GroupVersionResource, _ namespace: String, _ name: String) -> JSONValue?
 
-  private(set) var audiences: Set<String> = []
+  private(set) var audiences: Set<ExactString> = []
   /// One error message for each claim, volume or driver that does not exist.
   private(set) var missingObjects: [String] = []
 
@@ -26,14 +26,14 @@ struct PodAudiences: Sendable {
     for volume in pod.at("spec", "volumes")?.arrayValue ?? [] {
       for source in volume.at("projected", "sources")?.arrayValue ?? [] {
         guard let token = source["serviceAccountToken"], !token.isNull else { continue }
-        audiences.insert(token["audience"]?.stringValue ?? "")
+        audiences.insert(ExactString(token["audience"]?.stringValue ?? ""))
       }
       guard let source = source(of: volume, in: pod, lookup),
         let name = Self.driverName(of: source),
         let driver = find(Self.drivers, "csidriver.storage.k8s.io", name, lookup)
       else { continue }
       for request in driver.at("spec", "tokenRequests")?.arrayValue ?? [] {
-        audiences.insert(request["audience"]?.stringValue ?? "")
+        audiences.insert(ExactString(request["audience"]?.stringValue ?? ""))
       }
     }
   }

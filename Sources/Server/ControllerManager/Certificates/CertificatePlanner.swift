@@ -30,7 +30,7 @@ enum CertificatePlanner {
       SignerPolicy.problem(signer, subject, usages: usages) == nil
     else { return [] }
     var result: [(String, String)] = []
-    if object.at("spec", "username")?.stringValue == subject.commonName {
+    if object.at("spec", "username") == .string(subject.commonName) {
       result.append(
         (
           "selfnodeclient",

@@ -67,7 +67,7 @@ struct HistoryBlockBuilder {
     count += 1
     leastMilliseconds = min(leastMilliseconds, timeMilliseconds)
     greatestMilliseconds = max(greatestMilliseconds, timeMilliseconds)
-    let isSameWriter = writer.map { $0.isWriter(of: provenance) } ?? false
+    let isSameWriter = writer.map { $0.hasSameWriter(as: provenance) } ?? false
     bytes.append(
       (kind == .delete ? Self.deletion : 0) | (isSameWriter ? 0 : Self.otherWriter))
     bytes.append(varint: revision &- self.revision)
@@ -87,14 +87,5 @@ struct HistoryBlockBuilder {
     bytes.append(text: provenance.storedAgent)
     bytes.append(text: provenance.verb)
     bytes.append(text: provenance.subresource)
-  }
-}
-
-extension Provenance {
-  /// Whether all but the cause is the same.
-  fileprivate func isWriter(of other: Provenance) -> Bool {
-    user == other.user && verb == other.verb && agent == other.agent
-      && subresource == other.subresource && impersonator == other.impersonator
-      && reason == other.reason
   }
 }

@@ -95,7 +95,9 @@ struct HistoryQuery {
     if let until = filter.untilMilliseconds, row.timeMilliseconds > until { return false }
     if let cause = filter.cause, row.cause != cause { return false }
     if let cause = filter.minimumCause, row.cause < cause { return false }
-    if let user = filter.user, block.writers[row.writer].user != user { return false }
+    if let user = filter.user, !block.writers[row.writer].user.utf8.elementsEqual(user.utf8) {
+      return false
+    }
     if let verb = filter.verb, block.writers[row.writer].verb != verb { return false }
     if filter.key == nil, filter.prefixes.isEmpty { return true }
     let key = block.key(row)

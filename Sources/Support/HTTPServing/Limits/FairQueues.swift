@@ -1,3 +1,5 @@
+import JSONDocument
+
 /// Decides which request may be worked on: a bounded number at one time, shared fairly between
 /// users. A plain value: how long one waits is for its caller to see.
 ///
@@ -43,7 +45,7 @@ package struct FairQueues: Sendable {
 
   package let limits: Limits
   /// Only users with something at work or waiting, so there are never more than requests.
-  private var flows: [String: Flow] = [:]
+  private var flows: [ExactString: Flow] = [:]
   package private(set) var working = 0
   package private(set) var waiting = 0
   private var starts: UInt64 = 0
@@ -52,6 +54,7 @@ package struct FairQueues: Sendable {
 
   /// A request of `user` has come; `id` names it if it has to wait.
   package mutating func arrive(user: String, id: Int) -> Decision {
+    let user = ExactString(user)
     var flow = flows[user] ?? Flow()
     if working < limits.places, flow.working < limits.placesOfOne, flow.waiting.isEmpty {
       start(&flow)
@@ -77,12 +80,14 @@ package struct FairQueues: Sendable {
 
   /// Whether one more request of `user` would be refused because so many of them wait.
   package func isFull(for user: String) -> Bool {
+    let user = ExactString(user)
     guard let flow = flows[user], !flow.waiting.isEmpty else { return false }
     return flow.waiting.count >= limits.waitingOfOne
   }
 
   /// A request that was started has ended; returns those that start now.
   package mutating func end(user: String) -> [Int] {
+    let user = ExactString(user)
     precondition(working > 0 && flows[user]?.working ?? 0 > 0, "a request ended without having started")
     working -= 1
     flows[user]?.working -= 1
@@ -93,6 +98,7 @@ package struct FairQueues: Sendable {
   /// A request no longer waits, because its client has gone or its time is up; false where it
   /// had been started or refused already.
   package mutating func leave(user: String, id: Int) -> Bool {
+    let user = ExactString(user)
     guard let index = flows[user]?.waiting.firstIndex(of: id) else { return false }
     flows[user]?.waiting.remove(at: index)
     waiting -= 1
@@ -127,7 +133,7 @@ package struct FairQueues: Sendable {
     working += 1
   }
 
-  private mutating func forgetIfIdle(_ user: String) {
+  private mutating func forgetIfIdle(_ user: ExactString) {
     if let flow = flows[user], flow.working == 0, flow.waiting.isEmpty { flows[user] = nil }
   }
 }
