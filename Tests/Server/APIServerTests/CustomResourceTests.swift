@@ -216,7 +216,7 @@ import Testing
       _ = try await admin.send(.POST, Self.path, Self.widget("a", spec: ["a": "x"]))
       let shown = try await admin.get("/apis/example.com/v2/namespaces/default/widgets/a")
       #expect(shown.json["apiVersion"] == "example.com/v2")
-      #expect(shown.json["spec"] == ["b": "two"])
+      #expect(shown.json["spec"] == [:])
       let group = try await admin.get("/apis/example.com")
       #expect(group.json.at("preferredVersion", "version") == "v2")
     }

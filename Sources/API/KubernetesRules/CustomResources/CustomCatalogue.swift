@@ -135,12 +135,18 @@ public struct CustomCatalogue: Sendable {
       }
     }
     let schemaRevision = isSame ? known?.schemaRevision ?? revision : revision
+    // An object that was written through another version may lack the storage version's defaults.
+    let stored = definition.versions.first { $0.name == definition.storageVersion }?.schema
+    let mayLackDefaults =
+      schemas[definition.storageVersion]?.hasDefaults == true
+      && definition.servedVersions.contains {
+        $0.name != definition.storageVersion && ($0.schema != stored || definition.conversion != nil)
+      }
     var resources: [ResourceInfo] = []
     for version in definition.servedVersions {
       let resource = CustomResource(
-        definition, version, schema: schemas[version.name],
-        storageSchema: schemas[definition.storageVersion], rules: rules[version.name],
-        schemaRevision: schemaRevision)
+        definition, version, schemas: schemas, rules: rules[version.name],
+        schemaRevision: mayLackDefaults ? .max : schemaRevision)
       var info = resource.info(definition)
       info.storageVersionHash = hash(info)
       resources.append(info)

@@ -40,9 +40,16 @@ extension CustomResource {
   /// differ in name alone. What this version's schema does not know is dropped.
   public func convert(_ object: inout JSONValue, isStored: Bool) {
     object["apiVersion"] = .string(isStored ? "\(group)/\(storageVersion)" : apiVersion)
-    guard let schema = isStored ? storageSchema : schema else { return }
+    _ = (isStored ? storageSchema : schema)?.prune(&object, isRoot: true)
+  }
+
+  /// Prunes and defaults a stored object by the schema of the version that it was stored in.
+  /// Conversion follows, and adds no defaults.
+  public func decodeStored(_ object: inout JSONValue) {
+    let version = object["apiVersion"]?.stringValue?.split(separator: "/").last ?? ""
+    guard let schema = schemas[String(version)] ?? storageSchema else { return }
     _ = schema.prune(&object, isRoot: true)
-    if !isStored { schema.applyDefaults(to: &object) }
+    schema.applyDefaults(to: &object)
   }
 
   // MARK: Validation

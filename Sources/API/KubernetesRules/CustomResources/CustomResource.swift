@@ -36,6 +36,8 @@ public final class CustomResource: Sendable {
   public let source: JSONValue
   /// The schema of the version in which objects are stored.
   public let storageSchema: StructuralSchema?
+  /// The schemas of all versions, by name.
+  let schemas: [String: StructuralSchema]
   public let storageVersion: String
   /// Converts objects between versions; nil where these differ in name alone.
   public let conversion: ConversionWebhook?
@@ -47,7 +49,7 @@ public final class CustomResource: Sendable {
   public let deprecation: String?
   /// Nothing new is taken any more.
   public let isTerminating: Bool
-  /// Objects written later than this were written by the present schema.
+  /// Objects written later than this need no pruning or defaults when they are read.
   public let schemaRevision: UInt64
   let rules: RuleValidator?
   let managers: (main: FieldManager, status: FieldManager)
@@ -58,17 +60,18 @@ public final class CustomResource: Sendable {
 
   init(
     _ definition: CustomResourceDefinition, _ version: CustomResourceDefinition.Version,
-    schema: StructuralSchema?, storageSchema: StructuralSchema?, rules: RuleValidator?,
-    schemaRevision: UInt64
+    schemas: [String: StructuralSchema], rules: RuleValidator?, schemaRevision: UInt64
   ) {
     self.definition = definition.name
     group = definition.group
     self.version = version.name
     kind = definition.acceptedNames.kind
     listKind = definition.acceptedNames.listKind
+    let schema = schemas[version.name]
     self.schema = schema
+    self.schemas = schemas
     source = version.schema ?? .null
-    self.storageSchema = storageSchema
+    storageSchema = schemas[definition.storageVersion]
     storageVersion = definition.storageVersion
     conversion = definition.conversion
     columns = version.columns

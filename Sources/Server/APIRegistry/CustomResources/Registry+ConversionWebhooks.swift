@@ -44,8 +44,16 @@ extension Registry {
   package func converted(_ objects: [JSONValue], _ custom: CustomResource, _ webhook: ConversionWebhook)
     async throws(APIStatus) -> [JSONValue]
   {
+    var values = objects
+    for index in values.indices { custom.decodeStored(&values[index]) }
+    return try await convert(values, to: custom, webhook)
+  }
+
+  /// Converts objects to a version, and prunes them by its schema.
+  func convert(_ objects: [JSONValue], to custom: CustomResource, _ webhook: ConversionWebhook)
+    async throws(APIStatus) -> [JSONValue]
+  {
     var values = try await convert(objects, to: custom.apiVersion, webhook)
-    // With what this version's schema knows and adds.
     for index in values.indices { custom.convert(&values[index], isStored: false) }
     return values
   }

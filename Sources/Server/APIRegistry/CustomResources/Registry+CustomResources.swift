@@ -10,7 +10,7 @@ extension Registry {
       entry.modRevision <= custom.schemaRevision || info.gvr != info.storageGVR,
       var object = try? JSONValue(parsing: entry.value)
     else { return entry.value }
-    custom.convert(&object, isStored: false)
+    Conversion.serve(&object, info, revision: entry.modRevision)
     return ObjectCodec.encode(object).bytes(at: entry.modRevision)
   }
 }

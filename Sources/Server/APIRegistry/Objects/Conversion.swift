@@ -28,6 +28,8 @@ package enum Conversion {
       return convert(&object, from: info.storageGVR, to: info.gvr)
     }
     let isPresent = revision == 0 || revision > custom.schemaRevision
-    if !isPresent || info.gvr != info.storageGVR { custom.convert(&object, isStored: false) }
+    guard !isPresent || info.gvr != info.storageGVR else { return }
+    custom.decodeStored(&object)
+    custom.convert(&object, isStored: false)
   }
 }

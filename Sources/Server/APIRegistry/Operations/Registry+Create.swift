@@ -71,6 +71,7 @@ extension Registry {
     let steps = write.strategy.createSteps(for: object, in: self)
     subject.createSteps = steps
     steps.applyDefaults(to: &object, write)
+    try write.info.checkDefaultedSize(of: object)
     var managedFields = isApply ? sent : steps.managedFields(of: object, sent: sent, write)
     let defaulted = object
     let mutators = try mutators(of: subject)

@@ -15,6 +15,8 @@ public struct ListSelection: Sendable {
   public var resourceVersionMatch: String
   /// Whether the caller is exempt from `HistoryRestriction`.
   package var mayReadRestrictedHistory: Bool = false
+  /// The client whose share of the history thread a replay uses; nil for the server's components.
+  package var reader: UserInfo?
 
   public init(
     labels: LabelSelector? = nil, fields: FieldSelector? = nil, limit: Int = 0,
@@ -50,7 +52,18 @@ extension ListSelection {
   {
     try APIStatus.requireReadable(entry.value, key: entry.key)
     if let isMatch = selector.matches(entry.value) { return isMatch }
-    return matches(try ObjectCodec.parse(entry.value, key: entry.key), info)
+    return matches(stored: try ObjectCodec.parse(entry.value, key: entry.key), info)
+  }
+
+  /// Whether a stored object is selected. A custom object's fields have the defaults of a read.
+  func matches(stored object: JSONValue, _ info: ResourceInfo) -> Bool {
+    guard fields != nil, let custom = info.custom, !custom.selectableFields.isEmpty else {
+      return matches(object, info)
+    }
+    var served = object
+    custom.decodeStored(&served)
+    custom.convert(&served, isStored: false)
+    return matches(served, info)
   }
 }
 

@@ -174,7 +174,7 @@ extension Registry {
     _ write: WriteRequest, _ subject: AdmissionSubject, isApply: Bool, allocated: inout Set<Key>
   ) async throws(APIStatus) -> JSONValue {
     let (strategy, subresource) = (write.strategy, write.subresource)
-    var new = try prepared(sent, old: old, rules, write)
+    var new = try prepared(sent, old: old, rules, write, isApply: isApply)
     var managedFields = sent.at("metadata", "managedFields")
     if !isApply {
       var tracked = new

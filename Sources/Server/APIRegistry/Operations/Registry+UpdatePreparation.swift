@@ -5,17 +5,30 @@ import KubernetesRules
 // What a change may change: which parts of an object come from its sender, and which stay.
 extension Registry {
   /// Restricts a sent object to the subresource's scope, and runs the strategy and defaulting.
-  func prepared(_ sent: JSONValue, old: JSONValue, _ rules: Subresource, _ write: WriteRequest)
-    throws(APIStatus) -> JSONValue
-  {
+  func prepared(
+    _ sent: JSONValue, old: JSONValue, _ rules: Subresource, _ write: WriteRequest,
+    isApply: Bool = false
+  ) throws(APIStatus) -> JSONValue {
     try checkUID(of: sent, old: old, write)
     var new = sent
+    let defaultsFirst = write.info.defaultsOnlyWhenDecoded
+    // As upstream, an apply that changes no value adds no default.
+    if defaultsFirst, !isApply || !Self.differInOwnersAtMost(sent, old) {
+      Defaulting.apply(to: &new, resource: write.info)
+    }
     rules.scope.restrict(&new, old: old)
     preserveMetadata(of: &new, old: old, rules)
     DisabledFields.drop(write.strategy.disabledFields, from: &new, old: old)
     write.strategy.prepareForUpdate(&new, old: old, subresource: write.subresource, write.info)
-    Defaulting.apply(to: &new, resource: write.info, stored: old)
+    if !defaultsFirst { Defaulting.apply(to: &new, resource: write.info, stored: old) }
+    try write.info.checkDefaultedSize(of: new)
     return new
+  }
+
+  private static func differInOwnersAtMost(_ new: JSONValue, _ old: JSONValue) -> Bool {
+    var new = new
+    new.set(old.at("metadata", "managedFields"), at: "metadata", "managedFields")
+    return new == old
   }
 
   private func checkUID(of new: JSONValue, old: JSONValue, _ write: WriteRequest) throws(APIStatus)

@@ -41,7 +41,9 @@ final class StandardCreateSteps: CreateSteps {
     object.nullify(emptyLists: strategy.nullableLists)
     strategy.prepareForCreate(&object, write.context)
     DisabledFields.drop(strategy.disabledFields, from: &object, old: nil)
-    Defaulting.apply(to: &object, resource: write.info, stored: defaulted)
+    if !write.info.defaultsOnlyWhenDecoded {
+      Defaulting.apply(to: &object, resource: write.info, stored: defaulted)
+    }
     strategy.completeCreate(&object, write.context)
   }
 
