@@ -16,8 +16,14 @@ package struct YAMLReader: ~Copyable {
 
   /// What is wrong with a text, e.g. `line 3: did not find expected key`.
   package struct Failure: Error, Sendable, CustomStringConvertible {
+    /// Quotes no part of the text, which may be a Secret or a kubeconfig.
     package var message: String
+    /// Upstream's message, where that quotes the text.
+    var quotingMessage: String?
+
     package var description: String { "yaml: \(message)" }
+    /// For the client that sent the text.
+    package var responseText: String { "yaml: \(quotingMessage ?? message)" }
   }
 
   /// As deep as JSON may be.
@@ -25,8 +31,6 @@ package struct YAMLReader: ~Copyable {
   /// Nodes that a document may have with all its aliases written out; a document has no more bytes
   /// than a request, so only aliases lead beyond.
   private static let maximumNodes = 4_000_000
-  /// What all aliases may stand for, in bytes of text.
-  private static let maximumAliasedBytes = 16 << 20
   /// As many lines as upstream tells of problems in JSON.
   private static let maximumRepeated = 100
 
@@ -44,12 +48,13 @@ package struct YAMLReader: ~Copyable {
   private var anchors: [String: Anchor] = [:]
   private var nodes = 0
   private var textBytes = 0
-  private var aliasedBytes = 0
+  private var aliases: AliasBudget
   /// The deepest level that the node which is being read has come to.
   private var deepest = 0
   private var repeated: [String] = []
 
-  private init() {
+  private init(inputBytes: Int) {
+    aliases = AliasBudget(inputBytes: inputBytes)
     parser = .allocate(capacity: 1)
     parser.initialize(to: yaml_parser_t())
     yaml_parser_initialize(parser)
@@ -69,7 +74,7 @@ package struct YAMLReader: ~Copyable {
     -> [Document]
   {
     let result: Result<[Document], Failure> = Array(bytes).withUnsafeBufferPointer { buffer in
-      var reader = YAMLReader()
+      var reader = YAMLReader(inputBytes: buffer.count)
       yaml_parser_set_encoding(reader.parser, YAML_UTF8_ENCODING)
       yaml_parser_set_input_string(reader.parser, buffer.baseAddress, buffer.count)
       do throws(Failure) {
@@ -85,6 +90,7 @@ package struct YAMLReader: ~Copyable {
 
   private mutating func document() throws(Failure) -> Document? {
     (anchors, repeated) = ([:], [])
+    aliases.beginDocument()
     while true {
       var event = try next()
       defer { yaml_event_delete(&event) }
@@ -134,20 +140,21 @@ package struct YAMLReader: ~Copyable {
     deepest = depth
     defer { deepest = max(deepest, outerDeepest) }
     nodes += 1
+    guard aliases.addNode() else { throw Self.excessiveAliasing }
     let anchor: UnsafeMutablePointer<UInt8>?
     let value: JSONValue
     switch event.type {
     case YAML_ALIAS_EVENT:
       let name = event.data.alias.anchor.map { String(cString: $0) } ?? ""
       guard let known = anchors[name] else {
-        throw Failure(message: "unknown anchor '\(name)' referenced")
+        throw Failure(
+          message: "line \(event.start_mark.line + 1): unknown anchor referenced; quote a value "
+            + "that begins with *", quotingMessage: "unknown anchor '\(name)' referenced")
       }
       nodes += known.nodes
       textBytes += known.textBytes
-      aliasedBytes += known.textBytes
-      guard nodes <= Self.maximumNodes, aliasedBytes <= Self.maximumAliasedBytes else {
-        throw Failure(message: "document contains excessive aliasing")
-      }
+      guard nodes <= Self.maximumNodes, aliases.addAlias(nodes: known.nodes, bytes: known.textBytes)
+      else { throw Self.excessiveAliasing }
       deepest += known.height
       guard deepest < Self.maximumDepth else { throw Failure(message: "exceeded max depth") }
       return known.value
@@ -218,6 +225,7 @@ package struct YAMLReader: ~Copyable {
     }
   }
 
+  private static let excessiveAliasing = Failure(message: "document contains excessive aliasing")
   private static let badMerge = Failure(
     message: "map merge requires map or sequence of maps as the value")
 
@@ -229,7 +237,10 @@ package struct YAMLReader: ~Copyable {
     switch key {
     case .string(let text): (name, shown) = (text, GoFormat.quoted(text))
     case .bool, .int, .double: (name, shown) = (key.text, key.text)
-    default: throw Failure(message: "invalid map key: \(GoFormat.text(key))")
+    default:
+      throw Failure(
+        message: "line \(line): invalid map key; quote a value that begins with { or [",
+        quotingMessage: "invalid map key: \(GoFormat.text(key))")
     }
     if object.contains(name), repeated.count < Self.maximumRepeated {
       repeated.append("line \(line): key \(shown) already set in map")

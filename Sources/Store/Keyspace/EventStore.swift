@@ -54,10 +54,15 @@ public protocol WatchSink: AnyObject, Sendable {
   /// If set, the store may omit events outside the partition, and batches without events. The
   /// sink then reads its progress from `WatchHandle.deliveredRevision`.
   var partition: WatchPartition? { get }
+  var replayPolicy: ReplayPolicy { get }
+  /// Calls `resume` once, on any thread, when the sink can take the next batch of history.
+  func whenReady(_ resume: @escaping @Sendable () -> Void)
 }
 
 extension WatchSink {
   public var partition: WatchPartition? { nil }
+  public var replayPolicy: ReplayPolicy { ReplayPolicy() }
+  public func whenReady(_ resume: @escaping @Sendable () -> Void) { resume() }
 }
 
 /// A running watch; ends when cancelled.

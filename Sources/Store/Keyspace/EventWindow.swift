@@ -21,6 +21,9 @@ public struct EventWindow: Sendable {
   private var ring: [Slot] = []
   private var head = 0
   private var held = 0
+  /// The number of slots that were removed from the start of `ring`.
+  private var removed = 0
+  private var backlogs: [WatchPartition.IndexID: PartitionBacklog] = [:]
   /// The newest evicted revision of each bucket of resources.
   private var evicted: [Revision]
 
@@ -61,7 +64,7 @@ public struct EventWindow: Sendable {
     }
     if head > 1024, head > ring.count / 2 {
       ring.removeFirst(head)
-      head = 0
+      forgetRemoved()
     }
   }
 
@@ -69,6 +72,42 @@ public struct EventWindow: Sendable {
   /// it are gone. Evictions of other resources usually do not count for a prefix within one resource.
   public func events(after revision: Revision, prefix: Key) -> [Event]? {
     let bucket = Self.bucket(of: prefix)
+    guard let low = firstSlot(after: revision, in: bucket) else { return nil }
+    return ring[low...].compactMap { slot in
+      guard bucket == nil || bucket == slot.bucket else { return nil }
+      return slot.event.flatMap { $0.key.hasPrefix(prefix) ? $0 : nil }
+    }
+  }
+
+  /// As `events(after:prefix:)`, but only those in a partition, at a cost in proportion to them.
+  mutating func events(after revision: Revision, prefix: Key, in partition: WatchPartition?)
+    -> [Event]?
+  {
+    guard let partition else { return events(after: revision, prefix: prefix) }
+    let bucket = Self.bucket(of: partition.scope)
+    guard let low = firstSlot(after: revision, in: bucket) else { return nil }
+    guard low < ring.count else { return [] }
+    let id = WatchPartition.IndexID(scope: partition.scope, name: partition.indexName)
+    var backlog = backlogs.removeValue(forKey: id) ?? PartitionBacklog(start: removed + low)
+    if removed + low < backlog.indexed.lowerBound {
+      // From the oldest event, so that ever earlier starts cannot cause a rebuild each.
+      backlog = PartitionBacklog(start: removed + head)
+    } else if backlog.indexed.upperBound < removed + head {
+      backlog = PartitionBacklog(start: removed + low)
+    }
+    backlog.extend(to: removed + ring.count, by: partition.index) { position in
+      let index = position - removed
+      guard bucket == nil || bucket == ring[index].bucket else { return nil }
+      return ring[index].event.flatMap { $0.key.hasPrefix(partition.scope) ? $0 : nil }
+    }
+    backlogs[id] = backlog
+    return backlog.positions(of: partition.value, from: removed + low).compactMap { position in
+      ring[position - removed].event.flatMap { $0.key.hasPrefix(prefix) ? $0 : nil }
+    }
+  }
+
+  /// The index of the first slot after `revision`; nil if later events of the bucket are evicted.
+  private func firstSlot(after revision: Revision, in bucket: UInt8?) -> Int? {
     guard revision >= bucket.map({ evicted[Int($0)] }) ?? oldestRevision else { return nil }
     var low = head
     var high = ring.count
@@ -76,10 +115,7 @@ public struct EventWindow: Sendable {
       let middle = (low + high) / 2
       if ring[middle].revision > revision { high = middle } else { low = middle + 1 }
     }
-    return ring[low...].compactMap { slot in
-      guard bucket == nil || bucket == slot.bucket else { return nil }
-      return slot.event.flatMap { $0.key.hasPrefix(prefix) ? $0 : nil }
-    }
+    return low
   }
 
   /// Hashes the resource of a key, which ends at its first slash; nil if there is no slash.
@@ -103,8 +139,15 @@ public struct EventWindow: Sendable {
     oldestRevision = revision
     if head == ring.count {
       ring = []
-      head = 0
+      forgetRemoved()
     }
+  }
+
+  /// Accounts for the removal of the slots before `head`, which bounds the backlogs' memory too.
+  private mutating func forgetRemoved() {
+    removed += head
+    head = 0
+    backlogs = [:]
   }
 
   private static func cost(_ event: Event) -> Int {

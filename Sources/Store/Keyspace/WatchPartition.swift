@@ -7,6 +7,12 @@ public struct WatchPartition: Sendable {
   /// Returns the distinct values that an event is indexed under.
   public typealias Index = @Sendable (Event) -> [[UInt8]]
 
+  /// Identifies an index among those of all resources.
+  struct IndexID: Sendable, Hashable {
+    var scope: Key
+    var name: String
+  }
+
   /// The key prefix of the resource. It contains the prefix of the watch.
   public let scope: Key
   /// Identifies `index` within the scope.

@@ -14,6 +14,9 @@ final class DecryptingSink: WatchSink {
 
   /// Secrets are only partitioned by parts of their keys, which are not encrypted.
   var partition: WatchPartition? { sink.partition }
+  var replayPolicy: ReplayPolicy { sink.replayPolicy }
+
+  func whenReady(_ resume: @escaping @Sendable () -> Void) { sink.whenReady(resume) }
 
   func receive(_ events: [Event], upTo revision: Revision) {
     guard !hasEnded.load(ordering: .relaxed) else { return }

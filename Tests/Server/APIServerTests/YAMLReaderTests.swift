@@ -62,7 +62,13 @@ import YAMLDocument
   func problems(yaml: String, message: String) {
     #expect {
       try YAMLReader.read(yaml.utf8)
-    } throws: { ($0 as? YAMLReader.Failure)?.description == message }
+    } throws: { ($0 as? YAMLReader.Failure)?.responseText == message }
+  }
+
+  @Test(arguments: ["a: *hunter2", "[hunter2]: 1", "a: {{hunter2}}"])
+  func theDescriptionQuotesNoText(yaml: String) {
+    let failure = #expect(throws: YAMLReader.Failure.self) { try YAMLReader.read(yaml.utf8) }
+    #expect(failure?.description.contains("hunter2") == false)
   }
 
   @Test func aliasesOfAliasesAreBounded() {

@@ -27,7 +27,8 @@ extension Registry {
     guard let restriction = historyRestriction(info, selection) else { return reader }
     let current = store.current().revision
     guard current > revision else { return reader }
-    let replay = ReplayCheck(until: current, permits: restriction.permits)
+    let replay = ReplayCheck(
+      until: current, policy: ReplayPolicy(reader: selection.reader), permits: restriction.permits)
     do throws(StoreError) {
       let watch = try store.watch(prefix: prefix, after: revision, sink: replay)
       defer { watch.cancel() }
@@ -41,12 +42,14 @@ extension Registry {
 
 /// A watch sink that checks each event up to a revision and reports one verdict.
 private final class ReplayCheck: WatchSink {
+  let replayPolicy: ReplayPolicy
   private let last: Revision
   private let permits: @Sendable (Event) -> Bool
   private let verdicts = AsyncStream<Result<Bool, StoreError>>.makeStream(
     bufferingPolicy: .bufferingOldest(1))
 
-  init(until last: Revision, permits: @escaping @Sendable (Event) -> Bool) {
+  init(until last: Revision, policy: ReplayPolicy, permits: @escaping @Sendable (Event) -> Bool) {
+    replayPolicy = policy
     self.last = last
     self.permits = permits
   }

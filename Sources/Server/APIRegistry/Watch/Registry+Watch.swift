@@ -82,6 +82,8 @@ package struct WatchStart: Sendable {
   package var prefix: Key
   /// Set where the watch is of one object.
   var onlyKey: Key?
+  /// Set where a name in the field selector identifies one key.
+  var selectedKey: Key?
   /// Shared by all copies of this value, which live as long as the watch. It is emptied when the
   /// watch begins; otherwise each watch would keep a snapshot of the whole store in memory.
   let initialState: LockedValue<(any KeyspaceReader)?> = LockedValue(nil)
@@ -125,6 +127,11 @@ extension Registry {
     var start = WatchStart(
       info: info, selection: selection, selector: selection.serialized(info), prefix: prefix,
       onlyKey: name == nil ? nil : prefix, after: 0)
+    if !info.namespaced || namespace != nil, let selected = selection.fields?.exactName,
+      !selected.isEmpty, !selected.utf8.contains(UInt8(ascii: "/"))
+    {
+      start.selectedKey = key(info, namespace: namespace, name: selected)
+    }
     if wantsState {
       let reader = try await self.reader(resourceVersion: version)
       start.initialState.set(
@@ -145,10 +152,11 @@ extension Registry {
   ///   - takesEvents: deliver `events` where nothing is selected.
   ///   - isPaced: deliver together with the loop's other watches, up to 4 ms later. The watch is
   ///     woken only for its partition, and reports other progress in `deliverProgress`.
+  ///   - backpressure: Paces a replay of the history.
   ///   - skip: Called on the apply thread in place of a delivery without events.
   package func watch(
     from start: WatchStart, loop: any EventLoop, takesEvents: Bool = false, isPaced: Bool = false,
-    skip: (@Sendable (Revision) -> Void)? = nil,
+    backpressure: WatchBackpressure? = nil, skip: (@Sendable (Revision) -> Void)? = nil,
     receive: @escaping @Sendable (WatchDelivery) -> Void
   ) throws(APIStatus) -> Watch {
     start.initialState.set(nil)
@@ -158,7 +166,8 @@ extension Registry {
     let isRejected = LockedValue(false)
     let pump = WatchPump(
       loop: loop, pacer: isPaced ? pacers.pacer(of: loop) : nil,
-      partition: isPaced ? start.partition(in: prefix(start.info, namespace: nil)) : nil, skip: skip
+      partition: isPaced ? start.partition(in: prefix(start.info, namespace: nil)) : nil,
+      replayPolicy: start.replayPolicy, backpressure: backpressure, skip: skip
     ) { delivery in
       switch delivery {
       case .events(var events, let upTo):
@@ -201,7 +210,7 @@ extension Registry {
     do throws(StoreError) {
       // The client may have seen more than this replica.
       let after = min(start.after, store.current().revision)
-      pump.attach(try store.watch(prefix: start.prefix, after: after, sink: pump))
+      pump.attach(try store.watch(prefix: start.storePrefix, after: after, sink: pump))
     } catch {
       if case .compacted(let oldest) = error { throw .tooOld(start.after, oldest: oldest) }
       throw APIStatus(error)
@@ -245,7 +254,7 @@ extension Registry {
   private static func kind(of event: SharedEvent, _ start: WatchStart) -> WatchEventKind? {
     guard start.selection.hasSelectors else { return kind(of: event.event) }
     func matches(_ bytes: [UInt8], _ object: @autoclosure () -> JSONValue?) -> Bool {
-      start.selector.matches(bytes) ?? object().map { start.selection.matches($0, start.info) }
+      start.selector.matches(bytes) ?? object().map { start.selection.matches(stored: $0, start.info) }
         ?? false
     }
     let now = event.event

@@ -2,6 +2,9 @@ import Keyspace
 import NIOCore
 import Synchronization
 
+/// Returns false if a watcher's client has read what it was sent. Otherwise calls `resume` once it has.
+package typealias WatchBackpressure = @Sendable (_ resume: @escaping @Sendable () -> Void) -> Bool
+
 /// Carries events from the replica's apply thread to one watcher's event loop, in order and with
 /// a bound: a watcher that falls too far behind ends after the events that were queued.
 final class WatchPump: WatchSink {
@@ -27,21 +30,26 @@ final class WatchPump: WatchSink {
   static let maximumQueuedEvents = 20_000
 
   let partition: WatchPartition?
+  let replayPolicy: ReplayPolicy
   private let state = Mutex(State())
   private let loop: any EventLoop
   /// Says when to deliver; nil: at once.
   private let pacer: WatchPacer?
   private let deliver: @Sendable (Delivery) -> Void
   private let skip: (@Sendable (Revision) -> Void)?
+  private let backpressure: WatchBackpressure?
 
   /// - Parameters:
   ///   - skip: Called on the apply thread in place of an empty delivery, if no other is pending.
   ///   - deliver: called on `loop`, one delivery at a time.
   init(
     loop: any EventLoop, pacer: WatchPacer? = nil, partition: WatchPartition? = nil,
+    replayPolicy: ReplayPolicy = ReplayPolicy(), backpressure: WatchBackpressure? = nil,
     skip: (@Sendable (Revision) -> Void)? = nil, deliver: @escaping @Sendable (Delivery) -> Void
   ) {
     self.partition = partition
+    self.replayPolicy = replayPolicy
+    self.backpressure = backpressure
     self.skip = skip
     self.loop = loop
     self.pacer = pacer
@@ -84,6 +92,13 @@ final class WatchPump: WatchSink {
         state.events.append(contentsOf: events)
         state.upTo = max(state.upTo, revision)
       }
+    }
+  }
+
+  func whenReady(_ resume: @escaping @Sendable () -> Void) {
+    loop.execute {
+      self.drain()
+      if self.backpressure?(resume) != true { resume() }
     }
   }
 

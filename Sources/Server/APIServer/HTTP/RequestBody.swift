@@ -86,7 +86,7 @@ enum RequestBody {
       return Parsed(
         value: document.value, problems: TextProblems(repeatedYAMLKeys: document.repeated))
     } catch {
-      throw unreadable(body, kind: kind, "\(error)")
+      throw unreadable(body, kind: kind, error.responseText)
     }
   }
 

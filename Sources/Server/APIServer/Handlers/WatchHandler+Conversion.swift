@@ -32,9 +32,11 @@ extension WatchHandler {
       }
       let (deliveries, waiting) = AsyncStream<WatchDelivery>.makeStream(
         bufferingPolicy: .bufferingOldest(Self.maximumWaiting))
-      let watch = try registry.watch(from: start, loop: stream.eventLoop) { delivery in
-        if case .dropped = waiting.yield(delivery) { session.finish() }
-      }
+      let watch = try registry.watch(
+        from: start, loop: stream.eventLoop, backpressure: { stream.callWhenTaken($0) },
+        receive: { delivery in
+          if case .dropped = waiting.yield(delivery) { session.finish() }
+        })
       let forget = registry.customResources.whenGone(info.gvr) { session.finish() }
       stream.onClose { waiting.finish() }
       let bookmarks =

@@ -82,7 +82,7 @@ struct WatchHandler: Sendable {
       }
       let watch = try registry.watch(
         from: start, loop: loop, takesEvents: true, isPaced: true,
-        receive: { session.receive($0) })
+        backpressure: { stream.callWhenTaken($0) }, receive: { session.receive($0) })
       let bookmarks =
         request.allowBookmarks
         ? WatchBookmarks(

@@ -34,6 +34,7 @@ final class RESTHandler: Sendable {
       user: filtered.user, impersonator: filtered.impersonator,
       agent: String(request.userAgent.prefix(256)))
     context.audit = request.audit?.annotations
+    if resource.deprecation != nil { context.audit?.add("k8s.io/deprecated", "true") }
     var response: HTTPResponse
     if endpoint == .connect {
       // The headers and the query are the backend's, so they are not decoded as options.

@@ -102,7 +102,8 @@ extension RequestDecoder {
       do throws(YAMLReader.Failure) {
         document = try YAMLReader.read(request.body.readableBytesView)
       } catch {
-        throw .badRequest("error decoding YAML: error converting YAML to JSON: \(error)")
+        throw .badRequest(
+          "error decoding YAML: error converting YAML to JSON: \(error.responseText)")
       }
       call.context.patchProblems = TextProblems(repeatedYAMLKeys: document.repeated)
       value = document.value

@@ -114,6 +114,7 @@ struct RequestDecoder: Sendable {
       continueToken: query["continue"] ?? "", resourceVersion: query["resourceVersion"] ?? "",
       resourceVersionMatch: query["resourceVersionMatch"] ?? "")
     selection.mayReadRestrictedHistory = call.context.user.isMaster
+    selection.reader = call.context.user
     // Zero and less mean no limit.
     selection.limit = max(0, Int(clamping: try query.integer("limit") ?? 0))
     _ = try query.integer("timeoutSeconds")

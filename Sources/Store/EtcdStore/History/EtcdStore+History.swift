@@ -44,7 +44,7 @@ extension EtcdStore {
           if hub.isReplaying(replay.watch) { replay.watch.sink.receive(events, upTo: replay.after) }
         }
         if !hub.finishReplay(replay.watch, after: replay.after) {
-          Self.enqueue(replay, in: queue)
+          replay.watch.sink.whenReady { [replay] in Self.enqueue(replay, in: queue) }
         }
       } catch {
         hub.failReplay(replay.watch, StoreError(etcd: error))

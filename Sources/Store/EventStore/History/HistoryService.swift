@@ -9,6 +9,9 @@ final class HistoryService: Sendable {
   /// Reads at once beyond which more are refused.
   private static let maximumReads = 16
   private static let batchEvents = 500
+  private static let batchBytes: Int = 2 << 20
+  /// The assumed size of a deleted object, which the event's header does not have.
+  private static let deletionBytes: Int = 32 << 10
   /// How long a reader waits for the projection to follow.
   private static let followNanoseconds: UInt64 = 5_000_000_000
 
@@ -74,9 +77,13 @@ final class HistoryService: Sendable {
     while let waiting = replays.takeAll() {
       for replay in waiting where hub.isReplaying(replay.watch) {
         do throws(StoreError) {
-          let seen = try deliver(replay)
-          if !hub.finishReplay(replay.watch, after: seen) {
-            replays.post(.init(watch: replay.watch, after: seen))
+          // The window's events follow a full batch only once the sink has taken that.
+          if hub.finishReplay(replay.watch, after: replay.after) { continue }
+          let (seen, isFull) = try deliver(replay)
+          if isFull || !hub.finishReplay(replay.watch, after: seen) {
+            replay.watch.sink.whenReady { [replays] in
+              replays.post(.init(watch: replay.watch, after: seen))
+            }
             if seen == replay.after {
               // Memory begins later than the projection ends: it will soon follow.
               _ = projector.wait(
@@ -91,29 +98,31 @@ final class HistoryService: Sendable {
   }
 
   /// Hands the next batch over; returns the revision up to which the watch has then seen all.
-  private func deliver(_ replay: WatchHub.Replay) throws(StoreError) -> Revision {
+  private func deliver(_ replay: WatchHub.Replay) throws(StoreError) -> (Revision, isFull: Bool) {
     do {
       let reader = try HistoryReader(path: path)
       guard replay.after >= reader.oldestRevision else {
         throw StoreError.compacted(oldest: reader.oldestRevision)
       }
       let prefix = replay.watch.prefix
-      var found = try reader.events(
-        HistoryFilter(
-          fromRevision: replay.after + 1, prefixes: prefix.bytes.isEmpty ? [] : [prefix]),
-        limit: Self.batchEvents)
-      var seen = max(replay.after, reader.newestRevision)
-      if found.count == Self.batchEvents, let last = found.last?.revision {
-        // The last revision may have more events than fitted.
-        found.removeAll { $0.revision == last }
-        if found.isEmpty {
-          found = try reader.events(at: last).filter { $0.key.hasPrefix(prefix) }
-        }
-        seen = found.last?.revision ?? last
+      var filter = HistoryFilter(
+        fromRevision: replay.after + 1, prefixes: prefix.bytes.isEmpty ? [] : [prefix])
+      filter.omitsValues = true
+      let headers = try reader.events(filter, limit: Self.batchEvents)
+      var bytes = 0
+      let cut = headers.first { header in
+        bytes += header.kind == .put ? header.omittedBytes : Self.deletionBytes
+        return bytes >= Self.batchBytes
       }
+      let end = cut ?? (headers.count == Self.batchEvents ? headers.last : nil)
+      let seen = end?.revision ?? max(replay.after, reader.newestRevision)
+      // By revisions, because a batch must hold all events of its last one.
+      (filter.omitsValues, filter.fromRevision) = (false, headers.first?.revision)
+      filter.throughRevision = (end ?? headers.last)?.revision
+      let found = headers.isEmpty ? [] : try reader.events(filter, limit: 0)
       let events = zip(found, try reader.replaced(by: found)).map { Event($0, replacing: $1) }
       replay.watch.sink.receive(events, upTo: seen)
-      return seen
+      return (seen, end != nil)
     } catch let error as StoreError {
       throw error
     } catch let error as ProjectionError {

@@ -2,10 +2,7 @@
 struct PartitionedWatches {
   typealias Watch = WatchHub.Watch
 
-  private struct IndexID: Hashable {
-    var scope: Key
-    var name: String
-  }
+  private typealias IndexID = WatchPartition.IndexID
 
   private struct Index {
     let values: WatchPartition.Index

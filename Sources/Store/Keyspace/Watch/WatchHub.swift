@@ -16,6 +16,7 @@ package final class WatchHub: @unchecked Sendable {
     package let prefix: Key
     package let sink: any WatchSink
     fileprivate let partition: WatchPartition?
+    fileprivate let policy: ReplayPolicy
     fileprivate weak var hub: WatchHub?
     /// Events from the window that the apply thread hands over before anything live.
     fileprivate var backlog: [Event] = []
@@ -28,6 +29,7 @@ package final class WatchHub: @unchecked Sendable {
       self.sink = sink
       self.hub = hub
       partition = sink.partition
+      policy = sink.replayPolicy
     }
 
     package func cancel() { hub?.remove(self) }
@@ -36,9 +38,10 @@ package final class WatchHub: @unchecked Sendable {
   }
 
   /// A watch that begins before what memory holds.
-  package struct Replay: Sendable {
+  package struct Replay: Sendable, Identifiable {
     package var watch: Watch
     package var after: Revision
+    package var id: ObjectIdentifier { ObjectIdentifier(watch) }
 
     package init(watch: Watch, after: Revision) {
       self.watch = watch
@@ -81,6 +84,7 @@ package final class WatchHub: @unchecked Sendable {
   private var backlogged: [Watch] = []
   /// Watches that still read history.
   private var replaying: [ObjectIdentifier: Watch] = [:]
+  private var turns: ReplayTurns<Replay> = ReplayTurns()
   private var stopped: StoreError?
   /// What is before it was ordered to be forgotten, also where memory still has it.
   private var floor: Revision = 0
@@ -184,7 +188,7 @@ package final class WatchHub: @unchecked Sendable {
   ) throws(StoreError) -> Watch {
     let watch = Watch(prefix: prefix, sink: sink, hub: self)
     enum Start {
-      case live, history
+      case live, history, waiting
       case failed(StoreError)
     }
     let start: Start = monitor.withLock {
@@ -195,19 +199,26 @@ package final class WatchHub: @unchecked Sendable {
         return .failed(.compacted(oldest: oldest))
       }
       if goLive(watch, after: revision) { return .live }
+      let policy = watch.policy
+      guard self.revision - revision <= policy.maximumRevisions,
+        policy.waits || policy.owner.map(turns.hasRoom) != false
+      else { return .failed(.compacted(oldest: window.oldestRevision)) }
       replaying[ObjectIdentifier(watch)] = watch
-      return .history
+      guard let owner = policy.owner else { return .history }
+      return turns.add(Replay(watch: watch, after: revision), owner: owner) ? .history : .waiting
     }
     switch start {
     case .live: wake()
     case .history: replay(Replay(watch: watch, after: revision))
+    case .waiting: break
     case .failed(let error): throw error
     }
     return watch
   }
 
   private func goLive(_ watch: Watch, after revision: Revision) -> Bool {
-    guard let events = window.events(after: revision, prefix: watch.prefix) else { return false }
+    guard let events = window.events(after: revision, prefix: watch.prefix, in: watch.partition)
+    else { return false }
     watch.backlog = events
     backlogged.append(watch)
     if let partition = watch.partition {
@@ -222,7 +233,16 @@ package final class WatchHub: @unchecked Sendable {
     monitor.withLock { watch.isCaughtUp && !watch.isCancelled ? delivered : 0 }
   }
 
+  /// Starts the next replay of the owner of a watch whose own has ended.
+  private func passTurn(of watch: Watch) {
+    guard let owner = watch.policy.owner,
+      let next = monitor.withLock({ turns.end(ObjectIdentifier(watch), owner: owner) })
+    else { return }
+    replay(next)
+  }
+
   private func remove(_ watch: Watch) {
+    defer { passTurn(of: watch) }
     monitor.withLock {
       let id = ObjectIdentifier(watch)
       watch.isCancelled = true
@@ -251,7 +271,10 @@ package final class WatchHub: @unchecked Sendable {
       replaying[ObjectIdentifier(watch)] = nil
       return true
     }
-    if isLive { wake() }
+    if isLive {
+      wake()
+      passTurn(of: watch)
+    }
     return isLive
   }
 
@@ -261,6 +284,7 @@ package final class WatchHub: @unchecked Sendable {
       replaying.removeValue(forKey: ObjectIdentifier(watch)) != nil
     }
     if wasReplaying { watch.sink.end(error) }
+    passTurn(of: watch)
   }
 
   // MARK: The apply thread
@@ -336,6 +360,7 @@ package final class WatchHub: @unchecked Sendable {
       live = [:]
       partitioned = PartitionedWatches()
       replaying = [:]
+      turns = ReplayTurns()
       backlogged = []
       if !keepsServing { stopped = error }
       change()
