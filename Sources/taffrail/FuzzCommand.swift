@@ -10,7 +10,8 @@ struct FuzzCommand: AsyncParsableCommand {
     abstract: "Send malformed requests to a temporary API server.",
     discussion: """
       The server must reject each request with a 4xx response or by closing the connection, and \
-      must not crash or leak memory. Exits with status 1 if a check fails.
+      must not crash or leak memory. The size of each response, and the memory that its request \
+      takes, must stay within a fixed multiple of the request. Exits with status 1 if a check fails.
       """)
 
   @Option(help: "Number of requests.")
@@ -38,6 +39,8 @@ struct FuzzCommand: AsyncParsableCommand {
       responses: \(statuses.joined(separator: ", "))
       memory: \(figure(outcome.megabytesBefore)) MB after 10% of the run, \
       \(figure(outcome.megabytesAfter)) MB at the end
+      largest cost of one request: \(outcome.largestResponseBytes) bytes of response, \
+      \(figure(Double(outcome.largestMemoryBytes) / 1e6)) MB of memory
       open descriptors: \(outcome.descriptorsBefore), \(outcome.descriptorsAfter)
       """)
     for violation in outcome.violations { print("WRONG: \(violation)") }

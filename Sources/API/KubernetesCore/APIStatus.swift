@@ -69,12 +69,14 @@ public struct APIStatus: Error, Sendable, Hashable, CustomStringConvertible {
   /// The `Status` object.
   public var object: JSONValue {
     var details = JSONObject()
-    if !name.isEmpty { details["name"] = .string(name) }
+    if !name.isEmpty {
+      details["name"] = .string(ErrorLimits.shortened(name, to: ErrorLimits.valueBytes))
+    }
     if !group.isEmpty { details["group"] = .string(group) }
     if !kind.isEmpty { details["kind"] = .string(kind) }
     if !causes.isEmpty {
       details["causes"] = .array(
-        causes.map { cause in
+        ErrorLimits.shortened(causes).map { cause in
           var object = JSONObject()
           if !cause.reason.isEmpty { object["reason"] = .string(cause.reason) }
           if !cause.message.isEmpty { object["message"] = .string(cause.message) }
@@ -87,7 +89,7 @@ public struct APIStatus: Error, Sendable, Hashable, CustomStringConvertible {
       "kind": "Status", "apiVersion": "v1",
       "metadata": continueToken.isEmpty ? [:] : ["continue": .string(continueToken)],
       "status": "Failure",
-      "message": .string(message),
+      "message": .string(ErrorLimits.shortened(message, to: 2 * ErrorLimits.messageBytes)),
     ]
     if !reason.isEmpty { status["reason"] = .string(reason) }
     if hasDetails || !details.isEmpty { status["details"] = .object(details) }

@@ -39,9 +39,9 @@ public struct FieldError: Error, Sendable, Hashable {
 
   public init(_ type: Kind, _ field: String, value: JSONValue? = nil, _ detail: String = "") {
     self.type = type
-    self.field = field
+    self.field = ErrorLimits.shortened(field, to: ErrorLimits.fieldBytes)
     self.value = value
-    self.detail = detail
+    self.detail = ErrorLimits.shortened(detail, to: ErrorLimits.valueBytes)
   }
 
   public static func required(_ field: String, _ detail: String = "") -> FieldError {
@@ -92,7 +92,10 @@ public struct FieldError: Error, Sendable, Hashable {
     var text = type.text
     switch type {
     case .required, .forbidden, .tooLong, .internalError: break
-    default: if let value { text += ": \(Self.text(of: value))" }
+    default:
+      if let value {
+        text += ": " + ErrorLimits.shortened(Self.text(of: value), to: ErrorLimits.valueBytes)
+      }
     }
     return detail.isEmpty ? text : "\(text): \(detail)"
   }
@@ -110,20 +113,21 @@ extension APIStatus {
   public static func invalid(kind: String, group: String, name: String, errors: [FieldError])
     -> APIStatus
   {
+    let causes = ErrorLimits.shortened(
+      errors.lazy.map { Cause(reason: $0.type.rawValue, message: $0.body, field: $0.field) })
     var seen: Set<String> = []
     var lines: [String] = []
-    for error in errors {
-      let line = "\(error.field): \(error.body)"
+    for cause in causes {
+      let line = "\(cause.field): \(cause.message)"
       if seen.insert(line).inserted { lines.append(line) }
     }
+    if causes.count < errors.count { lines.append("further errors are omitted") }
     let qualified = group.isEmpty ? kind : "\(kind).\(group)"
     var message = "\(qualified) \(GoFormat.quoted(name)) is invalid"
     if lines.count == 1 { message += ": \(lines[0])" }
     if lines.count > 1 { message += ": [\(lines.joined(separator: ", "))]" }
     return APIStatus(
       code: 422, reason: "Invalid", message: message, kind: kind, group: group, name: name,
-      causes: errors.map {
-        Cause(reason: $0.type.rawValue, message: $0.body, field: $0.field)
-      })
+      causes: causes)
   }
 }

@@ -23,6 +23,15 @@ struct ImageLoadTests {
     #expect(names.allSatisfy { $0 == "a" })
   }
 
+  @Test func anArchiveThatUnpacksToAHundredTimesItsSizeIsRejected() throws {
+    let directory = try TemporaryDirectory()
+    _ = try ChildProcess.run(["sh", "-c", "head -c 80M /dev/zero | gzip >\"$0/a\"", directory.path])
+    let error = #expect(throws: OperationError.self) {
+      try ImageArchive(source: directory.path + "/a", scratchDirectory: directory.path)
+    }
+    #expect("\(String(describing: error))".contains("more than 100 times its size"))
+  }
+
   @Test(arguments: [
     ("unpacking a.io/b:1 (sha256:1)...done\n", ["imported a.io/b:1"]), ("", []),
     ("a.io/b:1 saved\n", ["a.io/b:1 saved"]),

@@ -27,13 +27,15 @@ extension Validation {
 
     var isCreate: Bool { old == nil }
 
-    mutating func add(_ error: FieldError) { errors.append(error) }
+    mutating func add(_ error: FieldError) {
+      if errors.count < ErrorLimits.collectedErrors { errors.append(error) }
+    }
 
     mutating func add(
       _ problems: [String], _ field: @autoclosure () -> String,
       _ value: @autoclosure () -> JSONValue?
     ) {
-      guard !problems.isEmpty else { return }
+      guard !problems.isEmpty, errors.count < ErrorLimits.collectedErrors else { return }
       let (field, value) = (field(), value())
       for problem in problems { errors.append(.invalid(field, value, problem)) }
     }

@@ -9,7 +9,7 @@ extension StructuralSchema {
     var checks = 0
 
     mutating func add(_ other: Outcome) {
-      errors += other.errors
+      errors += other.errors.prefix(max(0, ErrorLimits.collectedErrors - errors.count))
       checks += other.checks
     }
   }

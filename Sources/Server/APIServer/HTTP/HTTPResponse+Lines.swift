@@ -19,16 +19,16 @@ extension HTTPResponse {
       return response
     }
     switch body {
-    case .bytes(let bytes): response.body = .bytes(JSONIndenter.lines(of: bytes))
+    case .bytes(let bytes):
+      var indenter = BoundedIndenter()
+      response.body = .bytes(indenter.lines(of: bytes))
     case .pieces(let pieces):
-      let indenter = LockedValue(JSONIndenter())
+      let indenter = LockedValue(BoundedIndenter())
       response.body = .pieces(
         ResponsePieces {
           guard let piece = pieces.next() else { return nil }
           var state = indenter.get()
-          var output: [UInt8] = []
-          output.reserveCapacity(piece.readableBytes * 2)
-          state.append(piece.readableBytesView, to: &output)
+          let output = state.lines(of: piece.readableBytesView)
           indenter.set(state)
           return ByteBuffer(bytes: output)
         })

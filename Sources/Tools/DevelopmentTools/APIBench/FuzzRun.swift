@@ -13,6 +13,9 @@ public struct FuzzRun: Sendable {
     public var byStatus: [Int: Int] = [:]
     /// Bad by construction, and yet not answered with 4xx; the first few.
     public var violations: [String] = []
+    /// The largest response, and the largest rise of the server's memory for one request.
+    public var largestResponseBytes = 0
+    public var largestMemoryBytes = 0
     public var megabytesBefore = 0.0
     public var megabytesAfter = 0.0
     public var descriptorsBefore = 0
@@ -40,6 +43,7 @@ public struct FuzzRun: Sendable {
     let place = [(host: server.kubeconfig.host, port: server.kubeconfig.port)]
     let generator = try LoadGenerator(kubeconfig: server.kubeconfig, servers: place)
     var fuzzer = RequestFuzzer(seed: seed)
+    var amplifier = AmplifyingRequests(seed: seed)
     var outcome = Outcome()
     var connections = try await generator.connect(1)
     for number in 0..<count {
@@ -48,10 +52,19 @@ public struct FuzzRun: Sendable {
         outcome.descriptorsBefore = Self.descriptors(server.pid)
       }
       if number > 0, number % 10_000 == 0 { progress("\(number) of \(count)") }
-      switch fuzzer.next() {
+      switch number % 50 == 1 ? .request(amplifier.next(), mayWork: true) : fuzzer.next() {
       case .request(let request, let mayWork):
         outcome.requests += 1
+        let memory = try PeakMemory(of: server.pid)
         var answer = try await connections.one(request, keptBytes: 300)
+        let cost = RequestCost(
+          requestBytes: request.path.utf8.count + request.body.readableBytes,
+          responseBytes: answer.bytes, memoryBytes: memory.bytes)
+        outcome.largestResponseBytes = max(outcome.largestResponseBytes, cost.responseBytes)
+        outcome.largestMemoryBytes = max(outcome.largestMemoryBytes, cost.memoryBytes)
+        if let violation = cost.violation, outcome.violations.count < 10 {
+          outcome.violations.append("request \(number) (\(request.path.prefix(120))): \(violation)")
+        }
         if answer.status == 0 {
           // The connection itself was refused: as good as 4xx, if the server lives.
           connections = try await generator.connect(1)
