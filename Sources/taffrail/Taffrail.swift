@@ -2,6 +2,7 @@ import ArgumentParser
 import CBuildCommit
 import ClusterMessages
 import ConnectionSupport
+import Glibc
 
 @main
 struct Taffrail: AsyncParsableCommand {
@@ -37,6 +38,8 @@ struct Taffrail: AsyncParsableCommand {
   static func main() async {
     MemoryAllocator.tune(CommandLine.arguments)
     OpenFileLimit.raise()
+    // Whoever can write to a data directory can add manifests, or replace an executable.
+    umask(umask(0o022) | 0o022)
     if CommandLine.arguments.dropFirst().first == PlanCommand.name {
       return await PlanCommand.main(
         commandLine: separatingShortOptions(Array(CommandLine.arguments.dropFirst())))

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 
 /// Keeps the logs of the processes from growing without bound.
@@ -17,9 +18,8 @@ public enum LogRotation {
         size > maximumBytes
       else { continue }
       let older = "\(path).1"
-      try? files.removeItem(atPath: older)
       // A full disk must not keep the log from being emptied.
-      try? files.copyItem(atPath: path, toPath: older)
+      try? PrivateFile.copy(path, to: older)
       truncate(path, 0)
     }
   }

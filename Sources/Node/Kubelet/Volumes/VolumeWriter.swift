@@ -1,3 +1,4 @@
+import ChildProcesses
 import Foundation
 import Glibc
 import KubernetesCore
@@ -80,7 +81,7 @@ enum VolumeWriter {
       let path = "\(folder)/\(file.path)"
       try manager.createDirectory(
         atPath: (path as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
-      try Data(file.contents).write(to: URL(fileURLWithPath: path))
+      try PrivateFile.create(path).write(contentsOf: file.contents)
       if let owner = file.owner { chown(path, uid_t(truncatingIfNeeded: owner), ~0) }
       chmod(path, mode_t(truncatingIfNeeded: file.mode & 0o777))
     }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import EventStore
 import Foundation
 import Keyspace
@@ -77,8 +78,7 @@ public struct BucketDownload {
   private func download(_ base: StreamObject, of stream: EncryptedStream, to path: String)
     async throws
   {
-    try Data().write(to: URL(fileURLWithPath: path))
-    let file = try FileHandle(forWritingTo: URL(fileURLWithPath: path))
+    let file = try PrivateFile.create(path)
     defer { try? file.close() }
     try await stream.read(base) { chunk in
       do { try file.write(contentsOf: chunk) } catch {

@@ -12,6 +12,12 @@ enum BackupFile {
   static let maximumAttachmentBytes = 16 << 20
   private static let maximumCompressed = SnapshotBlock.maximumBytes + (64 << 10)
 
+  private static func create(_ path: String) throws(BackupError) -> FileHandle {
+    do { return try PrivateFile.create(path) } catch {
+      throw BackupError("\(path) cannot be written: \(errnoText())")
+    }
+  }
+
   /// Writes the database at `database` into a new file. It appears under its name only when it is
   /// complete and durable.
   static func write(
@@ -22,14 +28,9 @@ enum BackupFile {
     }
     defer { try? source.close() }
     let temporary = file + ".incomplete"
-    _ = FileManager.default.createFile(
-      atPath: temporary, contents: nil, attributes: [.posixPermissions: 0o600])
-    guard let target = FileHandle(forWritingAtPath: temporary) else {
-      throw BackupError("\(temporary) cannot be written: \(errnoText())")
-    }
+    let target = try create(temporary)
     do {
       defer { try? target.close() }
-      try target.truncate(atOffset: 0)
       try target.write(contentsOf: header.encoded())
       var checksums: [UInt8] = []
       while let data = try source.read(upToCount: SnapshotBlock.maximumBytes), !data.isEmpty {
@@ -95,12 +96,7 @@ enum BackupFile {
     }
     let header = try BackupHeader(try take(BackupHeader.size), file: file)
     var target: FileHandle?
-    if let database {
-      _ = FileManager.default.createFile(
-        atPath: database, contents: nil, attributes: [.posixPermissions: 0o600])
-      target = FileHandle(forWritingAtPath: database)
-      if target == nil { throw BackupError("\(database) cannot be written: \(errnoText())") }
-    }
+    if let database { target = try create(database) }
     defer { try? target?.close() }
     var written: UInt64 = 0
     var checksums: [UInt8] = []

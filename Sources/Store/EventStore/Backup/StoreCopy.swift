@@ -1,3 +1,4 @@
+import ChildProcesses
 import EventLog
 import Foundation
 import Keyspace
@@ -47,9 +48,9 @@ enum StoreCopy {
     do {
       // With its write-ahead log, which is worked in when the copy is opened.
       for suffix in ["", "-wal"] where files.fileExists(atPath: source + suffix) {
-        try files.copyItem(atPath: source + suffix, toPath: target + suffix)
+        try PrivateFile.copy(source + suffix, to: target + suffix)
       }
-    } catch { throw .failed("copy \(source): \(error.localizedDescription)") }
+    } catch { throw .failed("copy \(source): \(error)") }
     do throws(ProjectionError) {
       try Projection.check(target)
       let connection = try SQLiteConnection(path: target, mode: .readWrite)

@@ -1,3 +1,4 @@
+import ChildProcesses
 import EventLog
 import Foundation
 import Keyspace
@@ -227,7 +228,7 @@ public struct StoreRestore: Sendable {
       try log.sync()
       try log.reset(toIndex: 1, term: 1)
       let received = directory.incomingSnapshotPath
-      try FileManager.default.copyItem(atPath: database, toPath: received)
+      try PrivateFile.copy(database, to: received)
       try Projection.prepare(received: received, clusterID: clusterID, replicaID: replicaID)
       try Projection.replace(directory.projectionPath, by: received)
     } catch {

@@ -1,3 +1,4 @@
+import ChildProcesses
 import EventLog
 import Foundation
 import Keyspace
@@ -82,9 +83,9 @@ struct FolderHistoryBuilder {
     let copy = "\(folder.path)/\(Projection.fileName)"
     do {
       for suffix in ["", "-wal"] {
-        try FileManager.default.copyItem(atPath: projectionPath + suffix, toPath: copy + suffix)
+        try PrivateFile.copy(projectionPath + suffix, to: copy + suffix)
       }
-    } catch { throw .failed("copy \(projectionPath): \(error.localizedDescription)") }
+    } catch { throw .failed("copy \(projectionPath): \(error)") }
     return try SQLiteConnection(path: copy, mode: .readWrite)
   }
 

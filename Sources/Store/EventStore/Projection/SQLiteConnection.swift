@@ -1,4 +1,5 @@
 import CSQLite
+import ChildProcesses
 import Glibc
 
 /// A connection to a SQLite database. Used from one thread at a time.
@@ -33,7 +34,10 @@ final class SQLiteConnection {
     var flags = SQLITE_OPEN_EXRESCODE | (isShared ? SQLITE_OPEN_FULLMUTEX : SQLITE_OPEN_NOMUTEX)
     var name = path
     switch mode {
-    case .readWrite: flags |= SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
+    case .readWrite:
+      flags |= SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
+      // The write-ahead log gets the mode of the database.
+      if path != ":memory:" { PrivateFile.reserve(path) }
     case .readOnly: flags |= SQLITE_OPEN_READONLY
     case .immutable:
       flags |= SQLITE_OPEN_READONLY | SQLITE_OPEN_URI
@@ -110,6 +114,7 @@ final class SQLiteConnection {
 
   /// The same without the pages that are free.
   func copyContent(to path: String) throws(ProjectionError) {
+    PrivateFile.reserve(path)
     let statement = try prepare("VACUUM INTO ?")
     statement.bind(1, path)
     try statement.run()
