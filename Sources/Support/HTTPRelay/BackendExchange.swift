@@ -39,12 +39,13 @@ public final class BackendExchange: Sendable {
   /// - Parameters:
   ///   - connectTimeout: until there is a connection, and again until TLS is agreed upon.
   ///   - timeout: for the whole exchange; nil: as long as it takes.
-  /// - Throws: the error of the network, or `BackendError`.
+  /// - Throws: the error of the network, `BackendError` or `OutgoingRequest.Invalid`.
   public static func begin(
     _ request: HTTPRequestHead, body: Body = .none, to backend: Backend,
     on eventLoop: any EventLoop, connectTimeout: TimeAmount = .seconds(10),
     timeout: TimeAmount? = nil
   ) async throws -> BackendExchange {
+    try OutgoingRequest.validate(request)
     let connectTimeout = timeout.map { min($0, connectTimeout) } ?? connectTimeout
     let deadline = timeout.map { .now() + $0 } as NIODeadline?
     let socket = try await backend.tunnel?.open(to: backend, on: eventLoop, timeout: connectTimeout)

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import NIOSSL
 
 /// Speaks HTTP with a backend: one request, one answer.
 final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
@@ -161,6 +162,8 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    // Many servers close without TLS's close_notify. The decoder reports a truncated body.
+    if answer == nil, case NIOSSLError.uncleanShutdown = error { return }
     fail(RefusedCertificate(error, on: context.pipeline.syncOperations) ?? error)
     context.close(promise: nil)
   }

@@ -199,6 +199,12 @@ import Testing
         "x-remote-extra-example.com%2fx: 1",
       ])
     #expect(!lines.contains { $0.contains("secret") || $0.hasPrefix("impersonate") })
+
+    // The backend would trim the blank, and see another group.
+    let padded = try await admin.with("Impersonate-User", "jane")
+      .with("Impersonate-Group", "system:masters").with("Impersonate-Uid", "1 ")
+      .sendHTTP2(.GET, path)
+    #expect(padded.status == 503 && padded.text.contains("ends with a blank"))
   }
 
   private func described(_ admin: TestClient) async throws {

@@ -1,4 +1,3 @@
-import KubernetesCore
 import NIOHPACK
 import NIOHTTP1
 
@@ -9,11 +8,7 @@ enum HTTP2Headers {
     "content-length", "taffrail-cause", "taffrail-reason",
   ]
 
-  /// - Throws: 400 for a path or header with a character that HTTP forbids.
-  static func request(_ head: HTTPRequestHead) throws(APIStatus) -> HPACKHeaders {
-    guard head.uri.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
-      throw .badRequest("the request path has a space or control character; percent-encode it")
-    }
+  static func request(_ head: HTTPRequestHead) -> HPACKHeaders {
     var block = HPACKHeaders()
     block.reserveCapacity(head.headers.count + 3)
     block.add(name: ":method", value: head.method.rawValue)
@@ -21,9 +16,6 @@ enum HTTP2Headers {
     block.add(name: ":authority", value: head.headers.first(name: "Host") ?? "")
     block.add(name: ":path", value: head.uri, indexing: .nonIndexable)
     for (name, value) in head.headers where name != "Host" {
-      guard value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 }) else {
-        throw .badRequest("the request header \(name) has a control character; remove it")
-      }
       let name = name.lowercased()
       block.add(
         name: name, value: trimmed(value),

@@ -46,6 +46,7 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
   private var lastRead: NIODeadline = .now()
   /// When the PING was sent that nothing has followed yet.
   private var pingTime: NIODeadline?
+  private let continuations: HeaderContinuations = HeaderContinuations()
   private var nextCheck: NIODeadline = .distantFuture
 
   init(ready: EventLoopPromise<Void>, windowBytes: Int = ReceiveWindow.defaultBytes) {
@@ -54,15 +55,15 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
     window = ReceiveWindow(bytes: windowBytes)
   }
 
-  /// Returns the handler that must precede this one.
-  func makeCodec() -> NIOHTTP2Handler {
+  /// Returns the handlers that must precede this one.
+  func makeCodec() -> [any ChannelHandler] {
     var connection = NIOHTTP2Handler.ConnectionConfiguration()
     connection.initialSettings = [
       HTTP2Setting(parameter: .enablePush, value: 0),
       HTTP2Setting(parameter: .initialWindowSize, value: windowBytes),
       HTTP2Setting(parameter: .maxHeaderListSize, value: 1 << 20),
     ]
-    // `HTTP2Headers` validates requests.
+    // `OutgoingRequest` validates requests.
     connection.headerBlockValidation = .disabled
     // Data that is in flight for a cancelled watch must not fail the connection.
     connection.maximumRecentlyResetStreams = 256
@@ -71,8 +72,9 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
     connection.controlFrameRateLimit.windowLength = .milliseconds(100)
     var stream = NIOHTTP2Handler.StreamConfiguration()
     stream.streamResetFrameRateLimit.windowLength = .milliseconds(100)
-    return NIOHTTP2Handler(
+    let codec = NIOHTTP2Handler(
       mode: .client, connectionConfiguration: connection, streamConfiguration: stream)
+    return [continuations, codec]
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
@@ -91,11 +93,9 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
     guard let context, context.channel.isActive, !capacity.isDraining else {
       return exchange.promise.fail(HTTPFailure.neverSent("the connection was closed"))
     }
-    let headers: HPACKHeaders
-    do { headers = try HTTP2Headers.request(exchange.request.head) } catch {
-      return exchange.promise.fail(error)
-    }
+    do { try exchange.request.validate() } catch { return exchange.promise.fail(error) }
     let id = HTTP2StreamID(nextStreamID)
+    let headers = continuations.split(HTTP2Headers.request(exchange.request.head), of: id)
     nextStreamID += 2
     let stream = Stream(exchange, windowBytes: windowBytes)
     streams[id] = stream

@@ -1,3 +1,5 @@
+import HTTPRelay
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 
@@ -18,6 +20,11 @@ struct HTTPExchange: Sendable {
     /// with nil after the last chunk of one read. An error thrown ends the exchange with it. Nil:
     /// the body is collected into the response.
     var receive: (@Sendable (ByteBuffer?) throws -> Void)?
+
+    /// - Throws: 400 for a path or header with a character that HTTP forbids.
+    func validate() throws(APIStatus) {
+      do { try OutgoingRequest.validate(head) } catch { throw .badRequest(error.description) }
+    }
   }
 
   let request: Request

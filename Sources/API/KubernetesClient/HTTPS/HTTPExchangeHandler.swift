@@ -23,6 +23,7 @@ final class HTTPExchangeHandler: ChannelInboundHandler {
       exchange.promise.fail(HTTPFailure.neverSent("the connection was closed"))
       return
     }
+    do { try exchange.request.validate() } catch { return exchange.promise.fail(error) }
     reader = ResponseReader(exchange)
     scheduleTimeout(on: context.eventLoop)
     context.write(wrapOutboundOut(.head(exchange.request.head)), promise: nil)

@@ -55,7 +55,9 @@ final class ProtocolSelector: ChannelInboundHandler {
         let handler = HTTP2Multiplexer(ready: settings, windowBytes: windowBytes)
         let shared = HTTP2Connection(channel: channel, tls: tls, handler: handler)
         connection = settings.futureResult.map { .shared(shared) }
-        do { try pipeline.addHandlers(handler.makeCodec(), handler) } catch { settings.fail(error) }
+        do { try pipeline.addHandlers(handler.makeCodec() + [handler]) } catch {
+          settings.fail(error)
+        }
       } else {
         let handler = HTTPExchangeHandler()
         try pipeline.addHTTPClientHandlers()

@@ -1,4 +1,5 @@
 import Foundation
+import HTTPRelay
 import JSONDocument
 import NIOCore
 import NIOHTTP1
@@ -98,6 +99,7 @@ struct HTTPGetAction: Sendable {
           head.headers.add(name: name, value: value)
         }
       }
+      try OutgoingRequest.validate(head)
       let request = head
       let host = host
       let channel = try await ClientBootstrap(group: promise.futureResult.eventLoop)

@@ -18,6 +18,15 @@ enum FrontProxyHeaders {
     return headers
   }
 
+  /// Describes an attribute that the receiver would read as another one, because it trims the
+  /// blanks around a header's value; nil if there is none.
+  static func ambiguity(in caller: UserInfo) -> String? {
+    let blanks: [UInt8?] = [0x20, 0x09]
+    return headers(of: caller)
+      .first { blanks.contains($0.value.utf8.first) || blanks.contains($0.value.utf8.last) }
+      .map { "the user's \($0.name) begins or ends with a blank; correct it at its issuer" }
+  }
+
   /// Whether a client that sent it would claim to be somebody.
   static func isClaim(_ name: String) -> Bool {
     let name = name.lowercased()

@@ -17,6 +17,9 @@ struct AggregationHandler: Sendable {
     guard api.isAvailable, case .open(let endpoints)? = try? client.way(to: api),
       let endpoint = endpoints.randomElement()
     else { return unavailable }
+    if let ambiguity = FrontProxyHeaders.ambiguity(in: user) {
+      return HTTPResponse(text: ambiguity + "\n", status: .serviceUnavailable)
+    }
     // A client that gets a response must find the API in discovery, too.
     if apis.description(of: api) == nil {
       do {

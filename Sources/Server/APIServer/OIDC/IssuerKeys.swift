@@ -1,3 +1,4 @@
+import Foundation
 import JSONDocument
 import KubernetesCore
 import Logging
@@ -24,10 +25,12 @@ final class IssuerKeys: Sendable {
   private static let retryInterval: Duration = .seconds(10)
   /// Bounds the time for which a key stays valid after the issuer has withdrawn it.
   private static let refreshInterval: Duration = .seconds(300)
-  private static let requestTimeout: TimeAmount = .seconds(5)
+  /// As upstream, like `maximumRedirects`.
+  private static let requestTimeout: TimeAmount = .seconds(30)
   private static let maximumWaiters: Int = 64
-  private static let maximumKeys: Int = 128
-  private static let maximumRedirects: Int = 3
+  private static let maximumRedirects: Int = 9
+  /// Room for about 2,000 keys with their certificates.
+  private static let maximumDocumentBytes: Int = 4 << 20
 
   let issuer: JWTAuthenticator.Issuer
   private let client: URLClient
@@ -106,7 +109,7 @@ final class IssuerKeys: Sendable {
 
   private func fetchKeys() async throws(URLClient.Failure) -> [JSONWebKey] {
     let discovery = try await document(at: issuer.discoveryURL)
-    guard discovery["issuer"]?.stringValue == issuer.url else {
+    guard discovery["issuer"] == .string(issuer.url) else {
       throw .init(
         description: "the discovery document names the issuer "
           + "\(JWTError.shown(discovery["issuer"])); issuer.url must match it exactly")
@@ -115,7 +118,7 @@ final class IssuerKeys: Sendable {
     guard let entries = try await document(at: url)["keys"]?.arrayValue else {
       throw .init(description: "\(GoFormat.quoted(url)) is not a JSON Web Key Set")
     }
-    return entries.prefix(Self.maximumKeys).compactMap(JSONWebKey.init)
+    return entries.compactMap(JSONWebKey.init)
   }
 
   private func document(at url: String) async throws(URLClient.Failure) -> JSONValue {
@@ -123,19 +126,26 @@ final class IssuerKeys: Sendable {
     for _ in 0...Self.maximumRedirects {
       guard !Task.isCancelled else { throw .init(description: "the server is stopping") }
       let shown = GoFormat.quoted(url)
-      guard let address = WebAddress(parsing: url), address.scheme == "https" else {
+      guard WebAddress(parsing: url)?.scheme == "https" else {
         throw .init(description: "the issuer refers to \(shown), which is not an https URL")
       }
       let response = try await client.send(
         .GET, url, peer: TLSContexts.Peer(authorities: Array(issuer.certificateAuthority.utf8)),
-        timeout: Self.requestTimeout)
+        timeout: Self.requestTimeout, maximumResponseBytes: Self.maximumDocumentBytes)
       let code = response.head.status.code
-      if (301...308).contains(code), let location = response.head.headers.first(name: "location") {
-        url = location.hasPrefix("/") ? "https://\(address.host)\(location)" : location
+      if [301, 302, 303, 307, 308].contains(code),
+        let location = response.head.headers.first(name: "location")
+      {
+        url = URL(string: location, relativeTo: URL(string: url))?.absoluteString ?? location
         continue
       }
       guard code == 200 else { throw .init(description: "\(shown) returned status \(code)") }
-      guard let value = try? JSONValue(parsing: response.body) else {
+      let isCompressed =
+        response.head.headers.first(name: "content-encoding")?.lowercased() == "gzip"
+      let body =
+        isCompressed
+        ? GzipDecoder.decode(response.body, limit: Self.maximumDocumentBytes) : response.body
+      guard let body, let value = try? JSONValue(parsing: body) else {
         throw .init(description: "\(shown) did not return JSON")
       }
       return value

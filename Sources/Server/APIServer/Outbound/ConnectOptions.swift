@@ -1,3 +1,4 @@
+import HTTPRelay
 import HTTPServing
 import JSONDocument
 import KubernetesCore

@@ -14,15 +14,14 @@ struct URLClient: Sendable {
     var body: [UInt8]
   }
 
-  private static let maximumResponseBytes: Int = 1 << 20
-
   let group: any EventLoopGroup
   let contexts: TLSContexts = TLSContexts()
 
   /// - Parameter serverName: The name to verify the certificate against, if it is not the URL's.
   func send(
     _ method: HTTPMethod, _ url: String, headers: HTTPHeaders = [:], body: [UInt8]? = nil,
-    peer: TLSContexts.Peer, serverName: String? = nil, timeout: TimeAmount
+    peer: TLSContexts.Peer, serverName: String? = nil, timeout: TimeAmount,
+    maximumResponseBytes: Int = 1 << 20
   ) async throws(Failure) -> Response {
     guard let address = WebAddress(parsing: url), ["https", "http"].contains(address.scheme),
       !address.hostname.isEmpty,
@@ -49,7 +48,7 @@ struct URLClient: Sendable {
         head, body: body.map { .bytes(ByteBuffer(bytes: $0)) } ?? .none, to: backend,
         on: group.next(), timeout: timeout)
       let bytes = try await withTaskCancellationHandler {
-        try await exchange.collect(limit: Self.maximumResponseBytes)
+        try await exchange.collect(limit: maximumResponseBytes)
       } onCancel: {
         exchange.cancel()
       }

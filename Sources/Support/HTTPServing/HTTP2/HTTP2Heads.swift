@@ -1,3 +1,4 @@
+import HTTPRelay
 import NIOHPACK
 import NIOHTTP1
 import NIOHTTP2
@@ -98,6 +99,7 @@ enum HTTP2Heads {
     block.reserveCapacity(head.headers.count + 1)
     block.add(name: ":status", value: head.status == .ok ? "200" : String(head.status.code))
     for (name, value) in head.headers {
+      guard HTTPFieldRules.isValue(value) else { continue }
       if let known = known(name) {
         block.add(
           name: known.name, value: value, indexing: isFirst ? .indexable : known.indexing)
@@ -108,9 +110,7 @@ enum HTTP2Heads {
       } else {
         let name = name.lowercased()
         // What a backend has said.
-        guard !isOfConnection(name), HTTPFieldRules.isLowerCaseName(name),
-          HTTPFieldRules.isValue(value)
-        else { continue }
+        guard !isOfConnection(name), HTTPFieldRules.isLowerCaseName(name) else { continue }
         block.add(name: name, value: value, indexing: .nonIndexable)
       }
     }
