@@ -282,6 +282,28 @@ install_promtool() {
   fi
 }
 
+# unpack_program NAME DIRECTORY: unpacks Debian's package of a server program there, with the
+# packages that it lacks, and writes DIRECTORY/run/NAME. Installing it would also start a service.
+unpack_program() {
+  local packages file
+  rm -rf "$2" && mkdir -p "$2/run" && cd "$2" || return
+  apt_install --simulate "$1" >/dev/null || apt-get update -q || return
+  mapfile -t packages < <(apt_install --simulate "$1" | awk '$1 == "Inst" { print $2 }')
+  apt-get download "${packages[@]}" || { apt-get update -q && apt-get download "${packages[@]}"; } ||
+    return
+  for file in *.deb; do dpkg-deb --extract "$file" . && rm "$file" || return; done
+  printf '#!/bin/bash\nLD_LIBRARY_PATH=%q exec %q "$@"\n' "$2/usr/lib/$(uname -m)-linux-gnu:$2/usr/lib" \
+    "$2/usr/sbin/$1" >"run/$1" && chmod +x "run/$1"
+}
+
+# install_server NAME: puts Debian's NAME, such as nginx, last in PATH unless it is there.
+install_server() {
+  PATH="$PATH:$root/.build/$1/run:/usr/sbin"
+  if ! command -v "$1" >/dev/null && command -v apt-get >/dev/null; then
+    (step "Installing $1" unpack_program "$1" "$root/.build/$1") || true
+  fi
+}
+
 # install_program NAME PACKAGE [PROGRAM]: unless NAME is in PATH, installs a conda-forge package under
 # .build and puts its PROGRAM into PATH as NAME. Without micromamba, it only says what is missing.
 install_program() {

@@ -8,6 +8,12 @@ package final class AuditAnnotations: Sendable {
   /// The revision of the first write, if there were several.
   package static let firstRevisionKey: String = "taffrail.dev/first-revision"
 
+  /// Begins the keys of webhooks' patches, which the `Metadata` level leaves out.
+  package static let patchPrefix: String = "patch.webhook.admission.k8s.io/"
+  /// The first failed validation of a policy whose binding has the `Audit` action.
+  package static let validationFailure: String =
+    "validation.policy.admission.k8s.io/validation_failure"
+
   private static let maximumCount: Int = 256
   private static let maximumValueBytes: Int = 10 * 1024
 

@@ -113,7 +113,9 @@ public final class APIServer: Sendable {
         },
         tls: {
           let current = tls.current
-          return ListenerTLS(context: current.context) { current.verifier.verify($0, into: $1) }
+          return ListenerTLS(context: current.context) {
+            current.verifier.verify($0, isResumed: $1, into: $2)
+          }
         }, group: group, limits: configuration.limits, application: dispatcher)
     } catch {
       let places = configuration.addresses.map(\.description).joined(separator: ", ")

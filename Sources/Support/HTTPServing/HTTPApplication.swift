@@ -40,6 +40,13 @@ package protocol PendingRequest: AnyObject, Sendable {
   ///   - streamed: Set if the policy streams the body.
   func respond(body: ByteBuffer, streamed: StreamedRequest?, peer: PeerIdentity) async
     -> HTTPResponse
+
+  /// Called instead of `respond` if the listener responds itself, or the client goes away.
+  func rejected(with response: HTTPResponse, peer: PeerIdentity)
+}
+
+extension PendingRequest {
+  package func rejected(with response: HTTPResponse, peer: PeerIdentity) {}
 }
 
 /// The way in which the listener reads and schedules a request.
@@ -91,6 +98,8 @@ package enum HTTPRejection: Error, Sendable {
   /// Too many requests wait to send their bodies.
   case tooManyBodies
   case timeout
+  /// The connection or the stream ended before the request was served.
+  case abandoned
 }
 
 /// The application's record of a verified client certificate.

@@ -8,9 +8,11 @@ import NIOSSL
 
 /// The TLS settings for one accepted connection.
 package struct ListenerTLS: Sendable {
-  /// Verifies a client's certificate chain without blocking, and completes the promise.
+  /// Verifies a client's certificate chain without blocking, and completes the promise. A resumed
+  /// session has only the leaf.
   package typealias Verifier =
-    @Sendable ([NIOSSLCertificate], EventLoopPromise<PeerIdentity>) -> Void
+    @Sendable (_ chain: [NIOSSLCertificate], _ isResumed: Bool, EventLoopPromise<PeerIdentity>) ->
+    Void
 
   let context: NIOSSLContext
   let verify: Verifier
@@ -103,12 +105,14 @@ package final class HTTPListener: Sendable {
     limits: HTTPLimits, application: any HTTPApplication
   ) throws {
     let peer = channel.eventLoop.makePromise(of: PeerIdentity.self)
+    let isVerifying = NIOLoopBoundBox(false, eventLoop: channel.eventLoop)
     let handler = NIOSSLServerHandler(
       context: tls.context,
       customVerificationCallback: { chain, promise in
         // Any certificate gets through the handshake, so that a wrong one can be answered with
         // a readable 401; `peer` holds what it is worth.
-        tls.verify(chain, peer)
+        isVerifying.value = true
+        tls.verify(chain, false, peer)
         promise.succeed(.certificateVerified)
       })
     let operations = channel.pipeline.syncOperations
@@ -118,11 +122,18 @@ package final class HTTPListener: Sendable {
     try operations.addHandler(GatheredWrites())
     try operations.addHandler(HandshakeDeadline(seconds: limits.handshakeSeconds))
     let identity = NIOLoopBound(ConnectionPeer(peer.futureResult), eventLoop: channel.eventLoop)
-    channel.closeFuture.whenComplete { _ in peer.succeed(.none) }
-    // Without a certificate the callback above never runs.
+    // A verification outlives the connection, so that a rejected request is audited with its user.
+    channel.closeFuture.whenComplete { _ in if !isVerifying.value { peer.succeed(.none) } }
+    // The callback above runs neither without a certificate nor for a resumed session. Session
+    // tickets belong to one context, so none survives a reload of the certificates.
     let settle: @Sendable (any Channel) throws -> Void = { channel in
       let operations = channel.pipeline.syncOperations
-      if try operations.handler(type: NIOSSLServerHandler.self).peerCertificate == nil {
+      if let leaf = try operations.handler(type: NIOSSLServerHandler.self).peerCertificate {
+        if !isVerifying.value {
+          isVerifying.value = true
+          tls.verify([leaf], true, peer)
+        }
+      } else {
         peer.succeed(.none)
       }
       try operations.handler(type: HandshakeDeadline.self).done()
@@ -152,7 +163,8 @@ package final class HTTPListener: Sendable {
     limits: HTTPLimits, application: any HTTPApplication
   ) throws {
     let operations = channel.pipeline.syncOperations
-    try operations.addUpgradableServerHandlers(maximumHeaderBytes: limits.maximumHeaderBytes)
+    // Above the limit, so that a request that exceeds it is still parsed and audited.
+    try operations.addUpgradableServerHandlers(maximumHeaderBytes: 2 * limits.maximumHeaderBytes)
     try operations.addHandler(
       HTTPProtocolErrorHandler(application, maximumHeaderBytes: limits.maximumHeaderBytes))
     let requests = HTTPRequestHandler(
@@ -176,6 +188,8 @@ package final class HTTPListener: Sendable {
       // `maximumHeaderBytes` is answered.
       HTTP2Setting(parameter: .maxHeaderListSize, value: 1024 * 1024),
     ]
+    // Enough for that size in frames of 8 KiB.
+    connection.maximumSequentialContinuationFrames = 128
     // `HTTP2Heads` does that.
     connection.headerBlockValidation = .disabled
     connection.controlFrameRateLimit.maximumCount = limits.controlFrames.maximum
@@ -192,6 +206,7 @@ package final class HTTPListener: Sendable {
     let timeouts = connections.timeouts.timeouts(of: channel.eventLoop)
     let identity = peer.value
     let operations = channel.pipeline.syncOperations
+    try operations.addHandler(EarlySettings())
     try operations.addHandler(
       NIOHTTP2Handler(
         mode: .server, connectionConfiguration: connection, streamConfiguration: stream))
@@ -202,6 +217,8 @@ package final class HTTPListener: Sendable {
           limits: limits, connections: connections)
       })
     try operations.addHandler(liveness)
+    // The handshake was in flight when the other clients were told.
+    if connections.isLeaving { connections.dismiss(channel) }
   }
 
   /// Takes no new connections, and answers what is asked for on those that there are.

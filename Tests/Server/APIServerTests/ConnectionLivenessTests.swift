@@ -15,8 +15,11 @@ import Testing
   init() throws {
     liveness = ConnectionLiveness(
       eventLoop: channel.eventLoop, idleSeconds: 60, pingSeconds: 30)
-    try channel.pipeline.syncOperations.addHandler(liveness)
+    try channel.pipeline.syncOperations.addHandlers(NIOHTTP2Handler(mode: .server), liveness)
     try channel.connect(to: .init(unixDomainSocketPath: "/nowhere")).wait()
+    try channel.writeInbound(
+      ByteBuffer(bytes: Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8) + [0, 0, 0, 4, 0, 0, 0, 0, 0]))
+    while try channel.readOutbound(as: ByteBuffer.self) != nil {}
   }
 
   /// What was said by the next looks, of which each finds that something was read or not.
@@ -25,10 +28,12 @@ import Testing
     for _ in 0..<looks {
       if reading { channel.pipeline.fireChannelReadComplete() }
       channel.embeddedEventLoop.advanceTime(by: .seconds(15))
-      while let frame = try channel.readOutbound(as: HTTP2Frame.self) {
-        switch frame.payload {
-        case .ping(_, ack: false): said.append("ping")
-        case .goAway(let last, .noError, _): said.append("go away after \(Int(last))")
+      while let frame = try channel.readOutbound(as: ByteBuffer.self) {
+        switch frame.getInteger(at: frame.readerIndex + 3, as: UInt8.self) {
+        case 0x06: said.append("ping")
+        case 0x07:
+          let last: Int32 = frame.getInteger(at: frame.readerIndex + 9) ?? -1
+          said.append("go away after \(last)")
         default: Issue.record("\(frame)")
         }
       }

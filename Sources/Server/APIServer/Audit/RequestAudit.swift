@@ -2,6 +2,7 @@ import HTTPServing
 import JSONDocument
 import KubernetesCore
 import KubernetesSchema
+import LogHistory
 import NIOCore
 import NIOHTTP1
 import Synchronization
@@ -14,11 +15,14 @@ final class RequestAudit: Sendable {
     /// Nil until the request is authenticated or rejected.
     var decision: AuditPolicy.Decision?
     var hasBegun: Bool = false
+    var hasFinished: Bool = false
   }
 
   /// Larger responses are left out of the event, which gets `truncatedKey` instead.
   static let maximumBodyBytes: Int = 4 << 20
   private static let truncatedKey: String = "audit.k8s.io/truncated"
+  /// A request that takes longer gets an annotation with its latency, as upstream.
+  private static let slowLatency: Duration = .milliseconds(500)
   /// The size up to which the response to a successful write is checked for being a `Status`.
   private static let successStatusBytes: Int = 1024
 
@@ -26,6 +30,7 @@ final class RequestAudit: Sendable {
   private let auditor: Auditor
   private let collected: AuditAnnotations = AuditAnnotations()
   private let state: Mutex<State>
+  private let received: ContinuousClock.Instant = .now
 
   init(_ event: AuditEvent, auditor: Auditor) {
     id = event.id
@@ -39,6 +44,11 @@ final class RequestAudit: Sendable {
   var annotations: AuditAnnotations? { level == .off ? nil : collected }
 
   // MARK: Facts
+
+  /// Adds annotations that are known before the policy is applied.
+  func annotate(_ annotations: [String: String]) {
+    for (key, value) in annotations { collected.add(key, value) }
+  }
 
   /// Applies the policy, which sees the user before impersonation.
   func record(authenticated user: UserInfo) {
@@ -93,8 +103,12 @@ final class RequestAudit: Sendable {
     emit(.requestReceived)
   }
 
+  /// Whether `finish` was called.
+  var hasFinished: Bool { state.withLock { $0.hasFinished } }
+
   /// Emits the remaining stages; for a stream, the last one when it ends.
   func finish(_ response: inout HTTPResponse) {
+    state.withLock { $0.hasFinished = true }
     // The listener adds the header to all other responses.
     if response.status == .switchingProtocols {
       response.headers.replaceOrAdd(name: "Audit-Id", value: id)
@@ -109,6 +123,11 @@ final class RequestAudit: Sendable {
     }
     guard level != .off else { return }
     record(&response, to: info)
+    let latency = ContinuousClock.now - received
+    if !info.isLongRunning, latency > Self.slowLatency {
+      let nanoseconds = Int64(latency / .nanoseconds(1))
+      collected.add("apiserver.latency.k8s.io/total", "\(GoDuration(nanoseconds: nanoseconds))")
+    }
     // As upstream, this is the only event of a failed authentication.
     guard isAuthenticated else { return emit(.responseStarted) }
     if info.isLongRunning { emit(.responseStarted) }
@@ -129,7 +148,20 @@ final class RequestAudit: Sendable {
       return
     }
     // A request with a large body is authorized before this stage.
-    let annotations = stage == .requestReceived ? [:] : collected.all
+    var annotations = stage == .requestReceived ? [:] : collected.all
+    if decision.level == .metadata {
+      annotations = annotations.filter { !$0.key.hasPrefix(AuditAnnotations.patchPrefix) }
+      // A policy's message can quote the body, which this level leaves out.
+      let (info, key) = (event.info, AuditAnnotations.validationFailure)
+      if let text = annotations[key],
+        APIStatus.isConfidential(
+          group: info.group, resource: info.resource, subresource: info.subresource)
+      {
+        var failure = (try? JSONValue(parsing: Array(text.utf8)))?[0] ?? [:]
+        failure["message"] = .string(APIStatus.omission)
+        annotations[key] = JSONValue.array([failure]).text
+      }
+    }
     auditor.send(
       event.object(
         stage, decision, annotations: annotations, nowMicroseconds: Auditor.nowMicroseconds()))
@@ -160,8 +192,15 @@ final class RequestAudit: Sendable {
     }
     let isStatus = object?["kind"] == "Status" && object?["apiVersion"] == "v1"
     var status: JSONValue = ["metadata": [:]]
-    if isStatus {
-      for field in ["status", "message", "reason", "details"] { status[field] = object?[field] }
+    if isStatus, var shown = object {
+      // An error can quote the body, which this level leaves out.
+      if code >= 400, level != .requestResponse {
+        let sent = APIStatus(object: shown, code: code)
+        let redacted = sent.redacted(
+          group: info.group, resource: info.resource, subresource: info.subresource)
+        if redacted != sent { shown = redacted.object }
+      }
+      for field in ["status", "message", "reason", "details"] { status[field] = shown[field] }
     }
     status["code"] = JSONValue(code)
     let keepsObject = wantsObject || isStatus && level == .requestResponse

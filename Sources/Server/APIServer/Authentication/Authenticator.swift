@@ -14,8 +14,11 @@ struct Authenticator: Sendable {
   static let unauthorized = APIStatus(
     code: 401, reason: "Unauthorized", message: "Unauthorized")
 
-  private func user(ofToken token: String) -> UserInfo? {
+  private func user(ofToken token: String, audit: RequestAudit?) -> UserInfo? {
     if let result = jwt?.cachedResult(for: token) { return try? result.get() }
+    if let audit, let tokens {
+      audit.annotate(tokens.auditAnnotations(of: token, reader: store.current()))
+    }
     if let found = tokens?.user(of: token, reader: store.current()) { return found.user }
     return BootstrapTokens.user(
       of: token, reader: store.current(), nowSeconds: WallClock.seconds())
@@ -30,20 +33,20 @@ struct Authenticator: Sendable {
     switch request.peer {
     case .verified(let client):
       // The chain is verified once per connection, and a connection can outlive it.
-      if let client = client as? CertifiedUser, client.validity.isCurrent { return client.user }
+      if let client = client as? CertifiedUser, client.isValid { return client.user }
       isWrong = true
     case .rejected: isWrong = true
     case .none: break
     }
     if case .token(let token) = BearerToken.inHeader(request.headers) {
-      if let user = user(ofToken: token) { return user }
+      if let user = user(ofToken: token, audit: request.audit) { return user }
       isWrong = true
     }
     switch BearerToken.inSubprotocols(request.headers) {
     case .none: break
     case .malformed: isWrong = true
     case .token(let token):
-      if let user = user(ofToken: token) {
+      if let user = user(ofToken: token, audit: request.audit) {
         request.headers = BearerToken.withoutSubprotocol(request.headers)
         return user
       }

@@ -11,22 +11,29 @@ final class CertifiedUser: VerifiedClient {
   let user: UserInfo
   /// The period in which the whole chain is valid.
   let validity: CertificateValidity
+  private let root: ClientCATrust.Root?
 
-  init(_ user: UserInfo, _ validity: CertificateValidity) {
+  init(_ user: UserInfo, _ validity: CertificateValidity, root: ClientCATrust.Root? = nil) {
     self.user = user
     self.validity = validity
+    self.root = root
   }
+
+  /// False after the chain has expired or its CA was removed.
+  var isValid: Bool { validity.isCurrent && root?.isTrusted != false }
 }
 
 /// Verifies client certificates against the client CA: the common name is the user, the
 /// organizations are the groups.
 struct ClientCertificates: Sendable {
   private let roots: CertificateStore?
+  private let trust: ClientCATrust
 
-  init(authorityPEM: String?) throws {
-    roots = try authorityPEM.map { text in
-      CertificateStore(try Self.certificates(inPEM: text))
-    }
+  init(authorityPEM: String?, trust: ClientCATrust = ClientCATrust()) throws {
+    let certificates = try authorityPEM.map(Self.certificates(inPEM:))
+    roots = certificates.map { CertificateStore($0) }
+    self.trust = trust
+    trust.trust(certificates ?? [])
   }
 
   static func certificates(inPEM text: String) throws -> [Certificate] {
@@ -39,12 +46,14 @@ struct ClientCertificates: Sendable {
   }
 
   /// Verifies off the event loop, once for each connection.
-  func verify(_ chain: [NIOSSLCertificate], into promise: EventLoopPromise<PeerIdentity>) {
+  func verify(
+    _ chain: [NIOSSLCertificate], isResumed: Bool, into promise: EventLoopPromise<PeerIdentity>
+  ) {
     let encoded = chain.compactMap { try? $0.toDERBytes() }
-    Task { promise.succeed(await identity(of: encoded)) }
+    Task { promise.succeed(await identity(of: encoded, isResumed: isResumed)) }
   }
 
-  func identity(of chain: [[UInt8]]) async -> PeerIdentity {
+  func identity(of chain: [[UInt8]], isResumed: Bool = false) async -> PeerIdentity {
     guard let roots else { return .rejected("no client CA is configured") }
     let certificates: [Certificate]
     do {
@@ -54,7 +63,8 @@ struct ClientCertificates: Sendable {
     }
     guard let leaf = certificates.first else { return .none }
     var verifier = Verifier(rootCertificates: roots) { RFC5280Policy() }
-    let intermediates = CertificateStore(certificates.dropFirst())
+    let intermediates = CertificateStore(
+      isResumed ? trust.intermediates : Array(certificates.dropFirst()))
     switch await verifier.validate(leaf: leaf, intermediates: intermediates) {
     case .validCertificate(let verified):
       let validity = CertificateValidity(
@@ -62,7 +72,8 @@ struct ClientCertificates: Sendable {
         notAfter: verified.map { Int64($0.notValidAfter.timeIntervalSince1970) }.min() ?? .min)
       let digest = SHA256.hash(data: chain[0])
       return Self.user(
-        of: leaf, digest: digest.map { Self.hexadecimal($0) }.joined(), validity: validity)
+        of: leaf, digest: digest.map { Self.hexadecimal($0) }.joined(), validity: validity,
+        root: trust.record(Array(verified)))
     case .couldNotValidate:
       return .rejected("the client certificate is expired or signed by an unknown CA")
     }
@@ -74,7 +85,8 @@ struct ClientCertificates: Sendable {
 
   /// - Parameter digest: of the certificate, SHA-256 in hexadecimal; names the credential.
   private static func user(
-    of certificate: Certificate, digest: String, validity: CertificateValidity
+    of certificate: Certificate, digest: String, validity: CertificateValidity,
+    root: ClientCATrust.Root?
   ) -> PeerIdentity {
     if let usage = try? certificate.extensions.extendedKeyUsage, !usage.contains(.clientAuth),
       !usage.contains(.any)
@@ -97,6 +109,6 @@ struct ClientCertificates: Sendable {
     let user = UserInfo(
       name: name, groups: groups + ["system:authenticated"],
       extra: ["authentication.kubernetes.io/credential-id": ["X509SHA256=\(digest)"]])
-    return .verified(CertifiedUser(user, validity))
+    return .verified(CertifiedUser(user, validity, root: root))
   }
 }

@@ -88,6 +88,12 @@ final class FilterChain: Sendable {
     try authorize(request)
   }
 
+  /// Authenticates a request only to name its user in the audit event.
+  func identify(_ request: APIRequest) {
+    var filtered = FilteredRequest(request)
+    try? authenticate(&filtered)
+  }
+
   /// Whether `run` might authenticate a request that `precheck` has not, by fetching signing keys.
   func needsKeys(_ request: APIRequest) -> Bool { authenticator.needsKeys(for: request) }
 

@@ -45,6 +45,7 @@ extension APIStatus {
         message: "Request entity too large: limit is \(limit)")
     case .tooManyBodies: self = RequestLimiter.tooMany
     case .timeout: self = RequestDeadline.timeout
+    case .abandoned: self = .badRequest("the connection ended before the request was served")
     }
   }
 }

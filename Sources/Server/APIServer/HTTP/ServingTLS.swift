@@ -12,10 +12,13 @@ struct ServingTLS: Sendable {
   /// - Throws: `APIServerError` if a file is unusable.
   static func reloading(_ configuration: APIServerConfiguration) throws -> Reloading<ServingTLS> {
     let paths = [configuration.certificatePath, configuration.keyPath, configuration.clientCAPath]
-    return try Reloading(paths: paths.filter { !$0.isEmpty }) { try ServingTLS(configuration) }
+    let trust = ClientCATrust()
+    return try Reloading(paths: paths.filter { !$0.isEmpty }) {
+      try ServingTLS(configuration, trust: trust)
+    }
   }
 
-  private init(_ configuration: APIServerConfiguration) throws {
+  private init(_ configuration: APIServerConfiguration, trust: ClientCATrust) throws {
     do {
       let chain = try PEMFile.certificates(at: configuration.certificatePath)
       let key = try PEMFile.privateKey(at: configuration.keyPath)
@@ -36,7 +39,7 @@ struct ServingTLS: Sendable {
     let path = configuration.clientCAPath
     let authority = path.isEmpty ? nil : try APIServer.read(path, "client CA")
     do {
-      verifier = try ClientCertificates(authorityPEM: authority)
+      verifier = try ClientCertificates(authorityPEM: authority, trust: trust)
     } catch {
       throw APIServerError.configuration("cannot parse the client CA \(path): \(error)")
     }

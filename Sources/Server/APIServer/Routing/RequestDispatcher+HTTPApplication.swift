@@ -59,6 +59,12 @@ private final class AcceptedRequest: PendingRequest {
     return dispatcher.decideEarly(request)
   }
 
+  func rejected(with response: HTTPResponse, peer: PeerIdentity) {
+    var request = head
+    request.peer = peer
+    dispatcher.audit(request, rejectedWith: response)
+  }
+
   func respond(body: ByteBuffer, streamed: StreamedRequest?, peer: PeerIdentity) async
     -> HTTPResponse
   {

@@ -23,6 +23,7 @@ final class RequestDispatcher: Sendable {
     if let foregone = request.info.foregone {
       let response = Self.response(to: foregone, path: request.info.path)
       count(response, to: request, since: start)
+      audit(request, rejectedWith: response)
       return response
     }
     var filtered = FilteredRequest(request)
@@ -53,6 +54,14 @@ final class RequestDispatcher: Sendable {
       filters.finish(filtered, &response)
       return .answer(finished(response, to: request, since: start))
     }
+  }
+
+  /// Audits a request that does not pass the filters, because its response is already decided.
+  func audit(_ request: APIRequest, rejectedWith response: HTTPResponse) {
+    guard let audit = request.audit, !audit.hasFinished else { return }
+    filters.identify(request)
+    var response = response
+    audit.finish(&response)
   }
 
   /// Calls the handler of a request that has passed the filters.

@@ -65,10 +65,12 @@ struct PeerTLS: Sendable {
     }
   }
 
-  /// Whether a certificate names this replica, as a DNS name or as its common name.
+  /// Whether a certificate names this replica, as a DNS name or as its common name, and has not
+  /// expired. A resumed TLS session does not check that.
   static func certificate(_ certificate: NIOSSLCertificate?, names id: ReplicaID) -> Bool {
     let expected = "peer-\(id)"
-    guard let certificate, let bytes = try? certificate.toDERBytes(),
+    guard let certificate, CertificateValidity(chain: [certificate]).isCurrent,
+      let bytes = try? certificate.toDERBytes(),
       let parsed = try? Certificate(derEncoded: bytes)
     else { return false }
     if let names = try? parsed.extensions.subjectAlternativeNames {

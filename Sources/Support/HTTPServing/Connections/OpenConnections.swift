@@ -5,15 +5,19 @@ import Synchronization
 /// The connections of a listener and the tasks that answer on them, so that a stop can close the
 /// ones and wait for the others: their event loops must outlive them.
 final class OpenConnections: Sendable {
-  /// How long a stop waits for answers, and how long nothing must be asked for until it goes on: a
-  /// client may have begun a request before it heard that it should go elsewhere.
-  static let answerMilliseconds = 2_000
-  static let quietMilliseconds = 100
+  /// The longest wait of a stop for clients to learn of it, and then for responses in flight. The
+  /// supervisor kills a server after ten seconds.
+  static let noticeMilliseconds = 1_000
+  static let answerMilliseconds = 4_000
+  /// The time without a request in flight that ends either wait.
+  static let quietMilliseconds = 60
 
   private struct State {
     var channels: [ObjectIdentifier: Member] = [:]
     /// How many there have been.
     var count: UInt64 = 0
+    /// The connections whose clients may not know yet that the listener is leaving.
+    var unaware: Set<ObjectIdentifier> = []
     var search = RoomSearch()
     var tasks = 0
     var isStopping = false
@@ -63,7 +67,10 @@ final class OpenConnections: Sendable {
       return false
     }
     channel.closeFuture.whenComplete { _ in
-      self.state.withLock { $0.channels[ObjectIdentifier(channel)] = nil }
+      self.state.withLock { state in
+        state.channels[ObjectIdentifier(channel)] = nil
+        state.unaware.remove(ObjectIdentifier(channel))
+      }
     }
     return true
   }
@@ -103,21 +110,43 @@ final class OpenConnections: Sendable {
   /// takes too long: a write whose answer is lost may have happened, and its client can't know.
   func leave() async {
     leaving.store(true, ordering: .relaxed)
-    let channels = state.withLock { $0.channels.values.map(\.channel) }
-    for channel in channels {
+    let channels = state.withLock { state in
+      state.unaware = Set(state.channels.keys)
+      return state.channels.values.map(\.channel)
+    }
+    for channel in channels { channel.eventLoop.execute { self.dismiss(channel) } }
+    await waitForQuiet(atMost: Self.noticeMilliseconds) { $0.unaware.isEmpty }
+    for channel in state.withLock({ $0.channels.values.map(\.channel) }) {
       channel.eventLoop.execute {
-        // A connection of HTTP/1.1 is told with its next answer.
-        let liveness = try? channel.pipeline.syncOperations.handler(type: ConnectionLiveness.self)
-        liveness?.leave()
+        try? channel.pipeline.syncOperations.handler(type: ConnectionLiveness.self).end()
       }
     }
+    await waitForQuiet(atMost: Self.answerMilliseconds) { _ in true }
+  }
+
+  /// Tells the client of a connection to go elsewhere. Call it on the connection's event loop.
+  ///
+  /// HTTP/1.1 can say so only in a response, so an idle connection stays open for one more request.
+  func dismiss(_ channel: any Channel) {
+    let id = ObjectIdentifier(channel)
+    let acknowledged = { _ = self.state.withLock { $0.unaware.remove(id) } }
+    let operations = channel.pipeline.syncOperations
+    if let liveness = try? operations.handler(type: ConnectionLiveness.self) {
+      liveness.leave(acknowledged: acknowledged)
+    } else if (try? operations.handler(type: HTTP1Connection.self))?.isAnswering == true {
+      acknowledged()
+    }
+  }
+
+  private func waitForQuiet(atMost milliseconds: Int, and isReady: (State) -> Bool) async {
     let step = 20
     var quiet = 0
-    for _ in 0..<(Self.answerMilliseconds / step) {
+    for _ in 0..<(milliseconds / step) {
       guard state.withLock({ !$0.channels.isEmpty }), quiet < Self.quietMilliseconds,
         (try? await Task.sleep(for: .milliseconds(step))) != nil
       else { return }
-      quiet = unanswered.load(ordering: .relaxed) == 0 ? quiet + step : 0
+      let isQuiet = unanswered.load(ordering: .relaxed) == 0 && state.withLock { isReady($0) }
+      quiet = isQuiet ? quiet + step : 0
     }
   }
 

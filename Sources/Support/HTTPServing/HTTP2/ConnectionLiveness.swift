@@ -12,10 +12,13 @@ final class ConnectionLiveness: ChannelInboundHandler {
 
   private enum State {
     case open
-    /// The client was told to begin nothing more here. What it begins before it hears so is refused as not
-    /// looked at, so that it asks elsewhere; what it began earlier is answered.
+    /// The client was told to open no more streams. Those that it opens before it knows are served.
     case leaving
+    /// The client was told the last stream that is served. It can retry later ones elsewhere.
+    case ended
   }
+
+  private static let leavingPing: UInt64 = 1
 
   private let eventLoop: any EventLoop
   private let look: TimeAmount
@@ -29,6 +32,7 @@ final class ConnectionLiveness: ChannelInboundHandler {
   private var silentLooks: Int64 = 0
   private var idleLooks: Int64 = 0
   private var timer: RepeatedTask?
+  private var onAcknowledgement: (() -> Void)?
   private var context: ChannelHandlerContext?
 
   /// - Parameters:
@@ -48,17 +52,40 @@ final class ConnectionLiveness: ChannelInboundHandler {
 
   func streamEnded() { openStreams -= 1 }
 
-  /// Tells the client to begin nothing more here.
-  func leave() {
-    guard let context, case .open = state else { return }
+  /// Whether new streams must be refused.
+  var hasEnded: Bool { state == .ended }
+
+  /// Tells the client to open no more streams (RFC 9113, section 6.8).
+  ///
+  /// - Parameter acknowledged: Called once the client has read that.
+  func leave(acknowledged: (() -> Void)? = nil) {
+    guard let context, state != .ended else { return }
+    if state == .open { goAway(after: .maxID, context) }
     state = .leaving
-    say(.goAway(lastStreamID: .maxID, errorCode: .noError, opaqueData: nil), context)
+    guard let acknowledged else { return }
+    onAcknowledgement = acknowledged
+    say(.ping(HTTP2PingData(withInteger: Self.leavingPing), ack: false), context)
   }
 
-  /// Tells the client that nothing which it begins from here on is looked at. The connection is to be closed.
+  func pingAcknowledged(_ data: HTTP2PingData) {
+    if data.integer == Self.leavingPing { onAcknowledgement.take()?() }
+  }
+
+  /// Tells the client the last stream that is served. The connection is to be closed.
   func end() {
-    guard let context else { return }
-    say(.goAway(lastStreamID: lastStream, errorCode: .noError, opaqueData: nil), context)
+    guard let context, state != .ended else { return }
+    state = .ended
+    goAway(after: lastStream, context)
+  }
+
+  /// Writes GOAWAY past NIOHTTP2. After a GOAWAY of its own on an idle connection, the library
+  /// treats the body of a request in flight as a connection error.
+  private func goAway(after last: HTTP2StreamID, _ context: ChannelHandlerContext) {
+    var frame = ByteBuffer(bytes: [0, 0, 8, 0x07, 0, 0, 0, 0, 0])
+    frame.writeInteger(Int32(last))
+    frame.writeInteger(UInt32(HTTP2ErrorCode.noError.networkCode))
+    let codec = try? context.pipeline.syncOperations.context(handlerType: NIOHTTP2Handler.self)
+    (codec ?? context).writeAndFlush(NIOAny(frame), promise: nil)
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
@@ -88,7 +115,7 @@ final class ConnectionLiveness: ChannelInboundHandler {
     case .open where idleLooks >= looksUntilIdle:
       // The client may be beginning a stream just now: it is told before the connection ends.
       leave()
-    case .leaving where openStreams == 0:
+    case .leaving where openStreams == 0, .ended where openStreams == 0:
       end()
       context.close(promise: nil)
     case _ where silentLooks >= 2 * Self.looksUntilAsked: context.close(promise: nil)

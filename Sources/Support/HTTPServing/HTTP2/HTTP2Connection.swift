@@ -69,6 +69,10 @@ final class HTTP2Connection: ChannelInboundHandler {
       // The end of one that was reset, which the client is yet to hear.
       guard frame.streamID > newest else { return }
       newest = frame.streamID
+      guard !liveness.hasEnded else {
+        write(.rstStream(.refusedStream), on: frame.streamID, promise: nil)
+        return flush()
+      }
       guard let head = HTTP2Heads.request(block) else {
         write(.rstStream(.protocolError), on: frame.streamID, promise: nil)
         return flush()
@@ -84,6 +88,7 @@ final class HTTP2Connection: ChannelInboundHandler {
         stream.receive(.body(bytes))
       }
       if part.endStream { stream.receive(.end(nil)) }
+    case .ping(let data, ack: true): liveness.pingAcknowledged(data)
     default: break
     }
   }

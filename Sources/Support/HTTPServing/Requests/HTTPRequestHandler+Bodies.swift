@@ -92,7 +92,7 @@ extension HTTPRequestHandler {
     let isShort =
       declaredBytes ?? .max <= Self.droppedBytes && !head.headers.contains(name: "expect")
     let keepAlive = transport.isHTTP2 || head.isKeepAlive && isShort && !isBroken
-    request = nil
+    if let request = request.take() { report(request, rejectedWith: response) }
     state = .responding(keepAlive: keepAlive, version: head.version)
     write(
       response, stream: nil, version: head.version, isHead: head.method == .HEAD,

@@ -94,11 +94,15 @@ final class HTTPRequestHandler {
           throw .headersTooLarge(limit: limits.maximumHeaderBytes)
         }
       } catch {
+        request = accept(head, transport)
         return refuse(application.response(to: error), of: head, transport, isBroken: true)
       }
-      let request = application.accept(head) { transport.clientAddress }
-      policy = request.policy
-      if let id = policy.auditID { auditID = id }
+      let request = accept(head, transport)
+      // From the head on, so that a stop also waits for a body in flight.
+      if !policy.isLongRunning, !isAwaited {
+        isAwaited = true
+        connections.beginRequest()
+      }
       if policy.streamsBody { return passOn(request, head, transport) }
       self.request = request
       declaredBytes = head.headers.first(name: "content-length").flatMap(Int.init)
@@ -132,6 +136,24 @@ final class HTTPRequestHandler {
     }
   }
 
+  private func accept(_ head: HTTPRequestHead, _ transport: any RequestTransport)
+    -> any PendingRequest
+  {
+    let request = application.accept(head) { transport.clientAddress }
+    policy = request.policy
+    if let id = policy.auditID { auditID = id }
+    return request
+  }
+
+  /// Tells the application of a request that it will not get to respond to.
+  func report(_ request: any PendingRequest, rejectedWith response: HTTPResponse) {
+    peer.future.whenSuccess { request.rejected(with: response, peer: $0) }
+  }
+
+  private func abandon(_ request: any PendingRequest) {
+    report(request, rejectedWith: application.response(to: .abandoned))
+  }
+
   func respond(
     to head: HTTPRequestHead, _ request: any PendingRequest, _ content: Content,
     _ transport: any RequestTransport
@@ -141,10 +163,6 @@ final class HTTPRequestHandler {
       transport.isHTTP2
       || head.isKeepAlive && head.method != .CONNECT && !ForwardedHeaders.isUpgrade(head.headers)
     state = .responding(keepAlive: keepAlive, version: head.version)
-    if !policy.isLongRunning, !isAwaited {
-      isAwaited = true
-      connections.beginRequest()
-    }
     let isHead = head.method == .HEAD
     if let identity = peer.identity {
       return respond(request, content, from: identity, isHead: isHead, transport)
@@ -156,7 +174,7 @@ final class HTTPRequestHandler {
         case .success(let identity): identity
         case .failure(let error): .rejected("\(error)")
         }
-      guard let transport = bound.value.transport else { return }
+      guard let transport = bound.value.transport else { return bound.value.abandon(request) }
       bound.value.respond(request, content, from: identity, isHead: isHead, transport)
     }
   }
@@ -165,25 +183,31 @@ final class HTTPRequestHandler {
     _ request: any PendingRequest, _ content: Content, from identity: PeerIdentity, isHead: Bool,
     _ transport: any RequestTransport
   ) {
-    guard case .responding(let keepAlive, let version) = state else { return }
+    guard case .responding(let keepAlive, let version) = state else { return abandon(request) }
     if !policy.isLongRunning {
       switch request.timeout() {
       case .milliseconds(let milliseconds): timeouts.set(self, in: .milliseconds(milliseconds))
       case .invalid(let response):
+        report(request, rejectedWith: response)
         return write(response, stream: nil, version: version, isHead: isHead, keepAlive: keepAlive)
       }
     }
-    guard connections.beginTask() else { return transport.close() }
+    guard connections.beginTask() else {
+      abandon(request)
+      return transport.close()
+    }
     let loop = transport.eventLoop
     let isShort = policy.isShort && content.body.readableBytes <= LoopExecutor.maximumBodyBytes
     let executor = isShort ? connections.executors.executor(of: loop) : nil
-    let connections = connections
+    let (connections, application) = (connections, application)
     let pendingLimit = limits.maximumPendingStreamBytes
     let bound = NIOLoopBound((handler: self, transport: transport), eventLoop: loop)
     task = Task(executorPreference: executor) {
       defer { connections.endTask() }
       // Whoever resets streams as fast as he begins them gets no work done.
-      guard !Task.isCancelled else { return }
+      guard !Task.isCancelled else {
+        return request.rejected(with: application.response(to: .abandoned), peer: identity)
+      }
       let response = await request.respond(
         body: content.body, streamed: content.streamed, peer: identity)
       let stream: ResponseStream? =
@@ -248,6 +272,7 @@ final class HTTPRequestHandler {
   /// The connection or the stream has ended.
   func end() {
     state = .closed
+    if let request = request.take() { abandon(request) }
     leave()
     stallTimer?.cancel()
     pieces = nil

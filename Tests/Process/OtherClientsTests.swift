@@ -1,0 +1,17 @@
+import TestSupport
+import Testing
+
+/// Runs the scripts in `Clients`, which reach the API with other TLS and HTTP stacks than kubectl's.
+@Suite(
+  .enabled(
+    if: ["python3", "openssl", "curl", "node", "nginx", "haproxy"].allSatisfy(Command.exists),
+    "needs python3, openssl, curl, node, nginx and haproxy"))
+struct OtherClientsTests {
+  @Test(arguments: ["clients", "sessions", "issuer", "files"])
+  func scriptPasses(name: String) async throws {
+    try await ServerProcess(
+      command: ["python3", "-B", Repository.path("Tests/Process/Clients/test_\(name).py")],
+      environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()]
+    ).ended().expect("OK", status: 0)
+  }
+}
