@@ -5,6 +5,7 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import KubernetesSchema
+import LogHistory
 import LogTools
 import UserText
 
@@ -105,6 +106,7 @@ struct PlanManifests: Sendable {
     }
     guard response.status >= 300 else { return }
     throw APIStatus(object: (try? JSONValue(parsing: response.body)) ?? [:], code: response.status)
+      .redacted(for: resource)
   }
 
   private static func files(at path: String, isRecursive: Bool) throws -> [String] {

@@ -31,6 +31,7 @@ struct ClusterTests {
       ("a deployment with a service", Workload.run),
       ("what a node decides about its pods", PodDecisions.run),
       ("images, hooks and refusals", Images.run),
+      ("a kubelet's sessions and errors", NodeGuards.run),
       ("names and ports", Names.run),
       ("proxy and DNS metrics", NodeMetrics.run),
       ("a StatefulSet with its data", Storage.run),

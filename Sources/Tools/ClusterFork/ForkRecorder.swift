@@ -40,7 +40,7 @@ final class ForkRecorder: ForkDelegate {
   }
 
   func record(_ write: RejectedWrite) {
-    let status = write.status
+    let status = write.status.redacted(for: write.resource)
     let isFromClient = !write.user.groups.contains(Self.componentGroup)
     // Controllers expect these, and retry or give up on their own.
     let isTerminating = status.message.hasSuffix("because it is being terminated")

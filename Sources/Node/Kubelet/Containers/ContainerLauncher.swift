@@ -30,7 +30,7 @@ struct ContainerLauncher: Sendable {
     do {
       id = try await node.runtime.createContainer(config, in: sandbox.id, sandboxConfig)
     } catch {
-      let message = PodError.message(of: error)
+      let message = await redacted(PodError.message(of: error))
       let isOfStore = ["snapshot", "content digest"].contains { message.contains($0) }
       throw PodError(
         "CreateContainerError", message + (isOfStore ? node.configuration.runtimeRemedy : ""))
@@ -39,7 +39,7 @@ struct ContainerLauncher: Sendable {
     do {
       try await node.runtime.startContainer(id: id)
     } catch {
-      let failure = PodError("RunContainerError", PodError.message(of: error))
+      let failure = PodError("RunContainerError", await redacted(PodError.message(of: error)))
       guard (try? await node.runtime.containerStatus(id: id).state) == .containerExited else {
         try? await node.runtime.removeContainer(id: id)
         throw failure
@@ -52,5 +52,9 @@ struct ContainerLauncher: Sendable {
       "\(files.logDirectory)/\(config.logPath)", namespace: pod.view.metadata.namespace,
       pod: pod.view.metadata.name, container: name, id: id)
     return nil
+  }
+
+  private func redacted(_ message: String) async -> String {
+    await context.node.redactingSecrets(in: message, of: context.pod)
   }
 }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import ContainerRuntime
 import Foundation
 import JSONDocument
@@ -53,9 +54,7 @@ actor ImagePuller {
     let present = (try? await runtime.listImages()).map { Set($0.map(\.id)) }
     access.record(image, login: login, present: present)
     // A file that can't be written is missed only by the agent's next run.
-    let file = URL(fileURLWithPath: accessFile)
-    try? Data(access.json.serialized()).write(to: file, options: .atomic)
-    chmod(accessFile, 0o600)
+    try? AtomicFile.write(bytes: access.json.serialized(), to: accessFile, mode: 0o600)
   }
 
   /// A pull that has begun goes on when its callers no longer wait: the next pod may want it.

@@ -219,7 +219,10 @@ public struct InProcessAPI: Sendable {
     do throws(APIStatus) {
       return try await dispatch(verb, operation, target, fieldManager: fieldManager)
     } catch {
-      throw reported(error)
+      // Components copy errors into Events and the log.
+      let (resource, subresource) = (target.resource, target.subresource)
+      throw reported(error).redacted(
+        group: resource.group, resource: resource.resource, subresource: subresource)
     }
   }
 

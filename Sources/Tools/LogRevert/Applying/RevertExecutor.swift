@@ -25,7 +25,7 @@ public struct RevertExecutor: Sendable {
 
     var isTimeout: Bool { status.code == 504 }
     var remark: RevertPlan.Remark {
-      RevertPlan.Remark(reference: step.reference, text: status.message)
+      RevertPlan.Remark(reference: step.reference, text: status.text(for: step))
     }
   }
 
@@ -157,7 +157,7 @@ public struct RevertExecutor: Sendable {
           resource, namespace: step.reference.namespace, name: object.meta.name, object: object)
       }
     } catch let error as APIStatus {
-      report("\(step.reference): its field managers are not restored: \(error.message)")
+      report("\(step.reference): its field managers are not restored: \(error.text(for: step))")
     }
   }
 
@@ -358,5 +358,12 @@ public struct RevertExecutor: Sendable {
     } catch let error as APIStatus where error.code == 404 {
       return nil
     }
+  }
+}
+
+extension APIStatus {
+  /// The message, without the values of a Secret.
+  fileprivate func text(for step: RevertPlan.Step) -> String {
+    redacted(group: "", resource: step.reference.resource).message
   }
 }

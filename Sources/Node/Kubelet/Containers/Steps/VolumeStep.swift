@@ -6,6 +6,20 @@ import KubernetesCore
 /// Adds the container's volume mounts and block devices.
 struct VolumeStep: ContainerConfigurationStep {
   func apply(to config: inout ContainerConfig, _ context: ContainerContext) async throws {
+    do {
+      try await addVolumes(to: &config, context)
+    } catch var error as PodError
+      where context.container.view.volumeMounts.contains(where: { !$0.subPathExpr.isEmpty })
+    {
+      // The error quotes the expanded path.
+      error.message = await context.node.redactingSecrets(in: error.message, of: context.pod)
+      throw error
+    }
+  }
+
+  private func addVolumes(to config: inout ContainerConfig, _ context: ContainerContext)
+    async throws
+  {
     let container = context.container.view
     let variables = Dictionary(
       config.envs.map { ($0.key, String(decoding: $0.value, as: UTF8.self)) }
