@@ -2,6 +2,7 @@ import Foundation
 import JSONDocument
 import KubernetesCore
 import KubernetesSchema
+import LogHistory
 import NIOHTTP1
 import TestSupport
 import Testing
@@ -59,6 +60,28 @@ private func logFile(_ path: String, bytes: Int = 100 << 20, backups: Int = 2, a
   func rulesMatch(condition: String, path: String, matches: Bool) throws {
     let level = try Self.decision("rules: [{level: Request, \(condition)}]", path).level
     #expect(level == (matches ? .request : .off))
+  }
+
+  @Test(arguments: [
+    ("{level: RequestResponse}", AuditLevel.request),
+    ("{level: Metadata, resources: [{resources: [secrets]}]}, {level: RequestResponse}", .metadata),
+    ("{level: Metadata, verbs: [get], resources: [{resources: [secrets]}]}", .metadata),
+    ("{level: Metadata, namespaces: [b], resources: [{resources: [secrets]}]}", .metadata),
+    ("{level: None, resources: [{resources: [secrets]}]}, {level: Metadata}", .metadata),
+    ("{level: Metadata, verbs: [create], resources: [{resources: [secrets]}]}", .off),
+    ("{level: Metadata, resources: [{resources: [pods]}]}", .off),
+    ("{level: None, users: [ada]}, {level: Metadata, resources: [{group: ''}]}", .off),
+  ])
+  func rulesForSecretsGovernTheHistory(rules: String, level: AuditLevel) throws {
+    let path = "/apis/\(HistoryAPI.apiVersion)/objects?secrets=true"
+    #expect(try Self.decision("rules: [\(rules)]", path).level == level)
+  }
+
+  @Test(arguments: [("objects/latest", true), ("changes/7", true), ("changes", false)])
+  func aGetInTheHistoryCanReachTheSecretsOfAnyNamespace(rest: String, isAudited: Bool) throws {
+    let policy = "rules: [{level: Metadata, namespaces: [b], resources: [{resources: [secrets]}]}]"
+    let path = "/apis/\(HistoryAPI.apiVersion)/namespaces/a/\(rest)"
+    #expect(try Self.decision(policy, path).level == (isAudited ? .metadata : .off))
   }
 
   @Test func theFirstRuleDecidesAndInheritsTheDefaults() throws {
@@ -197,6 +220,136 @@ private func logFile(_ path: String, bytes: Int = 100 << 20, backups: Int = 2, a
       "metadata": ["name": .string(name)],
       "data": ["a": .string(String(repeating: "x", count: bytes))],
     ]
+  }
+
+  @Test func requestsThatAreRejectedEarlyAreAudited() async throws {
+    try await Self.run("rules: [{level: Metadata}]") { server, log in
+      let requests: [(rest: String, code: JSONValue)] = [
+        ("GET /api/%zz HTTP/1.1", 400), ("GET /api/v1/watch HTTP/1.1", 500),
+        ("GET /api?timeout=soon HTTP/1.1", 400), ("OPTIONS * HTTP/1.1", 200),
+        ("POST \(Self.maps) HTTP/1.1\r\nContent-Length: 4000000", 413),
+        ("POST \(Self.maps) HTTP/1.1\r\nExpect: more", 417),
+        ("GET /api HTTP/1.1\r\nA: " + String(repeating: "a", count: 66_000), 431),
+      ]
+      for (number, request) in requests.enumerated() {
+        let stream = try await server.admin.openRaw()
+        defer { stream.close() }
+        stream.send(Array("\(request.rest)\r\nHost: a\r\nAudit-Id: \(number)\r\n\r\n".utf8))
+        let event = try await log.event("\(number)")
+        #expect(event.at("responseStatus", "code") == request.code, "\(request.rest)")
+        #expect(event.at("user", "groups")?.arrayValue?.contains("system:masters") == true)
+        #expect(log.stages("\(number)") == ["RequestReceived", "ResponseComplete"])
+      }
+      let abandoned = try await server.admin.openRaw()
+      let head = "POST \(Self.maps) HTTP/1.1\r\nHost: a\r\nAudit-Id: gone\r\nContent-Length: 9"
+      abandoned.send(Array("\(head)\r\nExpect: 100-continue\r\n\r\n".utf8))
+      _ = try await abandoned.next()
+      abandoned.close()
+      #expect(try await log.event("gone").at("responseStatus", "code") == 400)
+    }
+  }
+
+  @Test func aPolicysMessageAboutASecretIsNotRecorded() async throws {
+    try await Self.run("rules: [{level: Metadata}]") { server, log in
+      let group = "/apis/admissionregistration.k8s.io/v1/"
+      let rule: JSONValue = [
+        "apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"],
+        "resources": ["secrets"],
+      ]
+      let spec: JSONValue = [
+        "matchConstraints": ["resourceRules": [rule]],
+        "validations": [["expression": "false", "messageExpression": "'weak ' + object.data.a"]],
+      ]
+      try await server.admin.create(
+        group + "validatingadmissionpolicies", ["metadata": ["name": "p"], "spec": spec])
+      let binding: JSONValue = ["policyName": "p", "validationActions": ["Deny", "Audit"]]
+      try await server.admin.create(
+        group + "validatingadmissionpolicybindings", ["metadata": ["name": "b"], "spec": binding])
+      let secret: JSONValue = ["metadata": ["name": "s"], "data": ["a": "TEVBSw=="]]
+      let denied = try await server.admin.send(.POST, "/api/v1/namespaces/default/secrets", secret)
+      let event = try await log.event(denied).text
+      #expect(denied.message.contains("TEVBSw=="))
+      #expect(event.contains("validation_failure") && !event.contains("TEVBSw=="))
+    }
+  }
+
+  @Test func theErrorOfASecretIsRecordedWithoutItsValues() async throws {
+    try await Self.run("rules: [{level: Metadata}]") { server, log in
+      let secrets = "/api/v1/namespaces/default/secrets"
+      _ = try await server.admin.create(
+        secrets, ["metadata": ["name": "s"], "stringData": ["a": "hunter2"]])
+      let responses = [
+        try await server.admin.apply(
+          secrets + "/s", ["apiVersion": "v1", "kind": "Secret", "stringData": ["a": 8_675_309]]),
+        try await server.admin.merge(secrets + "/s", ["immutable": "yes"]),
+        try await server.admin.send(
+          .POST, secrets, bytes: Array(#"{"data":{"a":"hunter2"#.utf8),
+          contentType: "application/json"),
+      ]
+      let values = ["8675309", "hunter2", Base64.encode("hunter2".utf8)]
+      for response in responses {
+        #expect(values.contains(where: response.text.contains), "\(response.text)")
+        let event = try await log.event(response)
+        #expect(event.at("responseStatus", "code") == JSONValue(response.status))
+        #expect(!values.contains(where: event.text.contains), "\(event.text)")
+      }
+    }
+  }
+
+  @Test func eventsHaveTheStandardAnnotations() async throws {
+    try await Self.run("rules: [{level: Request, verbs: [create]}, {level: Metadata}]") {
+      server, log in
+      func annotations(_ response: TestResponse) async throws -> JSONValue {
+        try await log.event(response)["annotations"] ?? [:]
+      }
+      let (admin, accounts) = (server.admin, "/api/v1/namespaces/default/serviceaccounts")
+      #expect(try await annotations(admin.get("/api/v1/endpoints"))["k8s.io/deprecated"] == "true")
+      _ = try await admin.create(accounts, ["metadata": ["name": "a"]])
+      let issued = try await admin.send(.POST, accounts + "/a/token", ["spec": [:]])
+      let token = issued.json.at("status", "token")?.stringValue ?? ""
+      let used = try await log.event(
+        server.nobody.with("Authorization", "Bearer \(token)").get("/api"))
+      let extra: JSONValue = used["user"]?["extra"] ?? .null
+      let id = try #require(extra["authentication.kubernetes.io/credential-id"])
+      #expect(
+        try await annotations(issued)["authentication.kubernetes.io/issued-credential-id"] == id[0])
+
+      let group = "/apis/admissionregistration.k8s.io/v1/"
+      let rule: JSONValue = [
+        "apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["configmaps"],
+      ]
+      _ = try await admin.create(
+        group + "validatingadmissionpolicies",
+        [
+          "metadata": ["name": "p"],
+          "spec": [
+            "matchConstraints": ["resourceRules": [rule]],
+            "auditAnnotations": [
+              ["key": "name", "valueExpression": "string(object.metadata.name)"]
+            ],
+          ],
+        ])
+      _ = try await admin.create(
+        group + "validatingadmissionpolicybindings",
+        ["metadata": ["name": "b"], "spec": ["policyName": "p", "validationActions": ["Audit"]]])
+      var answer = WebhookTests.patch(#"[{"op":"add","path":"/data/b","value":"c"}]"#)
+      answer["auditAnnotations"] = ["note": "seen"]
+      try await TestWebhook.run(on: server, { [answer] _ in answer }) { webhook in
+        try await WebhookTests.register("MutatingWebhookConfiguration", webhook, server)
+        try await WebhookTests.register(
+          "ValidatingWebhookConfiguration", nil, server, ["failurePolicy": "Ignore"])
+        let created = try await annotations(admin.send(.POST, Self.maps, Self.map("m")))
+        let call = "webhook.admission.k8s.io/round_0_index_0"
+        #expect(created["p/name"] == "m" && created["w.example.com/note"] == "seen")
+        #expect(created["failed-open.validating." + call] == "w.example.com")
+        #expect(
+          created["mutation." + call]
+            == #"{"configuration":"w","webhook":"w.example.com","mutated":true}"#)
+        #expect(created["patch." + call]?.stringValue?.contains("/data/b") == true)
+        let updated = try await annotations(admin.merge(Self.maps + "/m", ["data": ["b": "d"]]))
+        #expect(updated["mutation." + call] != nil && updated["patch." + call] == nil)
+      }
+    }
   }
 
   @Test func writesNameTheirRevisions() async throws {

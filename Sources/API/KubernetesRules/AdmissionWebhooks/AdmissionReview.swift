@@ -11,6 +11,7 @@ public enum AdmissionReview {
     /// Of a refusal: a Status.
     public var status: JSONValue?
     public var warnings: [String]
+    public var auditAnnotations: [String: String] = [:]
   }
 
   /// An answer that can't be used.
@@ -76,7 +77,11 @@ public enum AdmissionReview {
       isAllowed: response["allowed"]?.boolValue ?? false,
       patch: isMutating && !patch.isEmpty
         ? try operations(patch, type: version == "v1" ? type : nil) : nil,
-      status: response["status"], warnings: response.texts("warnings"))
+      status: response["status"], warnings: response.texts("warnings"),
+      auditAnnotations: Dictionary(
+        (response["auditAnnotations"]?.objectValue ?? [:]).compactMap { key, value in
+          value.stringValue.map { (key, $0) }
+        }, uniquingKeysWith: { first, _ in first }))
   }
 
   private static func parse(_ body: [UInt8], version: String) throws(Malformed) -> JSONValue {

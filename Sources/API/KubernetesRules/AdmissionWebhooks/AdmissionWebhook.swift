@@ -31,6 +31,8 @@ public struct AdmissionWebhook: Sendable {
   }
 
   public let name: String
+  /// The name of the configuration that lists the webhook.
+  public private(set) var configuration: String = ""
   public let client: Client
   /// PEM; empty for the system's certificate authorities.
   public let certificateAuthorities: [UInt8]
@@ -64,7 +66,11 @@ public struct AdmissionWebhook: Sendable {
 
   /// All webhooks of a configuration.
   public static func all(of configuration: JSONValue) -> [AdmissionWebhook] {
-    (configuration["webhooks"]?.arrayValue ?? []).map { AdmissionWebhook($0) }
+    (configuration["webhooks"]?.arrayValue ?? []).map { value in
+      var webhook = AdmissionWebhook(value)
+      webhook.configuration = configuration.meta.name
+      return webhook
+    }
   }
 
   /// Whether its rules mean just the versions that they name.

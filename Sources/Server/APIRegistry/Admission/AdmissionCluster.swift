@@ -103,7 +103,7 @@ package struct AdmissionCluster: Sendable {
   {
     guard info.gvr != other.gvr else { return object }
     if let custom = other.custom, let webhook = custom.conversion {
-      return try await untracked.converted([object], custom, webhook)[0]
+      return try await untracked.convert([object], to: custom, webhook)[0]
     }
     var object = object
     if let custom = other.custom {

@@ -32,11 +32,12 @@ struct TokenRequestHandler: Sendable {
     if let reference = request.at("spec", "boundObjectRef"), reference.objectValue != nil {
       (bound, node) = try await boundObject(reference, of: name, namespace: namespace)
     }
-    let (token, expires) = try await tokens.sign(
+    let (token, id, expires) = try await tokens.sign(
       namespace: namespace, name: account.meta.name, uid: account.meta.uid,
       audiences: request["spec"]?.strings("audiences") ?? [],
       expirationSeconds: request.at("spec", "expirationSeconds")?.intValue ?? 3600, bound: bound,
       node: node)
+    context.audit?.add("authentication.kubernetes.io/issued-credential-id", "JTI=\(id)")
     request["status"] = [
       "token": .string(token),
       "expirationTimestamp": .string(WallClock.timestamp(seconds: expires)),

@@ -33,12 +33,18 @@ private struct WebhookMutator: DynamicMutator {
     round.begin(with: object, isSecond: isReinvocation)
     var attributes = try request.attributes(object, state)
     for (index, webhook) in webhooks.enumerated() where round.includes(index) {
-      guard let invocation = try await WebhookInvocation.matching(webhook, attributes, request),
-        let response = try await invocation.call(isMutating: true, request, state)
+      guard let invocation = try await WebhookInvocation.matching(webhook, attributes, request)
       else { continue }
+      let position = "round_\(isReinvocation ? 1 : 0)_index_\(index)"
       var hasChanged = false
+      defer { request.audit(callOf: webhook, at: position, hasMutated: hasChanged) }
+      guard
+        let response = try await invocation.call(
+          isMutating: true, position: position, request, state)
+      else { continue }
       if let patch = response.patch {
         let patched = try apply(patch, of: invocation)
+        request.audit(patch: patch, of: webhook, at: position)
         hasChanged = patched != invocation.attributes.object
         if hasChanged {
           object = try await request.cluster.convert(

@@ -22,6 +22,11 @@ final class ValidatingAdmissionPolicyPlugin: ValidatingAdmission {
     let entries = state.entries(prefix: Self.prefix)
     guard !entries.isEmpty else { return }
     let attributes = try request.attributes(object, state)
+    // The distinct values of each annotation, from all bindings and parameters.
+    var annotations: [String: [String]] = [:]
+    defer {
+      for (key, values) in annotations { request.annotate(key, values.joined(separator: ", ")) }
+    }
     for entry in entries {
       let binding = try bindings.value(of: entry)
       let key = Key(
@@ -34,6 +39,7 @@ final class ValidatingAdmissionPolicyPlugin: ValidatingAdmission {
       }
       let attributes = try await request.convert(attributes, to: version)
       var findings: [ValidatingPolicy.Finding] = []
+      var annotationFailure: ValidatingPolicy.Finding?
       var source = "ValidatingAdmissionPolicy '\(policy.head.name)'"
       let ofBinding = " with binding '\(binding.name)'"
       switch request.cluster.parameters(of: policy.head, binding, attributes, state) {
@@ -43,7 +49,15 @@ final class ValidatingAdmissionPolicyPlugin: ValidatingAdmission {
       case .success(let parameters):
         source += ofBinding
         for parameter in parameters {
-          findings += policy.evaluate(attributes, parameters: parameter)
+          let outcome = policy.outcome(attributes, parameters: parameter)
+          findings += outcome.findings
+          annotationFailure = annotationFailure ?? outcome.annotationFailure
+          for (key, value) in outcome.annotations where request.isAudited {
+            let key = "\(policy.head.name)/\(key)"
+            if annotations[key]?.contains(value) != true {
+              annotations[key, default: []].append(value)
+            }
+          }
         }
       }
       if let finding = findings.first { request.audit(finding, of: binding, stored: entry.value) }
@@ -52,7 +66,9 @@ final class ValidatingAdmissionPolicyPlugin: ValidatingAdmission {
           request.warn("Validation failed for \(source): \(finding.message)")
         }
       }
-      guard binding.denies, let finding = findings.first else { continue }
+      guard let finding = (binding.denies ? findings.first : nil) ?? annotationFailure else {
+        continue
+      }
       let message = "\(source) denied request: \(finding.message)"
       var status = request.forbidden(attributes.name, message)
       status.reason = finding.reason

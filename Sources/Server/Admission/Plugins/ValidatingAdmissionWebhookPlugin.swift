@@ -34,7 +34,8 @@ final class ValidatingAdmissionWebhookPlugin: ValidatingAdmission {
       for (index, invocation) in invocations.enumerated() {
         group.addTask {
           do throws(APIStatus) {
-            _ = try await invocation.call(isMutating: false, request, state)
+            _ = try await invocation.call(
+              isMutating: false, position: "round_0_index_\(index)", request, state)
             return (index, nil)
           } catch {
             return (index, error)

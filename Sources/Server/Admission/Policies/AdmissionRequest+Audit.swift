@@ -13,9 +13,29 @@ extension AdmissionRequest {
     else { return }
     let failure: JSONValue = [
       "message": .string(finding.message), "policy": .string(binding.policyName),
-      "binding": .string(binding.name), "validationActions": actions,
+      "binding": .string(binding.name), "expressionIndex": JSONValue(finding.expressionIndex),
+      "validationActions": actions,
     ]
+    annotate(AuditAnnotations.validationFailure, JSONValue.array([failure]).text)
+  }
+
+  /// Annotates the audit event with the call of a mutating webhook.
+  func audit(callOf webhook: AdmissionWebhook, at position: String, hasMutated: Bool) {
     annotate(
-      "validation.policy.admission.k8s.io/validation_failure", JSONValue.array([failure]).text)
+      "mutation.webhook.admission.k8s.io/\(position)",
+      JSONValue.object([
+        "configuration": .string(webhook.configuration), "webhook": .string(webhook.name),
+        "mutated": .bool(hasMutated),
+      ]).text)
+  }
+
+  /// Annotates the audit event with the patch of a mutating webhook.
+  func audit(patch: JSONValue, of webhook: AdmissionWebhook, at position: String) {
+    annotate(
+      AuditAnnotations.patchPrefix + position,
+      JSONValue.object([
+        "configuration": .string(webhook.configuration), "webhook": .string(webhook.name),
+        "patch": patch, "patchType": "JSONPatch",
+      ]).text)
   }
 }

@@ -57,11 +57,12 @@ struct WebhookInvocation: Sendable {
 
   /// Calls the webhook.
   ///
+  /// - Parameter position: Identifies the call in audit annotations, as `round_0_index_1`.
   /// - Returns: the response, or `nil` if the call failed under `failurePolicy: Ignore`.
   /// - Throws: the webhook's denial, or 500 if the call failed.
-  func call(isMutating: Bool, _ request: AdmissionRequest, _ state: any KeyspaceReader)
-    async throws(APIStatus) -> AdmissionReview.Response?
-  {
+  func call(
+    isMutating: Bool, position: String, _ request: AdmissionRequest, _ state: any KeyspaceReader
+  ) async throws(APIStatus) -> AdmissionReview.Response? {
     let response: AdmissionReview.Response
     do throws(WebhookError) {
       response = try await exchange(isMutating: isMutating, request.cluster, state)
@@ -70,7 +71,12 @@ struct WebhookInvocation: Sendable {
       guard webhook.ignoresFailures else { throw .internalError(message) }
       request.cluster.logger.warning(
         "\(message); allowing the write because failurePolicy is Ignore")
+      let phase = isMutating ? "mutation" : "validating"
+      request.annotate("failed-open.\(phase).webhook.admission.k8s.io/\(position)", webhook.name)
       return nil
+    }
+    for (key, value) in response.auditAnnotations {
+      request.annotate("\(webhook.name)/\(key)", value)
     }
     for warning in response.warnings { request.warn(warning) }
     guard response.isAllowed else { throw denial(response.status) }
