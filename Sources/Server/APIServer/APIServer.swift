@@ -33,6 +33,7 @@ public final class APIServer: Sendable {
 
   private let listener: HTTPListener
   let dispatcher: RequestDispatcher
+  private let nodeClaims: WatchedIndex<NodeClaimIndex>
   private let group: MultiThreadedEventLoopGroup
   /// Ends when the objects that every cluster has are there, or on shutdown.
   private let bootstrapping: Task<Void, any Error>
@@ -48,7 +49,11 @@ public final class APIServer: Sendable {
     clusterChange: ClusterChange? = nil, routes: [NonResourceRoute] = [],
     history: (any HistoryStore)? = nil, logger: Logger
   ) async throws -> APIServer {
-    let settings = try RegistryConfiguration(configuration)
+    // Unread changes are cheaper to drop than to keep: claims are checked only when a node adds one.
+    let claims = WatchedIndex<NodeClaimIndex>(store: store, maximumPendingBytes: 4 << 20)
+    let settings = try RegistryConfiguration(configuration) { node, added in
+      claims.read { $0.violation(by: node, of: added, configuration.nodeInventory) }
+    }
     if configuration.offline == nil {
       try ClusterFamilies(ranges: settings.serviceRanges).check(against: store.current())
     }
@@ -93,7 +98,8 @@ public final class APIServer: Sendable {
             + routes, registry: registry),
         handlers: handlers, auditor: access.auditor)
       let listener = try await listen(configuration, tls, dispatcher, on: group, logger)
-      return APIServer(configuration, registry, dispatcher, access.jwt, listener, group, logger)
+      return APIServer(
+        configuration, registry, dispatcher, access.jwt, claims, listener, group, logger)
     } catch {
       try? await group.shutdownGracefully()
       throw error
@@ -129,9 +135,10 @@ public final class APIServer: Sendable {
   /// Begins what the server does by itself.
   private init(
     _ configuration: APIServerConfiguration, _ registry: Registry, _ dispatcher: RequestDispatcher,
-    _ jwt: JWTAuthentication?, _ listener: HTTPListener, _ group: MultiThreadedEventLoopGroup,
-    _ logger: Logger
+    _ jwt: JWTAuthentication?, _ nodeClaims: WatchedIndex<NodeClaimIndex>, _ listener: HTTPListener,
+    _ group: MultiThreadedEventLoopGroup, _ logger: Logger
   ) {
+    self.nodeClaims = nodeClaims
     let bound = zip(configuration.addresses, listener.boundAddresses).map { asked, bound in
       APIServerConfiguration.Address(host: asked.host, port: bound.port ?? asked.port)
     }
@@ -234,6 +241,7 @@ public final class APIServer: Sendable {
     await listener.stop()
     await dispatcher.auditor?.stop()
     dispatcher.filters.stop()
+    nodeClaims.stop()
     try? await group.shutdownGracefully()
   }
 

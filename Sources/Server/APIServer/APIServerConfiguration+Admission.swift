@@ -11,13 +11,14 @@ extension APIServerConfiguration {
   }
 
   /// Builds the chain of the enabled plugins.
-  func admissionChain() -> AdmissionChain {
+  func admissionChain(nodeClaims: NodeClaimCheck?) -> AdmissionChain {
     let tolerations = DefaultTolerations(
       notReadySeconds: defaultNotReadyTolerationSeconds,
       unreachableSeconds: defaultUnreachableTolerationSeconds)
     return AdmissionChain(
       additionalAdmissionPlugins
-        + AdmissionPlugins.ordered(tolerations: tolerations, podSecurity: podSecurity),
+        + AdmissionPlugins.ordered(
+          tolerations: tolerations, podSecurity: podSecurity, nodeClaims: nodeClaims),
       disabled: disabledAdmissionPlugins)
   }
 }

@@ -1,3 +1,4 @@
+import Admission
 import ClusterConfiguration
 import HTTPServing
 import KubernetesCore
@@ -61,6 +62,7 @@ public struct APIServerConfiguration: Sendable {
   public var removesDNSService: Bool = false
   /// False if the kubelets leave NetworkPolicies to an add-on.
   public var nodesEnforceNetworkPolicies: Bool = true
+  public var nodeInventory: NodeInventory = NodeInventory()
   public var disabledAdmissionPlugins: Set<String>
   /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for a node that is not ready.
   public var defaultNotReadyTolerationSeconds: Int64 = 300
@@ -118,7 +120,7 @@ public struct APIServerConfiguration: Sendable {
 
 extension RegistryConfiguration {
   /// - Throws: where the range of Services' addresses is none.
-  init(_ configuration: APIServerConfiguration) throws {
+  init(_ configuration: APIServerConfiguration, nodeClaims: NodeClaimCheck? = nil) throws {
     guard let ranges = IPRanges(serviceRanges: configuration.serviceRange) else {
       throw APIServerError.configuration(
         "the service range \"\(configuration.serviceRange)\" must be an IPv4 CIDR such as "
@@ -127,7 +129,7 @@ extension RegistryConfiguration {
     }
     self.init(
       serviceRanges: ranges, nodePorts: configuration.nodePorts,
-      admission: configuration.admissionChain(),
+      admission: configuration.admissionChain(nodeClaims: nodeClaims),
       allowPrivileged: configuration.allowPrivileged)
   }
 }

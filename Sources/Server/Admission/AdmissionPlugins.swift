@@ -6,7 +6,7 @@ package enum AdmissionPlugins {
   /// Returns new instances of all plugins. Each phase runs its plugins in this order.
   package static func ordered(
     tolerations: DefaultTolerations = DefaultTolerations(),
-    podSecurity: PodSecuritySettings = PodSecuritySettings()
+    podSecurity: PodSecuritySettings = PodSecuritySettings(), nodeClaims: NodeClaimCheck? = nil
   ) -> [any AdmissionStage] {
     [
       NamespaceLifecyclePlugin(),
@@ -18,7 +18,8 @@ package enum AdmissionPlugins {
         RuntimeClassPlugin(),
       ]),
       PodTopologyLabelsPlugin(),
-      NodeRestrictionPlugin(),
+      NodeRestrictionPlugin(claims: nodeClaims),
+      ManifestSourceProtectionPlugin(),
       TaintNodesByConditionPlugin(),
       StorageObjectInUseProtectionPlugin(),
       PodGroupProtectionPlugin(),

@@ -190,6 +190,7 @@ public struct Server: Sendable {
       result.floatingAddresses = others.sorted().map { .init(host: $0, port: host.ports.api) }
       result.tunnelsToPods = !host.runsNode
     }
+    result.nodeInventory = NodeInventory(configuration)
     result.frontProxyCertificatePath = keys.frontProxy.certificate
     result.frontProxyKeyPath = keys.frontProxy.key
     result.frontProxyCAPath = keys.frontProxyAuthority

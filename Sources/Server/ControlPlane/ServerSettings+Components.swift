@@ -65,6 +65,19 @@ extension APIServerConfiguration {
   }
 }
 
+extension NodeInventory {
+  init(_ configuration: ClusterConfiguration) {
+    self.init()
+    podRanges = Array(configuration.podRanges)
+    serviceRanges = Array(configuration.serviceRanges)
+    // Hosts are known by their records.
+    allocatesPodRanges = configuration.host != nil
+    for node in configuration.nodes where configuration.host == nil {
+      nodes[node.name] = Node(addresses: Array(node.addresses), podRanges: Array(node.podRanges))
+    }
+  }
+}
+
 extension ControllerManager.Options {
   /// Applies the settings of the network controllers.
   package mutating func applyNetwork(_ settings: ServerSettings) {

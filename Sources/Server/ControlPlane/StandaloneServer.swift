@@ -177,6 +177,9 @@ public struct StandaloneServer: Sendable {
     configuration.frontProxyKeyPath = keys.frontProxy.key
     configuration.frontProxyCAPath = keys.frontProxyAuthority
     configure(&configuration)
+    configuration.nodeInventory.podRanges = podRanges.map(Array.init) ?? []
+    configuration.nodeInventory.serviceRanges =
+      IPRanges(serviceRanges: configuration.serviceRange).map(Array.init) ?? []
     return configuration
   }
 

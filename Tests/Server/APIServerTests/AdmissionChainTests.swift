@@ -26,7 +26,8 @@ import Testing
       "CREATE pods",
       """
       NamespaceLifecycle LimitRanger PodTemplateCache(ServiceAccount, Priority, \
-      DefaultTolerationSeconds, RuntimeClass) PodTopologyLabels NodeRestriction | Policy Webhook | \
+      DefaultTolerationSeconds, RuntimeClass) PodTopologyLabels NodeRestriction \
+      ManifestSourceProtection | Policy Webhook | \
       LimitRanger ServiceAccount RuntimeClass PodSecurity Policy Webhook | \
       NamespaceLifecycle ResourceQuota
       """
@@ -34,32 +35,43 @@ import Testing
     (
       "UPDATE pods",
       """
-      Priority DefaultTolerationSeconds NodeRestriction | Policy Webhook | \
+      Priority DefaultTolerationSeconds NodeRestriction ManifestSourceProtection | Policy Webhook | \
       PodSecurity Policy Webhook | ResourceQuota
       """
     ),
     (
       "UPDATE pods/resize",
       """
-      LimitRanger NodeRestriction | Policy Webhook | LimitRanger NodeDeclaredFeatureValidator \
+      LimitRanger NodeRestriction ManifestSourceProtection | Policy Webhook | \
+      LimitRanger NodeDeclaredFeatureValidator \
       PodResizeValidator PodSecurity Policy Webhook | ResourceQuota
       """
     ),
     (
       "CREATE persistentvolumeclaims",
       """
-      NamespaceLifecycle NodeRestriction StorageObjectInUseProtection DefaultStorageClass | \
+      NamespaceLifecycle NodeRestriction ManifestSourceProtection \
+      StorageObjectInUseProtection DefaultStorageClass | \
       Policy Webhook | LimitRanger Policy Webhook | NamespaceLifecycle ResourceQuota
       """
     ),
-    ("UPDATE pods/status", "NodeRestriction | Policy Webhook | Policy Webhook | "),
+    (
+      "UPDATE pods/status",
+      "NodeRestriction ManifestSourceProtection | Policy Webhook | Policy Webhook | "
+    ),
     ("CONNECT pods/exec", " | Webhook | Policy Webhook | "),
     ("DELETE namespaces", "NamespaceLifecycle NodeRestriction | Webhook | Policy Webhook | "),
-    ("CREATE nodes", "NodeRestriction TaintNodesByCondition | Policy Webhook | Policy Webhook | "),
+    (
+      "CREATE nodes",
+      "NodeRestriction ManifestSourceProtection TaintNodesByCondition | Policy Webhook | Policy Webhook | "
+    ),
     // A review is never stored, so its transactional phase does not run.
     ("CREATE localsubjectaccessreviews", " | Webhook | Webhook | NamespaceLifecycle ResourceQuota"),
-    ("CREATE validatingwebhookconfigurations", "NodeRestriction | Policy | Policy | "),
-    ("CREATE validatingadmissionpolicies", "NodeRestriction |  |  | "),
+    (
+      "CREATE validatingwebhookconfigurations",
+      "NodeRestriction ManifestSourceProtection | Policy | Policy | "
+    ),
+    ("CREATE validatingadmissionpolicies", "NodeRestriction ManifestSourceProtection |  |  | "),
   ]
 
   private static func describe(_ target: String, in chain: AdmissionChain) throws -> String {

@@ -187,6 +187,11 @@ import Testing
       }
       let older = Self.node("old", version: "v1.36.2+taffrail")
       try await create(server, "/api/v1/nodes", older)
+      // A cluster of an earlier release has no marker.
+      _ = try await server.replica.commit(
+        Transaction(
+          mutations: [.delete(key: LegacyPodAccess.revocationKey)],
+          provenance: Provenance(user: "test", verb: "delete"), timeMilliseconds: 0))
       try await create(server, "/api/v1/nodes", Self.node("upstream", version: "v1.36.2"))
       #expect(try await answers("old") == [403, 403, 403])
       try await create(

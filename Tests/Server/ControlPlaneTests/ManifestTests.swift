@@ -1,3 +1,4 @@
+import APIServer
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -145,6 +146,66 @@ import Testing
       try new.write("a.yaml", Self.configMap("a", "restored"), modified: 1_500)
       await new.resync()
       #expect(await value(of: "a", client) == "restored")
+    }
+  }
+
+  @Test func anEditorCannotClaimAnObjectForAnotherFile() async throws {
+    let directory = try TemporaryDirectory()
+    var logger = Logger(label: "test")
+    logger.logLevel = .critical
+    let running = try await StandaloneServer(dataDirectory: directory.path, logger: logger).start()
+    func client(_ user: UserInfo) -> InProcessClient {
+      InProcessClient(api: running.api, user: user, agent: "test", logger: logger)
+    }
+    let (admin, editor) = (client(ManifestDeployer.user), client(UserInfo(name: "editor")))
+    do {
+      let server = try Server(client: admin)
+      try server.write(
+        "a.yaml",
+        Self.configMap("a") + """
+          ---
+          apiVersion: rbac.authorization.k8s.io/v1
+          kind: RoleBinding
+          metadata: {name: editor}
+          roleRef: {kind: ClusterRole, name: edit}
+          subjects: [{kind: User, name: editor}]
+          """)
+      await server.resync()
+      // An administrator stands for an editor under an earlier release, which had no protection.
+      for (client, manager) in [(editor, ManifestApplier.fieldManager), (admin, "kubectl")] {
+        _ = try await client.apply(
+          .configMaps, namespace: "default", name: "a",
+          configuration: [
+            "apiVersion": "v1", "kind": "ConfigMap", "data": ["key": "edited"],
+            "metadata": ["name": "a", "annotations": ["taffrail.dev/manifest": "2999 other.yaml"]],
+          ], manager: manager)
+        #expect(await value(of: "a", admin) == "edited")
+        await server.resync()
+        #expect(await value(of: "a", admin) == "1")
+      }
+    } catch { Issue.record(error) }
+    await running.shutdown()
+  }
+
+  @Test func errorsNameTheFieldOfASecretButNoValue() async throws {
+    let mistakes = [
+      ("stringData: {password: 8675309}", ".stringData.password: expected string"),
+      ("stringData:\n  password:hunter2", ".stringData: expected map"),
+      ("stringData: {config: {password: hunter2}}", ".stringData.config: expected string"),
+      ("stringData:\n  password: *hunter2", "line 5: unknown anchor"),
+      ("stringData:\n  password: {{hunter2}}", "line 5: invalid map key"),
+      ("stringData: {'password:hunter2': a}", "a valid config key"),
+      ("data: {password: hunter2!}", "base64"), ("password: hunter2", "field not declared"),
+      ("type: kubernetes.io/dockerconfigjson\nstringData: {.dockerconfigjson: hunter2}", "data["),
+    ]
+    try await withAPI { client, _ in
+      let server = try Server(client: client)
+      for (text, cause) in mistakes {
+        try server.write("s.yaml", "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\n\(text)\n")
+        let message = await server.resync().map(\.message).joined()
+        #expect(message.contains(cause), "\(message)")
+        #expect(!message.contains("hunter2") && !message.contains("8675309"), "\(message)")
+      }
     }
   }
 

@@ -116,6 +116,14 @@ import Testing
     }
   }
 
+  @Test func aSecondNodeWithTheSameAddressDoesNotHideAListener() throws {
+    var planner = planner([Self.service("a", port: 8_080)])
+    var copy = try #require(planner.nodes.last)
+    (copy.name, copy.listeningPorts) = ("copy", [])
+    planner.nodes.append(copy)
+    #expect(settle(&planner) == ["1 NodesAssigned"])
+  }
+
   @Test func publishesTheNodesThatCanServe() {
     let local: JSONObject = ["externalTrafficPolicy": "Local"]
     let nodePort: JSONObject = ["type": "NodePort", "ports": [["port": 1, "nodePort": 30_000]]]

@@ -38,9 +38,9 @@ public struct OverlayPlan: Sendable, Hashable {
 
     var address: IPAddress { networks.primary.address }
 
-    /// The primary pod range folded to 32 bits. It is unique in a cluster, where those ranges
+    /// The primary pod range folded to 32 bits. It is unique among allocated ranges, which
     /// differ only in 32 adjacent bits or fewer.
-    private var tunnelID: [UInt8] {
+    fileprivate var tunnelID: [UInt8] {
       podRanges.primary.first.bytes.enumerated().reduce(into: [0, 0, 0, 0]) {
         $0[$1.offset % 4] ^= $1.element
       }
@@ -110,7 +110,8 @@ public struct OverlayPlan: Sendable, Hashable {
   /// Creates a plan.
   ///
   /// A peer is ignored if one of its pod ranges is outside `clusterRanges` or overlaps that of
-  /// `node` or of an earlier peer, or if its primary address is that of `node` or is unusable.
+  /// `node` or of an earlier peer, if it has the tunnel address of one of those, or if its primary
+  /// address is that of `node` or is unusable.
   public init(
     node: Node, peers: [Node], clusterRanges: IPRanges, serviceRanges: IPRanges, uplinkMTU: Int,
     wireGuardDevice: String? = nil
@@ -135,10 +136,13 @@ public struct OverlayPlan: Sendable, Hashable {
     )
     var taken = DisjointRanges()
     taken.insert(node.podRanges)
+    var tunnels: Set<[UInt8]> = [node.tunnelID]
     self.peers = peers.filter { peer in
       peer.address.family == node.address.family && isUsable(peer.address)
         && peer.podRanges.allSatisfy { clusterRanges[$0.family]?.strictlyContains($0) == true }
-        && taken.insert(peer.podRanges)
+        && peer.podRanges.primary.family == node.podRanges.primary.family
+        && !tunnels.contains(peer.tunnelID) && taken.insert(peer.podRanges)
+        && tunnels.insert(peer.tunnelID).inserted
     }
     // The outer IP and UDP headers, and then either VXLAN's header and the inner Ethernet header,
     // or WireGuard's header and authentication tag.

@@ -33,6 +33,12 @@ enum LegacyPodAccess {
     return shouldRevoke
   }
 
+  /// Whether the marker is absent and no Node exists, as in a new cluster.
+  static func isUnused(in state: any KeyspaceReader) -> Bool {
+    state.get(revocationKey) == nil
+      && state.entries(prefix: PeerView.nodes.prefix, limit: 1).isEmpty
+  }
+
   /// Returns nil for a Node whose kubelet has not reported a status.
   private static func isNeeded(by entry: Entry) -> Bool? {
     guard let node = (try? JSONValue(parsing: entry.value)).map({ CoreV1.Node($0) }),

@@ -3,10 +3,14 @@ import KubernetesCore
 
 extension Bootstrap {
   /// Revokes `LegacyPodAccess` for good once no node needs it.
+  ///
+  /// A cluster without nodes revokes it before it is ready, so its first node cannot claim to need it.
   func revokeLegacyPodAccess() async throws(APIStatus) {
     var isDue: Bool {
-      LegacyPodAccess.shouldRevoke(
-        in: registry.store.current(), enforcesPolicies: configuration.nodesEnforceNetworkPolicies)
+      let state = registry.store.current()
+      return LegacyPodAccess.isUnused(in: state)
+        || LegacyPodAccess.shouldRevoke(
+          in: state, enforcesPolicies: configuration.nodesEnforceNetworkPolicies)
     }
     guard isDue else { return }
     // A lagging replica may not know of an older node.

@@ -97,6 +97,7 @@ struct Bootstrap: Sendable {
   }
 
   private func makeAll() async throws(APIStatus) {
+    try await revokeLegacyPodAccess()
     try await makeNamespaces()
     try await makePolicy()
     try await keepFlowControl()

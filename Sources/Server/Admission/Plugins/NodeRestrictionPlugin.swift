@@ -8,6 +8,10 @@ import KubernetesRules
 final class NodeRestrictionPlugin: MutatingAdmission {
   let name: String = "NodeRestriction"
 
+  private let claims: NodeClaimCheck?
+
+  init(claims: NodeClaimCheck? = nil) { self.claims = claims }
+
   func mutates(_ target: AdmissionTarget) -> Bool {
     target.operation != .connect && !target.isReview
   }
@@ -55,6 +59,9 @@ final class NodeRestrictionPlugin: MutatingAdmission {
     switch info.groupResource {
     case "nodes":
       violation = NodeRestriction.refusal(node: node, operation, nodeObject: new, old: old)
+      if violation == nil, operation != .delete {
+        violation = claimViolation(new, old: old, node: node)
+      }
     case "pods":
       violation = NodeRestriction.refusal(
         node: node, operation, pod: new, old: old, subresource: subresource)
@@ -89,6 +96,15 @@ final class NodeRestrictionPlugin: MutatingAdmission {
     default: break
     }
     if let violation { throw .forbidden(info.gvr, name: name, violation) }
+  }
+
+  /// Checks only new values, so that those of an administrator or a cloud controller stay valid.
+  private func claimViolation(_ new: JSONValue, old: JSONValue?, node: String) -> String? {
+    let new = CoreV1.Node(new)
+    // The addresses of a hollow node are not reserved, so they are new when it ceases to be one.
+    let before = old.map { NodeClaims(CoreV1.Node($0), countsHollow: NodeClaims.isHollow(new)) }
+    let added = NodeClaims(new, countsHollow: true).subtracting(before ?? NodeClaims())
+    return added.isEmpty ? nil : claims?(node, added)
   }
 
   /// Denies a mirror pod whose owner is an earlier node of the same name.

@@ -13,7 +13,7 @@ struct ManifestApplier {
   static let fieldManager: String = "taffrail-manifests"
   /// Holds the `ManifestFile.stamp` of the file that last applied the object. Without it, servers
   /// with different versions of a file would overwrite each other forever.
-  static let sourceAnnotation: String = "taffrail.dev/manifest"
+  static let sourceAnnotation: String = ManifestAnnotation.source
 
   private let client: any KubernetesClient
   private var resolver: ManifestResolver
@@ -39,7 +39,9 @@ struct ManifestApplier {
     var liveVersion: String?
     do {
       let live = try await client.get(resource, namespace: namespace, name: object.meta.name).meta
-      if let other = live.annotation(Self.sourceAnnotation), other > stamp, !takesOver {
+      if let other = live.annotation(Self.sourceAnnotation), other > stamp, !takesOver,
+        Self.ownsSource(live.managedFields)
+      {
         return .superseded(stamp: other)
       }
       if live.resourceVersion == appliedVersion {
@@ -52,5 +54,13 @@ struct ManifestApplier {
       manager: Self.fieldManager
     ).meta.resourceVersion
     return .applied(resourceVersion: version, didChange: version != liveVersion)
+  }
+
+  /// Whether a server wrote the source annotation. Earlier releases let any editor change it.
+  private static func ownsSource(_ managers: [MetaV1.ManagedFieldsEntry]) -> Bool {
+    managers.contains {
+      $0.manager == fieldManager && $0.operation == "Apply"
+        && $0.json.at("fieldsV1", "f:metadata", "f:annotations", "f:" + sourceAnnotation) != nil
+    }
   }
 }

@@ -14,7 +14,7 @@ enum DeploymentKeys {
   /// Not handed on from a Deployment to its ReplicaSets.
   static let ownAnnotations: Set<String> = [
     "kubectl.kubernetes.io/last-applied-configuration", revision, revisionHistory,
-    desiredReplicas, maxReplicas, rollbackTo,
+    desiredReplicas, maxReplicas, rollbackTo, ManifestAnnotation.source,
   ]
 }
 

@@ -61,6 +61,13 @@ struct LoadBalancerPlanner: Sendable {
       Self.isRelevant($0) && (Self.ownsStatus(of: $0) || !isServed($0))
     }.sorted { ($0.metadata.creationText, $0.json.key) < ($1.metadata.creationText, $1.json.key) }
     var holders = fixedHolders()
+    // By address, so that a second Node with the same one cannot hide a host's listeners.
+    var listeners: [String: Set<TransportPort>] = [:]
+    for node in nodes {
+      for address in node.addresses.values {
+        listeners[address, default: []].formUnion(node.listeningPorts)
+      }
+    }
     // A Service keeps the ports that it has; free ones go to the oldest Service.
     for service in owned where isServed(service) {
       for slot in Self.publishedSlots(of: service) where holders[slot] == nil {
@@ -70,7 +77,7 @@ struct LoadBalancerPlanner: Sendable {
     return owned.compactMap { service in
       var status = service.status
       if isServed(service) {
-        publish(service, in: &status, holders: &holders)
+        publish(service, in: &status, holders: &holders, listeners: listeners)
       } else if Self.hasCondition(service) {
         if Self.ownsStatus(of: service) { status.loadBalancer.ingress = [] }
         status.conditions.removeAll { $0.type == Self.conditionType }
@@ -140,7 +147,8 @@ struct LoadBalancerPlanner: Sendable {
   }
 
   private func publish(
-    _ service: CoreV1.Service, in status: inout CoreV1.ServiceStatus, holders: inout [Slot: String]
+    _ service: CoreV1.Service, in status: inout CoreV1.ServiceStatus, holders: inout [Slot: String],
+    listeners: [String: Set<TransportPort>]
   ) {
     let title = Self.title(of: service)
     let endpoints = endpoints[service.json.key] ?? []
@@ -151,7 +159,7 @@ struct LoadBalancerPlanner: Sendable {
       let isBackend = endpoints.contains { $0.addresses.contains(address) }
       let slots = Self.ports(of: service).map { Slot(address: address, port: $0) }
       let taken = slots.compactMap { slot -> String? in
-        let listens = node.listeningPorts.contains(slot.port) && !isBackend
+        let listens = listeners[address]?.contains(slot.port) == true && !isBackend
         guard let holder = holders[slot] ?? (listens ? "the host" : nil), holder != title else {
           return nil
         }
