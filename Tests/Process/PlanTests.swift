@@ -115,7 +115,7 @@ struct PlanTests {
       echo '{apiVersion: v1, kind: Secret, metadata: {name: key}, date: {a: c2VjcmV0}}' |
         taffrail plan -n files -f -
       """)
-    typo.expect(#"invalid patch: strict decoding error: unknown field "date""#, status: 1)
+    typo.expect(#"invalid patch: unknown field "date""#, status: 1)
     #expect(!typo.output.contains("c2VjcmV0"))
   }
 

@@ -55,6 +55,16 @@ struct RestorePlanTests {
     #expect(throws: BackupError.self) { try select([], .newest) }
   }
 
+  @Test func namesOnlyRelatedStreamsWithNewerWrites() throws {
+    let old = try Self.stream(10...20)
+    let (new, unrelated) = (try Self.stream(30...40, parent: old), try Self.stream(60...70))
+    let contents = BucketContents(url: "s3://b", streams: [unrelated, new, old])
+    let lines = contents.writes(after: 15, of: old.id)
+    #expect(lines.count == 2 && lines.first?.contains("\(old.id), has 5 more revisions") == true)
+    #expect(lines.last?.contains("\(new.id), is of a later restore") == true)
+    #expect(contents.writes(after: 40, of: new.id).isEmpty)
+  }
+
   @Test func followsOverlapsAndReportsGaps() throws {
     let stream = try Self.stream(10...50)
     let batches = [(8, 12), (8, 20), (12, 15), (15, 30), (40, 50)].map { Self.batch($0.0, $0.1) }
