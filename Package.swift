@@ -247,7 +247,7 @@ let modules: [Target] = [
       "ChildProcesses", "ConnectionSupport", "PodNetwork", "UserText", grpc, grpcProtobuf,
       grpcTransport, nio, protobuf, toml,
     ]),
-  module("Node/PluginProtocols", [grpc, grpcProtobuf, grpcTransport, protobuf]),
+  module("Node/PluginProtocols", [grpc, grpcProtobuf, grpcTransport, nio, nioPosix, protobuf]),
   module(
     "Node/ServiceProxy",
     [

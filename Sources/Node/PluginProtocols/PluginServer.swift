@@ -2,14 +2,12 @@ import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import GRPCProtobuf
 import Glibc
+import NIOCore
+import NIOPosix
 import SwiftProtobuf
 
 /// Serves gRPC methods on a Unix socket that only its owner can use.
 public struct PluginServer: Sendable {
-  /// The time between the removal of the socket and the end of its listener. SwiftNIO traps if a
-  /// listener closes while it accepts a connection.
-  private static let acceptDelay: Duration = .seconds(1)
-
   private var router: RPCRouter<HTTP2ServerTransport.Posix> = RPCRouter()
 
   public init() {}
@@ -73,7 +71,7 @@ public struct PluginServer: Sendable {
     }
     defer {
       Task {
-        try? await Task.sleep(for: Self.acceptDelay)
+        await Self.waitForAccepts()
         serving.cancel()
       }
     }
@@ -95,6 +93,19 @@ public struct PluginServer: Sendable {
       if Self.inode(of: socket) == inode { unlink(socket) }
     }
     if let cause { throw PluginError(.unavailable, "cannot serve \(socket): \(cause)") }
+  }
+
+  /// Waits between the removal of the socket and the end of its listener. SwiftNIO traps if a
+  /// listener closes while it accepts a connection.
+  ///
+  /// It counts turns of the event loops, because a second can pass without one on a busy machine.
+  private static func waitForAccepts() async {
+    for _ in 0..<20 {
+      try? await Task.sleep(for: .milliseconds(50))
+      for loop in MultiThreadedEventLoopGroup.singleton.makeIterator() {
+        try? await loop.submit {}.get()
+      }
+    }
   }
 
   private static func inode(of path: String) -> ino_t? {
