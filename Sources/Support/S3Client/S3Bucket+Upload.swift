@@ -53,17 +53,23 @@ extension S3Bucket {
   /// - Returns: The number of uploads.
   @discardableResult
   public func abortUploads(in directory: String) async throws -> Int {
-    let request = S3Request(
+    var request = S3Request(
       method: "GET", path: "/\(name)", query: ["uploads": "", "prefix": root + directory])
     var count = 0
-    for upload in try await connection.send(request, action: "list \(url)").xml.elements("Upload") {
-      guard let key = relative(upload.text(of: "Key")), key.hasPrefix(directory),
-        let id = upload.text(of: "UploadId")
-      else { continue }
-      try await abort(key, id: id)
-      count += 1
+    while true {
+      let page = try await connection.send(request, action: "list \(url)").xml
+      for upload in page.elements("Upload") {
+        guard let key = relative(upload.text(of: "Key")), key.hasPrefix(directory),
+          let id = upload.text(of: "UploadId")
+        else { continue }
+        try await abort(key, id: id)
+        count += 1
+      }
+      let previous = request.query
+      request.query["key-marker"] = page.text(of: "NextKeyMarker")
+      request.query["upload-id-marker"] = page.text(of: "NextUploadIdMarker")
+      guard page.text(of: "IsTruncated") == "true", request.query != previous else { return count }
     }
-    return count
   }
 
   private func abort(_ key: String, id: String) async throws {

@@ -20,7 +20,7 @@ public struct S3Bucket: Sendable {
     public var next: String?
   }
 
-  let connection: S3Connection
+  private(set) var connection: S3Connection
   let name: String
   /// Empty, or ends with a slash.
   let root: String
@@ -33,6 +33,13 @@ public struct S3Bucket: Sendable {
   }
 
   public var url: String { "s3://" + "\(name)/\(root)".dropLast() }
+
+  /// Returns the same bucket with another schedule of retries.
+  public func retrying(_ retries: S3Retries) -> S3Bucket {
+    var bucket = self
+    bucket.connection.retries = retries
+    return bucket
+  }
 
   func path(_ key: String) -> String { "/\(name)/\(root)\(key)" }
 

@@ -1,4 +1,5 @@
 import ConnectionSupport
+import Crypto
 import Foundation
 import HTTPRelay
 import NIOCore
@@ -15,12 +16,12 @@ public struct S3Connection: Sendable {
     var xml: XMLText { XMLText(String(buffer: body)) }
   }
 
-  private static let attempts: Int = 3
   /// A request may take this long, plus the time for its data at `minimumBytesPerSecond`.
   private static let timeoutSeconds: Int = 8
   private static let minimumBytesPerSecond: Int = 64 << 10
   private static let maximumXMLBytes: Int = 8 << 20
 
+  var retries: S3Retries = .brief
   private let backend: Backend
   private let signature: SignatureV4
 
@@ -38,15 +39,28 @@ public struct S3Connection: Sendable {
   ///   - action: Completes the phrase "cannot" in errors.
   ///   - responseBytes: The expected size of the response, if it is not XML.
   func send(_ request: S3Request, action: String, responseBytes: Int = 0) async throws -> Response {
+    var request = request
+    if request.method == "PUT" {
+      // A bucket with Object Lock requires a checksum, and every S3 server accepts this one.
+      request.headers["content-md5"] = Data(Insecure.MD5.hash(data: request.body))
+        .base64EncodedString()
+    }
+    let start = ContinuousClock.now
     var attempt = 1
     while true {
       try Task.checkCancellation()
+      let delay: Duration
       do {
-        return try await exchange(request, action: action, responseBytes: responseBytes)
+        let response = try await exchange(request, action: action, responseBytes: responseBytes)
+        retries.recordResponse()
+        return response
       } catch {
-        guard error.isTransient, attempt < Self.attempts else { throw error }
+        guard let next = retries.delay(after: error, attempt: attempt, elapsed: .now - start) else {
+          throw error
+        }
+        delay = next
       }
-      try await Task.sleep(for: .milliseconds(100 << attempt))
+      try await Task.sleep(for: delay)
       attempt += 1
     }
   }

@@ -26,15 +26,18 @@ public struct S3Credentials: Sendable, Hashable, CustomStringConvertible {
     sessionToken = try value("AWS_SESSION_TOKEN")
   }
 
-  /// Parses `NAME=VALUE` lines: an environment file, or the AWS CLI's credentials file. Of several
+  /// Parses `NAME=VALUE` or `NAME: VALUE` lines: an environment file, or the AWS CLI's credentials file. Of several
   /// profiles, `default` is used.
   public init(text: String, source: String) throws(S3Error) {
     var profiles: [String: [String: String]] = [:]
     var profile = "default"
     for line in text.split(whereSeparator: \.isNewline).map(Self.trimmed) {
-      if line.hasPrefix("["), line.hasSuffix("]") {
-        profile = Self.trimmed(line.dropFirst().dropLast())
-      } else if let equals = line.firstIndex(of: "="), !line.hasPrefix("#"), !line.hasPrefix(";") {
+      // As in the AWS CLI, anything may follow the last bracket.
+      if line.hasPrefix("["), let end = line.lastIndex(of: "]") {
+        profile = Self.trimmed(line[..<end].dropFirst())
+      } else if let equals = line.firstIndex(where: "=:".contains), !line.hasPrefix("#"),
+        !line.hasPrefix(";")
+      {
         // The last word skips a shell's `export`.
         let name = line[..<equals].split(whereSeparator: \.isWhitespace).last ?? ""
         let rest = line[equals...].dropFirst()

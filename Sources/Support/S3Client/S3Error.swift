@@ -2,7 +2,9 @@
 public struct S3Error: Error, Sendable, Hashable, CustomStringConvertible {
   public var description: String
   /// Whether the same request may succeed later.
-  var isTransient: Bool = false
+  public private(set) var isTransient: Bool = false
+  /// Whether the server responded, with an error.
+  var isResponse: Bool = false
 
   init(_ description: String, isTransient: Bool = false) {
     self.description = description
@@ -31,5 +33,6 @@ public struct S3Error: Error, Sendable, Hashable, CustomStringConvertible {
       }
     let cause = (code.prefix(100) + message).filter { !$0.isNewline }
     self.init("\(request): \(cause); \(advice)", isTransient: isTransient)
+    isResponse = true
   }
 }

@@ -30,7 +30,8 @@ struct S3ClientTests {
       "# keys\nexport AWS_ACCESS_KEY_ID='\(Self.id)'\nAWS_SECRET_ACCESS_KEY=\"\(Self.secret)\" ",
       "[other]\naws_access_key_id = x\n[default]\naws_access_key_id = \(Self.id) # a\n"
         + "aws_secret_access_key = \(Self.secret)",
-      "[only]\n" + Self.lines,
+      "[only]\n" + Self.lines, "[default] ; a\n\(Self.lines)[work] # b\naws_access_key_id = x",
+      "[default]\naws_access_key_id: \(Self.id)\naws_secret_access_key : \(Self.secret)",
     ]
     let utf16 = ("\u{FEFF}" + crlf).utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
     let file = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
@@ -59,6 +60,23 @@ struct S3ClientTests {
     #expect(
       S3Error(status: 403, body: body, request: "cannot list").description
         == "cannot list: RequestTimeTooSkewed (a & \"b\" &c); correct this machine's clock")
+  }
+
+  @Test func aPatientClientRetriesOnlyAnEndpointThatResponds() {
+    let retries = S3Retries(patience: .seconds(300)) { _ in }
+    let refused = S3Error("refused", isTransient: true)
+    let (slow, denied) = (
+      S3Error(status: 503, body: "", request: ""), S3Error(status: 403, body: "", request: "")
+    )
+    #expect(retries.delay(after: refused, attempt: 3, elapsed: .seconds(1)) == nil)
+    for error in [slow, refused] {
+      let delay = retries.delay(after: error, attempt: 30, elapsed: .seconds(299)) ?? .zero
+      #expect((.seconds(6)...Duration.seconds(13)).contains(delay))
+      #expect(retries.delay(after: error, attempt: 31, elapsed: .seconds(300)) == nil)
+    }
+    #expect(retries.delay(after: denied, attempt: 1, elapsed: .zero) == nil)
+    #expect(S3Retries.brief.delay(after: slow, attempt: 2, elapsed: .zero) != nil)
+    #expect(S3Retries.brief.delay(after: slow, attempt: 3, elapsed: .zero) == nil)
   }
 
   @Test(arguments: [1, 80 << 30, 1 << 40])

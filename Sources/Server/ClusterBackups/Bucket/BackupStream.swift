@@ -69,12 +69,18 @@ public struct BackupStream: Sendable {
     }
     guard expired <= Self.deletionsAtOnce else { return true }
     let oldest = fulls[expired].revision
-    let page = try await bucket.list(
+    var (batches, hasMore): ([StreamObject], Bool) = ([], false)
+    // A page may be empty although more follow.
+    try await bucket.forEachPage(
       key(StreamObject.eventsDirectory), after: key(StreamObject.eventsKey(oldest)),
-      limit: Self.deletionsAtOnce)
-    let batches = page.objects.compactMap(parse).filter { $0.revision <= oldest }
+      limit: Self.deletionsAtOnce
+    ) { page in
+      batches = page.objects.compactMap(parse).filter { $0.revision <= oldest }
+      hasMore = page.next != nil
+      return batches.isEmpty
+    }
     for batch in batches { try await bucket.delete(key(batch.name)) }
-    return page.next != nil && !batches.isEmpty
+    return hasMore
   }
 
   /// `stored` is the time of the upload by the bucket's clock, in milliseconds since 1970.
