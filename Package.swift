@@ -227,11 +227,11 @@ let modules: [Target] = [
   module(
     "Server/ControlPlane",
     [
-      "APIServer", "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
-      "ConnectionSupport", "ControllerManager", "EtcdStore", "EventStore", "HostEnrollment",
-      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules",
-      "LogHistory", "MetricFamilies", "Raft", "Scheduler", "SecretEncryption", "StoreHistory",
-      "UserText", "YAMLDocument", logging,
+      "APIRegistry", "APIServer", "ChildProcesses", "ClusterBackups", "ClusterConfiguration",
+      "ClusterMessages", "ConnectionSupport", "ControllerManager", "EtcdStore", "EventStore",
+      "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "KubernetesRules", "LogHistory", "MetricFamilies", "Raft", "Scheduler", "SecretEncryption",
+      "StoreHistory", "UserText", "YAMLDocument", logging,
     ]),
 
   module("Node/PodNetwork", ["ChildProcesses", "JSONDocument", "KubernetesCore", "UserText"]),
@@ -290,7 +290,7 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages", "EtcdStore",
       "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "SecretEncryption", asn1, crypto, logging, x509,
+      "KubernetesCore", "S3Client", "SecretEncryption", asn1, crypto, logging, x509,
     ]),
   module(
     "Tools/ChangePlan",

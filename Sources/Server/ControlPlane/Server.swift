@@ -189,6 +189,7 @@ public struct Server: Sendable {
         .subtracting([host.address, host.proxyAddress.host, "0.0.0.0", "::"])
       result.floatingAddresses = others.sorted().map { .init(host: $0, port: host.ports.api) }
       result.tunnelsToPods = !host.runsNode
+      result.additionalAdmissionPlugins = [ClusterSettingsPlugin(running: configuration)]
     }
     result.nodeInventory = NodeInventory(configuration)
     result.frontProxyCertificatePath = keys.frontProxy.certificate

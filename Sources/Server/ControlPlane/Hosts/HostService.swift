@@ -158,18 +158,8 @@ final class HostService: Sendable {
       settings.checked = text
       let source = "ConfigMap \(HostObjects.namespace)/\(ClusterSettingsObject.name)"
       do {
-        let edited = try ClusterConfiguration.parse(settings: text, path: source)
-        let (etcd, original) = (edited.settings.etcd, configuration.settings.etcd)
-        if etcd.isEnabled != original.isEnabled || etcd.isEnabled && etcd.prefix != original.prefix
-        {
-          logger.error("ignoring \(source): only a restore can change the store or its prefix")
-        } else if (edited.podRanges, edited.serviceRanges)
-          == (configuration.podRanges, configuration.serviceRanges)
-        {
-          (settings.text, settings.network) = (text, NetworkRequirements(edited))
-        } else {
-          logger.error("ignoring \(source): podRange and serviceRange cannot change; revert them")
-        }
+        let edited = try configuration.edited(to: text, source: source)
+        (settings.text, settings.network) = (text, NetworkRequirements(edited))
       } catch {
         logger.error("ignoring invalid settings: \(error)")
       }
