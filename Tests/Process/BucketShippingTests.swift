@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import Foundation
 import Keyspace
+import SecretEncryption
 import TestSupport
 import Testing
 
@@ -164,6 +165,46 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
     let start = try await cluster.bucket.get(stream.key(large.name), range: 0..<5_000)
     try await cluster.bucket.put(stream.key(large.name), start)
     try await cluster.expectRestore()
+    await cluster.replica.shutdown()
+  }
+
+  @Test func aGapIsReportedAndHealed() async throws {
+    let cluster = try await ShippedReplica(settings())
+    let stream = try await cluster.lead { shipper in
+      for key in ["a", "b", "c"] {
+        try await cluster.catchUp(shipper)
+        try await cluster.put(key)
+      }
+    }
+    let batches = try await stream.batches(after: 0)
+    try #require(batches.count >= 3)
+    try await cluster.bucket.delete(stream.key(batches[1].name))
+    await expectError("lacks events") { try await cluster.restore(.newest) }
+    try await cluster.lead { shipper in
+      try await eventually("a full backup follows") {
+        shipper.status.newestFull?.revision == cluster.revision && shipper.status.error == nil
+      }
+      #expect(shipper.status.gaps == 1)
+    }
+    try await cluster.expectRestore()
+    await cluster.replica.shutdown()
+  }
+
+  @Test func aFollowerReportsAnotherPassphrase() async throws {
+    let cluster = try await ShippedReplica(settings())
+    let stream = try await cluster.lead()
+    var check = StandbyCheck(configuration: cluster.configuration)
+    try await check.run(stream: stream.id)
+    try cluster.setPassphrase("second")
+    await expectError("every server must have the same") { try await check.run(stream: stream.id) }
+    await cluster.replica.shutdown()
+  }
+
+  @Test func aDownloadHasNoUnsealedKeysOnDisk() async throws {
+    let cluster = try await ShippedReplica(settings())
+    try await cluster.lead()
+    let restore = try await cluster.restore(.newest)
+    #expect(restore.attachments.map(BackupKeys.isSealed) == [true])
     await cluster.replica.shutdown()
   }
 

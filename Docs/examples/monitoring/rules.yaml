@@ -93,6 +93,13 @@ groups:
         annotations:
           summary: The continuous backup to S3 is behind or failing.
           description: Run "taffrail cluster status" on {{ $labels.instance }} to see the error.
+      - alert: TaffrailContinuousBackupGap
+        expr: increase(taffrail_backup_s3_gaps_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Objects were missing from the continuous backup, so some moments cannot be restored.
+          description: Check the bucket's lifecycle rules, and the log of {{ $labels.instance }}.
 
   # A certificate is renewed at half of its lifetime, so these fire only if renewal has failed.
   - name: taffrail-certificates

@@ -138,6 +138,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="TaffrailContinuousBackupLagging", severity="warning", instance="bad"}', value: 1}
           - {labels: '{alertname="TaffrailContinuousBackupLagging", severity="warning", instance="bad-failing"}', value: 1}
+  - name: TaffrailContinuousBackupGap
+    interval: 1m
+    input_series:
+      - {series: 'taffrail_backup_s3_gaps_total{instance="bad"}', values: '0 0 1x7'}
+      - {series: 'taffrail_backup_s3_gaps_total{instance="good"}', values: '1x9'}
+    promql_expr_test:
+      - expr: count by (alertname, severity, instance) (ALERTS{alertname="TaffrailContinuousBackupGap", alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="TaffrailContinuousBackupGap", severity="warning", instance="bad"}', value: 1}
   - name: TaffrailCertificateExpiring
     interval: 1m
     input_series:

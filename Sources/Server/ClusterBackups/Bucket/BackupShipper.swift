@@ -86,6 +86,7 @@ public final class BackupShipper: Sendable {
   public func run() async {
     var abandoned: StreamID?
     var nextCheck = ContinuousClock.now
+    var standby = StandbyCheck(configuration: configuration)
     repeat {
       do {
         if await source.isLeader() {
@@ -95,9 +96,10 @@ public final class BackupShipper: Sendable {
         }
         monitor.standBy()
         guard ContinuousClock.now >= nextCheck else { continue }
-        // A follower reports missing files before it needs them.
+        // A follower reports missing or wrong files before it needs them.
         nextCheck = .now + configuration.batchInterval * 5
-        try await configuration.checkFiles()
+        let record = source.store.current().get(StreamRecord.key)
+        try await standby.run(stream: StreamRecord.stream(in: record?.value))
         monitor.succeeded(.setup)
       } catch { monitor.failed(.setup, error) }
     } while (try? await Task.sleep(for: configuration.pollInterval)) != nil

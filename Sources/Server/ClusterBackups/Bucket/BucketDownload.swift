@@ -8,44 +8,49 @@ import SecretEncryption
 /// Rebuilds a backup file from a stream in a bucket. Only reads from the bucket.
 public struct BucketDownload {
   public struct Result: Sendable {
-    /// A full backup with unsealed keys.
+    /// A full backup whose keys are sealed with the stream's passphrase.
     public var file: BackupReplay.TemporaryFile
     /// The point of `file` to restore.
     public var moment: StoreRestore.Moment
+    /// The streams with writes that the newest state lacks, one line each. Empty if the caller
+    /// chose a moment or a stream.
+    public var newerWrites: [String] = []
   }
 
   /// Bounds on the batches that are downloaded concurrently.
   private static let windowBatches: Int = 32
   private static let windowBytes: Int = 16 << 20
+  /// A restore makes thousands of requests and cannot resume, so it outlasts throttling.
+  private static let patience: Duration = .seconds(300)
+  private static let progressInterval: Duration = .seconds(5)
 
   private let bucket: S3Bucket
   private let passphrase: [UInt8]
-  private let report: (String) -> Void
+  private let report: @Sendable (String) -> Void
   /// The scrypt cost that the stream was written with.
   var cost: UInt8 = BackupKeys.defaultCost
 
   /// - Parameter report: Receives progress lines for the user.
-  public init(bucket: S3Bucket, passphrase: [UInt8], report: @escaping (String) -> Void) {
-    self.bucket = bucket
+  public init(bucket: S3Bucket, passphrase: [UInt8], report: @escaping @Sendable (String) -> Void) {
+    self.bucket = bucket.retrying(S3Retries(patience: Self.patience, report: report))
     self.passphrase = passphrase
     self.report = report
   }
 
   /// - Parameter name: The stream to use; `nil` selects the one that was current at `moment`.
   public func run(at moment: StoreRestore.Moment, stream name: String?) async throws -> Result {
-    var streams: [StreamSummary] = []
-    for stream in try await BackupStream.all(in: bucket) {
-      let (fulls, batch) = (try await stream.fullBackups(), try await stream.newestBatch())
-      if let found = StreamSummary(id: stream.id, fulls: fulls, newestBatch: batch) {
-        streams.append(found)
-      }
-    }
+    let contents = try await BucketContents(reading: bucket)
+    let streams = contents.streams
     let summary = try StreamSummary.select(from: streams, at: moment, named: name, url: bucket.url)
     let stream = EncryptedStream(
       bucket: bucket,
       cipher: try StreamCipher(passphrase: passphrase, stream: summary.id, cost: cost))
     // Clients may have seen the revisions of any related cluster.
-    let newest = streams.filter { $0.id.family == summary.id.family }.map(\.head.revision).max()
+    let family = streams.filter { $0.id.family == summary.id.family }
+    let newest = family.map(\.head.revision).max()
+    for other in family where other != summary && name == nil {
+      report("note: --s3-stream selects the related stream \(other.line)")
+    }
     var failures: [String] = []
     var listed: [StreamObject]?
     for (attempt, base) in summary.bases(for: moment).enumerated() {
@@ -63,41 +68,68 @@ public struct BucketDownload {
         "Reading stream \(summary.id): the full backup of revision \(base.revision) "
           + "(\(base.time)) and \(chain.count) batches of events.")
       let file = try BackupReplay.TemporaryFile()
-      do { try await download(base, of: stream, to: file.path) } catch let error as Corruption {
+      let unpacked: BackupReplay
+      do { unpacked = try await download(base, of: stream, to: file) } catch let error as Corruption
+      {
         failures.append(error.description)
         continue
       }
-      let restored = try await replay(chain, of: stream, on: file, to: moment, newest: newest ?? 0)
-      return Result(file: file, moment: base.isAfter(moment) ? moment : .revision(restored))
+      let restored = try await apply(
+        chain, of: stream, on: unpacked, to: moment, newest: newest ?? 0)
+      var result = Result(file: file, moment: base.isAfter(moment) ? moment : .revision(restored))
+      if family.count > 1, name == nil, moment == .newest, let record = try recovery(in: result) {
+        result.newerWrites = contents.writes(abandonedBy: record, of: summary.id)
+      }
+      return result
     }
     throw BackupError(failures.prefix(2).joined(separator: "\n"))
   }
 
   private typealias Corruption = EncryptedStream.Corruption
 
-  private func download(_ base: StreamObject, of stream: EncryptedStream, to path: String)
-    async throws
-  {
+  /// Returns the record of the restore or recovery that began the downloaded cluster.
+  private func recovery(in result: Result) throws -> RecoveryRecord? {
+    let restore = try StoreRestore(from: result.file.path, at: result.moment, clusterID: 1)
+    let state = KeyspaceState(
+      restoring: try restore.entries(prefix: RecoveryRecord.key), revision: restore.revision,
+      requests: [])
+    return RecoveryRecord(reading: state.snapshot, clusterID: restore.source.clusterID)
+  }
+
+  /// Downloads and unpacks a full backup. Its unsealed keys never have a name in the file system,
+  /// so that no interruption leaves them behind.
+  private func download(
+    _ base: StreamObject, of stream: EncryptedStream, to target: BackupReplay.TemporaryFile
+  ) async throws -> BackupReplay {
+    let path = target.path
     let file = try PrivateFile.create(path)
     defer { try? file.close() }
+    try FileManager.default.removeItem(atPath: path)
+    try FileManager.default.createSymbolicLink(
+      atPath: path, withDestinationPath: "/proc/self/fd/\(file.fileDescriptor)")
     try await stream.read(base) { chunk in
       do { try file.write(contentsOf: chunk) } catch {
         throw BackupError(
           "cannot write \(path): \(error.localizedDescription) Set TMPDIR to a larger file system.")
       }
     }
+    return try BackupReplay(target)
   }
 
-  /// Applies the events up to `moment` to `file`, adds their keys, and returns the last revision.
-  private func replay(
-    _ chain: [StreamObject], of stream: EncryptedStream, on file: BackupReplay.TemporaryFile,
+  /// Applies the events up to `moment`, adds their keys, and returns the last revision.
+  private func apply(
+    _ chain: [StreamObject], of stream: EncryptedStream, on replay: BackupReplay,
     to moment: StoreRestore.Moment, newest: Revision
   ) async throws -> Revision {
-    let replay = try BackupReplay(file)
     var keys = try BackupKeys(encoded: replay.attachment, passphrase: nil)
     var lastTime: UInt64?
     var rest = chain[...]
+    var reported = ContinuousClock.now
     download: while !rest.isEmpty {
+      if ContinuousClock.now - reported >= Self.progressInterval {
+        report("Applied \(chain.count - rest.count) of \(chain.count) batches.")
+        reported = .now
+      }
       var bytes = 0
       let fitting = rest.prefix(Self.windowBatches).prefix {
         bytes += min($0.size, Self.windowBytes + 1)
@@ -127,7 +159,8 @@ public struct BucketDownload {
       let time = StreamObject(revision: restored, timeMilliseconds: lastTime).time
       report("The last change is revision \(restored) (\(time)).")
     }
-    try replay.finish(newest: newest, attachment: try keys.encoded(passphrase: nil))
+    try replay.finish(
+      newest: newest, attachment: try keys.encoded(passphrase: passphrase, cost: cost))
     return restored
   }
 

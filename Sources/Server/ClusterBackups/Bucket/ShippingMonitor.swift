@@ -10,6 +10,8 @@ public struct ShippingStatus: Sendable {
   public var revision: Revision = 0
   public var newestFull: StreamObject?
   public var failures: Int = 0
+  /// The times that this server found objects missing from its stream.
+  public var gaps: Int = 0
   /// When the bucket last had every event; `nil` unless this server leads.
   var currentAt: ContinuousClock.Instant?
   var errors: [ShippingMonitor.Activity: String] = [:]
@@ -66,7 +68,8 @@ final class ShippingMonitor: Sendable {
   func standBy() {
     state.withLock { state in
       state = ShippingStatus(
-        failures: state.failures, errors: state.errors.filter { $0.key == .setup })
+        failures: state.failures, gaps: state.gaps,
+        errors: state.errors.filter { $0.key == .setup })
     }
   }
 }

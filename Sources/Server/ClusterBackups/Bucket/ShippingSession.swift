@@ -156,6 +156,8 @@ actor ShippingSession {
   func shipFullBackups() async {
     let checkInterval = min(configuration.fullInterval, configuration.batchInterval * 20)
     var nextCheck = ContinuousClock.now
+    var nextGapCheck = ContinuousClock.now
+    var hasGap = false
     var retryDelay = configuration.batchInterval
     while (try? await Task.sleep(for: configuration.pollInterval / 4)) != nil {
       guard isResumed, cursor == nil || ContinuousClock.now >= nextCheck else { continue }
@@ -164,7 +166,13 @@ actor ShippingSession {
         let isDue = BucketRetention.isDue(
           try await stream.objects.fullBackups(), now: Self.nowMilliseconds,
           intervalMilliseconds: UInt64(interval))
-        if isDue || cursor == nil { try await shipFullBackup() }
+        if !hasGap, ContinuousClock.now >= nextGapCheck {
+          hasGap = try await findGap()
+          // It lists every batch since the newest full backup.
+          nextGapCheck = .now + checkInterval * 10
+        }
+        if isDue || hasGap || cursor == nil { try await shipFullBackup() }
+        hasGap = false
         let hasMore = try await stream.objects.expire(
           retentionSeconds: configuration.s3.retentionSeconds)
         nextCheck = hasMore ? .now : .now + checkInterval
@@ -181,6 +189,28 @@ actor ShippingSession {
         }
       }
     }
+  }
+
+  /// Plans a restore of all that was shipped, and reports if the bucket lacks an object for it.
+  private func findGap() async throws -> Bool {
+    // Read before the listings, which then have every object up to it.
+    guard let shipped = cursor?.shipped else { return false }
+    let fulls = try await stream.objects.fullBackups()
+    if let base = fulls.last,
+      let summary = StreamSummary(id: cipher.stream, fulls: fulls, newestBatch: nil)
+    {
+      let batches = try await stream.objects.batches(after: base.revision)
+      if (try? summary.chain(from: base, among: batches, to: .revision(shipped))) != nil {
+        return false
+      }
+    }
+    monitor.update { $0.gaps += 1 }
+    monitor.failed(
+      .fullBackups,
+      BackupError(
+        "objects are missing from stream \(cipher.stream), so a full backup replaces them; check "
+          + "the bucket's lifecycle rules and who deletes in it"))
+    return true
   }
 
   private func shipFullBackup() async throws {

@@ -2,8 +2,13 @@ import Keyspace
 
 /// The store key through which a cluster's servers agree on its stream: the cluster ID in
 /// hexadecimal, a space and the stream ID. A restore carries it into the next cluster.
-enum StreamRecord {
-  static let key: Key = Key("\(ClusterFeatures.prefix)backup-stream")
+public enum StreamRecord {
+  public static let key: Key = Key("\(ClusterFeatures.prefix)backup-stream")
+
+  /// Returns the stream that a value of the key names, which may be that of an earlier cluster.
+  public static func stream(in value: [UInt8]?) -> StreamID? {
+    String(decoding: value ?? [], as: UTF8.self).split(separator: " ").last.flatMap { StreamID($0) }
+  }
 
   /// Returns the cluster's stream, and starts one if the record is missing, belongs to an earlier
   /// cluster, or names `abandoned`.
@@ -14,7 +19,7 @@ enum StreamRecord {
     let entry = store.current().get(key)
     let words = String(decoding: entry?.value ?? [], as: UTF8.self).split(separator: " ")
     let cluster = String(clusterID, radix: 16)
-    let recorded = words.last.flatMap { StreamID($0) }
+    let recorded = stream(in: entry?.value)
     if let recorded, words[0] == cluster, recorded != abandoned { return recorded }
     let stream = StreamID(parent: recorded)
     let result = try await store.commit(

@@ -23,6 +23,11 @@ struct StreamSummary: Sendable, Hashable {
   private var start: UInt64 { fulls[0].timeMilliseconds }
   private var end: UInt64 { latest.timeMilliseconds }
 
+  /// The ID, the times and the revisions, for the user.
+  var line: String {
+    "\(id)  \(fulls[0].time) to \(latest.time), revisions \(fulls[0].revision) to \(head.revision)"
+  }
+
   /// Returns the stream that was current at `moment`.
   ///
   /// - Throws: If the user must choose, because clusters wrote concurrently or are unrelated.
@@ -30,10 +35,7 @@ struct StreamSummary: Sendable, Hashable {
     from streams: [StreamSummary], at moment: StoreRestore.Moment, named name: String?, url: String
   ) throws(BackupError) -> StreamSummary {
     func failure(_ cause: String) -> BackupError {
-      let lines = streams.sorted { $0.start < $1.start }.map {
-        "\n  \($0.id)  \($0.fulls[0].time) to \($0.latest.time), revisions "
-          + "\($0.fulls[0].revision) to \($0.head.revision)"
-      }
+      let lines = streams.sorted { $0.start < $1.start }.map { "\n  \($0.line)" }
       return BackupError("\(url) \(cause); select one with --s3-stream:\(lines.joined())")
     }
     guard let first = streams.min(by: { $0.start < $1.start }) else {

@@ -58,6 +58,10 @@ struct ContinuousBackup: Sendable {
         "taffrail_backup_s3_failures_total", .counter, "Failed attempts at continuous backup.",
         value: status.failures),
       MetricFamily(
+        "taffrail_backup_s3_gaps_total", .counter,
+        "Times that objects were missing from the stream, which a full backup then replaced.",
+        value: status.gaps),
+      MetricFamily(
         "taffrail_backup_s3_last_full_timestamp_seconds", .gauge,
         "Time of the bucket's newest full backup, in seconds since 1970; 0 unless this server leads.",
         value: (status.newestFull?.timeMilliseconds ?? 0) / 1_000),
