@@ -74,6 +74,12 @@ final class EnrollmentClient {
   /// Makes the next request start with another server.
   func skipCurrentServer() { servers = Array(servers.dropFirst() + servers.prefix(1)) }
 
+  /// Returns the cluster and the CA of a server whose certificate is verified.
+  func authority(of server: HostPort) async throws -> AuthorityResponse {
+    let answer = try await client(for: server).raw(method: "GET", path: Wire.authorityPath)
+    return try Wire.decode(AuthorityResponse.self, from: answer.body)
+  }
+
   func join(_ request: JoinRequest, retrySeconds: Int) async throws -> JoinResponse {
     try await post(Wire.joinPath, body: Wire.encode(request), retrySeconds: retrySeconds)
   }

@@ -29,19 +29,29 @@ struct HostData: Sendable {
       || Self.entries("\(directory)/log").contains { $0 != "lock" }
   }
 
-  /// Renames a replica's directory to `server-N.before-EVENT-K`, which no command deletes.
+  /// Renames a replica's directory to `server-N.before-EVENT-K`, which no command deletes. It gets
+  /// a copy of the CAs, without which its restore would lock out every host.
   ///
   /// - Returns: The new path.
   func retire(replica id: Int, before event: String) throws -> String {
     let prefix = "\(home.serverFolder(id)).before-\(event)-"
     var number = 1
     while FileManager.default.fileExists(atPath: prefix + String(number)) { number += 1 }
+    try copyAuthorities(into: "\(home.serverFolder(id))/pki")
     guard rename(home.serverFolder(id), prefix + String(number)) == 0 else {
       throw HomeError(
         path: home.serverFolder(id),
         message: "cannot be renamed: \(String(cString: strerror(errno)))")
     }
     return prefix + String(number)
+  }
+
+  private func copyAuthorities(into directory: String) throws {
+    for name in ClusterPKI.sharedFiles {
+      guard let text = try? AtomicFile.read("\(home.pkiFolder)/\(name)") else { continue }
+      try AtomicFile.createFolder(directory)
+      try AtomicFile.write(text, to: "\(directory)/\(name)", mode: 0o600)
+    }
   }
 
   /// The directory in which a recovery builds the new replica of server `id`.
@@ -64,8 +74,9 @@ struct HostData: Sendable {
   }
 
   static func retiredNote(_ path: String) -> String {
-    "The previous replica is kept in \(path); read it with `taffrail log list --data`, and delete "
-      + "it when you no longer need it."
+    "The previous replica is kept with its keys in \(path). Read it with `taffrail log list "
+      + "--data`, go back to it with `taffrail reset --force` and `taffrail init --restore`, or "
+      + "delete it when you no longer need it."
   }
 
   private static func entries(_ directory: String) -> [String] {

@@ -10,6 +10,8 @@ final class HostSync {
   /// The interval of the first attempts, while the host's own server starts.
   private static let startupIntervalMilliseconds: Int = 250
   private static let startupAttempts: Int = 40
+  /// The time without a quorum before the host moves, in which servers that start together appear.
+  private static let moveDelay: Duration = .seconds(5)
 
   private let configured: ConfiguredHost
   private let proxy: EndpointProxy
@@ -25,6 +27,8 @@ final class HostSync {
   private var hasSavedSpares: Bool = false
   private var isFirstSync: Bool = true
   private var rejoinError: String?
+  /// Since when a successor is known and the host's own cluster has had no quorum.
+  private var quorumLost: ContinuousClock.Instant?
 
   init(
     _ configured: ConfiguredHost, proxy: EndpointProxy, observations: ServerObservations,
@@ -80,9 +84,21 @@ final class HostSync {
   private func rejoinSuccessor() async -> HostResponse? {
     // A server that an administrator removed stays out.
     guard member != "none", let server = observations.successor(of: configured.cluster) else {
+      quorumLost = nil
       return nil
     }
     do {
+      let census = await ServerCensus(
+        of: view.servers(including: configured.host), authority: authority)
+      if census.hasQuorum(of: configured.cluster, own: configured.host.serverID) {
+        quorumLost = nil
+        throw OperationError(
+          "this host's cluster still has a quorum. To give up its writes, repeat `taffrail join` "
+            + "with that server; otherwise reset that server")
+      }
+      let since = quorumLost ?? .now
+      quorumLost = since
+      guard ContinuousClock.now - since >= Self.moveDelay else { return nil }
       let response = try await EnrollmentClient(servers: [server], authority: authority)
         .send(configured.request(.rejoin), retrySeconds: 0)
       // The observation was not authenticated, and this response is.
