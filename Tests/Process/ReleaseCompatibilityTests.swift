@@ -9,7 +9,9 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   static let first: ReleaseFixture = ReleaseFixture(testDescription: "3205779", projection: 4)
   /// The first release with hosts, etcd, encrypted Secrets and keys in backups.
   static let hosts: ReleaseFixture = ReleaseFixture(testDescription: "bde7c59b", projection: 5)
-  static let all: [ReleaseFixture] = [first, hosts]
+  /// The first release with continuous backup and recorded outputs.
+  static let streams: ReleaseFixture = ReleaseFixture(testDescription: "9d723a97", projection: 5)
+  static let all: [ReleaseFixture] = [first, hosts, streams]
   /// The value of Secret `demo/kept`, in base64.
   static let secretValue: String = "ZXhhbXBsZS12YWx1ZQ=="
 
@@ -125,9 +127,11 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
     try await home.whileRunning { try await release.expectObjects(get: $0.get) }
   }
 
-  @Test(.needsEtcd, .enabled(if: Command.exists("etcdctl"), "needs etcdctl; run tools/test"))
-  func anEtcdSnapshotOpens() async throws {
-    let (release, folder) = (ReleaseFixture.hosts, try TemporaryDirectory())
+  @Test(
+    .needsEtcd, .enabled(if: Command.exists("etcdctl"), "needs etcdctl; run tools/test"),
+    arguments: [ReleaseFixture.hosts, .streams])
+  func anEtcdSnapshotOpens(release: ReleaseFixture) async throws {
+    let folder = try TemporaryDirectory()
     defer { withExtendedLifetime(folder) {} }
     try Command.run(["tar", "-xf", release.path("etcd.tar.xz"), "-C", folder.path])
       .expect(status: 0)
@@ -148,12 +152,12 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
     try await server.process.stop().expect(status: 0)
   }
 
-  /// The directory has neither spare copies nor a cluster identity in its cache.
-  @Test func aHostDirectoryOpensMovesAndRecovers() async throws {
+  /// The earlier directory has neither spare copies nor a cluster identity in its cache.
+  @Test(arguments: [ReleaseFixture.hosts, .streams])
+  func aHostDirectoryOpensMovesAndRecovers(release: ReleaseFixture) async throws {
     try await withHosts { folder, running in
       let host = try LoopbackHost("one", 91, in: folder)
       try FileManager.default.createDirectory(atPath: host.home, withIntermediateDirectories: true)
-      let release = ReleaseFixture.hosts
       try Command.run(["tar", "-xf", release.path("host.tar.xz"), "-C", host.home]).expect(
         status: 0)
       try await host.taffrail(["init"] + host.options).expect("Reconfiguring", status: 0)
