@@ -22,12 +22,12 @@ struct PassphraseOptions: ParsableArguments {
 struct BackupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "backup",
-    abstract: "Back up the cluster's state, history and keys, and verify backups.",
+    abstract: "Back up the cluster's state, history and keys, and list or verify backups.",
     discussion: """
       `taffrail backup FILE` writes a consistent snapshot of a running or stopped cluster. \
       `taffrail cluster restore --from FILE` restores it.
       """,
-    subcommands: [Make.self, Verify.self], defaultSubcommand: Make.self)
+    subcommands: [Make.self, List.self, Verify.self], defaultSubcommand: Make.self)
 
   struct Make: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -50,13 +50,14 @@ struct BackupCommand: AsyncParsableCommand {
     @OptionGroup var passphrase: PassphraseOptions
     @Option(help: "Base backup; write only the changes made after it.")
     var since: String?
-    @Argument(help: "Output file or directory.")
+    @Argument(help: "Output file or directory. Write a name such as `restore` as ./restore.")
     var target: String
 
     func validate() throws {
       guard data == nil || !cluster.namesKubeconfig else {
         throw ValidationError("--data cannot be combined with --kubeconfig or --context")
       }
+      try SubcommandWords.reject(target, of: BackupCommand.self)
     }
 
     /// Returns the backup and the newest revision that existed when it began.
@@ -124,43 +125,6 @@ struct BackupCommand: AsyncParsableCommand {
           "warning: the backup holds the cluster's keys unsealed; seal them with --passphrase-file\n"
         FileHandle.standardError.write(Data(warning.utf8))
       }
-    }
-  }
-
-  struct Verify: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-      abstract: "Verify a backup's checksums and state hash.",
-      discussion: """
-        Also verifies the bases of an incremental backup and, with --passphrase-file, that the \
-        passphrase opens its keys. For s3://BUCKET/PREFIX, it rehearses a restore of the newest \
-        state. Exits with 1 on failure.
-        """)
-
-    @OptionGroup var passphrase: PassphraseOptions
-    @OptionGroup var bucket: BucketOptions
-    @Argument(help: "The backup file, or s3://BUCKET/PREFIX.")
-    var file: String
-
-    func run() async throws {
-      let passphrase = try self.passphrase.read()
-      if let download = try await bucket.download(file, at: .newest, passphrase: passphrase) {
-        defer { withExtendedLifetime(download) {} }
-        let restore = try StoreRestore(from: download.file.path, at: download.moment, clusterID: 1)
-        _ = try RestoreKeys().collect(for: restore)
-        print("good: revision \(restore.restored), \(restore.keyCount) objects")
-        return
-      }
-      var keys: [UInt8]?
-      let headers = try Backup.verify(file) { keys = $0 }
-      let isUnopened = passphrase == nil && keys.map(BackupKeys.isSealed) == true
-      if let keys, !isUnopened { _ = try BackupKeys(encoded: keys, passphrase: passphrase) }
-      for header in headers {
-        let kind = header.isIncremental ? "since revision \(header.since)" : "full"
-        print(
-          "good: revision \(header.revision), \(kind), cluster "
-            + "\(String(header.clusterID, radix: 16)), \(header.byteCount) bytes")
-      }
-      if isUnopened { print("note: the keys are sealed; pass --passphrase-file to check them too") }
     }
   }
 }

@@ -25,13 +25,10 @@ struct BucketOptions: ParsableArguments {
     [s3Endpoint, s3Region, s3CredentialsFile, s3CaFile, s3Stream].allSatisfy { $0 == nil }
   }
 
-  /// Downloads `source` if it names a bucket; returns nil for a local path.
+  /// Returns the settings that reach `source` if it names a bucket; nil for a local path.
   ///
   /// - Parameter defaults: Settings for the flags that were not given.
-  func download(
-    _ source: String, at moment: StoreRestore.Moment, passphrase: [UInt8]?,
-    defaults: S3Settings = S3Settings()
-  ) async throws -> BucketDownload.Result? {
+  func settings(for source: String, defaults: S3Settings = S3Settings()) throws -> S3Settings? {
     guard source.hasPrefix(S3Settings.Location.scheme) else {
       guard isEmpty else { throw ValidationError("the --s3 flags require an s3:// source") }
       return nil
@@ -51,11 +48,19 @@ struct BucketOptions: ParsableArguments {
     guard settings.backups.s3.endpoint != nil else {
       throw ValidationError("an s3:// source requires --s3-endpoint, the URL of the S3 API")
     }
+    return settings.backups.s3
+  }
+
+  /// Downloads `source` if it names a bucket; returns nil for a local path.
+  func download(
+    _ source: String, at moment: StoreRestore.Moment, passphrase: [UInt8]?, defaults: S3Settings
+  ) async throws -> BucketDownload.Result? {
+    guard let settings = try settings(for: source, defaults: defaults) else { return nil }
     guard let passphrase else {
       throw ValidationError("backups in a bucket are encrypted; pass --passphrase-file")
     }
     let download = BucketDownload(
-      bucket: try S3Bucket(settings.backups.s3), passphrase: passphrase
+      bucket: try S3Bucket(settings), passphrase: passphrase
     ) { line in
       print(line)
       fflush(nil)

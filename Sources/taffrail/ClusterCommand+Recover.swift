@@ -14,7 +14,7 @@ extension ClusterCommand {
         what may be lost and asks, and it changes nothing while a quorum responds.
 
         The cluster gets a new ID and higher revisions, so clients relist. Workers and returning \
-        servers rejoin by themselves. The previous replica is renamed, not deleted.
+        servers rejoin by themselves, unless their old cluster has a quorum again. The previous replica is renamed, not deleted.
 
         With a cluster.conf, stop the cluster first; every server then gets a copy of the replica \
         with the newest revision.
@@ -37,6 +37,7 @@ extension ClusterCommand {
       let survivor = try restore.survivor(status: try await status(configuration, home))
       print("Every server gets a copy of \(survivor.directory), with its objects and history.")
       print("Later writes that only lost replicas had will be lost.")
+      await showBucket(newerThan: survivor.directory, configuration, home)
       if !yes { try Confirmation.require("Recover the cluster?") }
       let report = try restore.recover(from: survivor.directory)
       for note in report.notes { print("note: \(note)") }
@@ -53,6 +54,7 @@ extension ClusterCommand {
           status: try await status(host.configuration, home))
       }
       for line in try await plan() { print(line) }
+      await showBucket(newerThan: home.serverFolder(id), host.configuration, home)
       fflush(nil)
       if !yes {
         try Confirmation.require("Recover the cluster?")
@@ -65,6 +67,20 @@ extension ClusterCommand {
       print(
         "Hosts that know this server's address rejoin by themselves; on any other, repeat `taffrail "
           + "join`. For a host that is gone for good, run `kubectl delete node NAME`.")
+    }
+
+    private func showBucket(
+      newerThan replica: String, _ configuration: ClusterConfiguration, _ home: TaffrailHome
+    ) async {
+      let s3 = configuration.settings.backups.s3.resolved(in: home)
+      guard let location = s3.location else { return }
+      var newer = NewerWrites(thanReplica: replica)
+      await newer?.addBucket(s3)
+      for line in newer?.unchecked ?? [] { print("warning: \(line)") }
+      guard let sources = newer?.sources, !sources.isEmpty else { return }
+      print(
+        "The bucket has writes that this replica lacks. To keep them, restore \(location) instead:")
+      for line in sources { print("  \(line)") }
     }
 
     private func status(_ configuration: ClusterConfiguration, _ home: TaffrailHome) async throws

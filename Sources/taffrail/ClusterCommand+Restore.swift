@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterConfiguration
 import ClusterTools
 import EventStore
 import Foundation
@@ -20,6 +21,10 @@ extension ClusterCommand {
         If cluster.conf or --etcd-servers names an etcd cluster, the objects are restored into its \
         prefix. A backup of either store can be restored into the other.
 
+        It changes nothing while a quorum responds, and asks if the bucket has newer writes. With \
+        --trial, it needs a new TAFFRAIL_HOME and a cluster.conf without nodes, controllers or \
+        continuous backup.
+
         To restore onto hosts, use `taffrail init --restore` instead.
         """)
 
@@ -27,6 +32,7 @@ extension ClusterCommand {
     @Option(help: "A backup file, s3://BUCKET/PREFIX or a server's data directory.")
     var from: String
     @OptionGroup var restore: RestoreOptions
+    @OptionGroup var mode: RestoreMode
     @OptionGroup(title: "etcd") var etcd: EtcdOptions
 
     func run() async throws {
@@ -38,8 +44,23 @@ extension ClusterCommand {
             + "host's replica, use `taffrail cluster recover`")
       }
       let s3 = configuration.settings.backups.s3.resolved(in: home)
-      let report = try await restore.withSource(from, defaults: s3) { path, moment, keys in
-        try await ClusterRestore(configuration: configuration, home: home).runOnConfiguredStore(
+      let cluster = ClusterRestore(configuration: configuration, home: home)
+      if mode.trial {
+        try cluster.requireIsolation()
+      } else if !configuration.settings.etcd.isEnabled {
+        let clients = try? ClusterClients(
+          configuration: configuration, home: home, userAgent: "taffrail-cluster")
+        defer { clients?.shutDown() }
+        try cluster.requireNoLiveCluster(status: await clients?.status())
+      }
+      let report = try await restore.withSource(from, defaults: s3, mode: mode) {
+        path, moment, keys in
+        if path == from, s3.location != nil, restore.at == nil {
+          var newer = try ClusterRestore.newerWrites(than: path)
+          await newer.addBucket(s3)
+          try mode.accept(newer)
+        }
+        return try await cluster.runOnConfiguredStore(
           from: path, at: moment, keys: keys, margin: restore.revisionMargin
         ) { line in
           print(line)

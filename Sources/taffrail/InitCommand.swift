@@ -43,15 +43,17 @@ struct InitCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       """
       Start from a backup, s3://BUCKET/PREFIX or a server's data directory, with its objects, CAs \
-      and settings.
+      and settings. Changes nothing while a quorum of the backup's servers responds.
       """, valueName: "source"))
   var restore: String?
   @OptionGroup(title: "With --restore") var restoring: RestoreOptions
+  @OptionGroup(title: "With --restore") var mode: RestoreMode
 
   func validate() throws {
-    guard restore != nil || restoring.isEmpty else {
+    guard restore != nil || restoring.isEmpty && !mode.trial && !mode.yes else {
       throw ValidationError(
-        "--at, --passphrase-file, --keys, --revision-margin and --s3 flags require --restore")
+        "--trial, --yes, --at, --passphrase-file, --keys, --revision-margin and --s3 flags require "
+          + "--restore")
     }
   }
 
@@ -60,17 +62,25 @@ struct InitCommand: AsyncParsableCommand {
     var backup: HostRestore?
     if let restore {
       let s3 = try overrides.applied(to: configured?.settings ?? ServerSettings()).backups.s3
-      backup = try await restoring.withSource(restore, defaults: s3.resolved(in: .host())) {
-        try HostRestore(from: $0, at: $1, keys: $2, margin: restoring.revisionMargin)
-      }
+      backup = try await restoring.withSource(
+        restore, defaults: s3.resolved(in: .host()), mode: mode
+      ) { try HostRestore(from: $0, at: $1, keys: $2, margin: restoring.revisionMargin) }
     }
     let defaults = try ClusterConfiguration.parse(settings: "", path: "")
-    var requested =
-      try configured
-      ?? ClusterConfiguration.parse(settings: backup?.settings ?? "", path: "the backup's settings")
+    var requested = try configured ?? backup?.configuration() ?? defaults
+    var options = host.options
+    if mode.trial {
+      requested.settings.controllers = ["none"]
+      requested.settings.backups.s3.location = nil
+      requested.settings.audit.webhookConfigFile = ""
+      options.runsNode = false
+    }
     // The store is always chosen explicitly: the backup's etcd may still serve the old cluster.
     if config == nil { requested.settings.etcd = ServerSettings.Etcd() }
     requested.settings = try overrides.applied(to: network.applied(to: requested.settings))
+    if mode.trial, requested.settings.backups.s3.location != nil {
+      throw ValidationError("a trial ships no backups; omit --set backups.s3.url")
+    }
     if let error = requested.settings.controllerError { throw ValidationError(error) }
     if let error = requested.settings.backups.s3Error { throw ValidationError(error) }
     for error in requested.settings.accessFileErrors(in: .host()) {
@@ -81,6 +91,9 @@ struct InitCommand: AsyncParsableCommand {
     for warning in requested.settings.warnings { print("warning: \(warning)") }
     let settings = try requested.settingsText(podRange: podRange, serviceRange: serviceRange)
     try backup?.checkRanges(of: try ClusterConfiguration.parse(settings: settings, path: ""))
+    if let backup, !mode.trial, try HostConfiguration.load(home: .host()) == nil {
+      try await checkRivals(of: backup, s3: requested.settings.backups.s3)
+    }
     var install: HostInit.Restore?
     let etcd = requested.settings.etcd
     if let backup { install = { try await backup.install(in: $0, serverID: $1, etcd: etcd) } }
@@ -93,11 +106,29 @@ struct InitCommand: AsyncParsableCommand {
       }
     }
     try await HostInit(
-      home: .host(), options: host.options, settings: settings,
+      home: .host(), options: options, settings: settings,
       hasCustomSettings: settings != defaults.settingsText(), restore: install
     ).run()
     for line in try backup?.summary() ?? [] { print(line) }
     await warnIfUnusable(requested.settings.backups)
+  }
+
+  /// Throws while the backup's cluster is alive, and asks if newer writes are known.
+  private func checkRivals(of backup: HostRestore, s3: S3Settings) async throws {
+    if let (servers, authority) = backup.servers {
+      for line in try await ServerCensus(of: servers, authority: authority).requireLostCluster() {
+        print("warning: \(line)")
+      }
+    }
+    // With --at, the user has chosen an older state.
+    guard restoring.at == nil else { return }
+    var newer = try backup.newerWrites()
+    if restore?.hasPrefix(S3Settings.Location.scheme) != true {
+      let original = (try? backup.configuration())?.settings.backups.s3
+      await newer.addBucket((s3.location == nil ? original ?? s3 : s3).resolved(in: .host()))
+    }
+    newer.addKeptReplicas(in: .host())
+    try mode.accept(newer)
   }
 
   /// Only warns: the files may follow later, and a restore must not fail for want of them.

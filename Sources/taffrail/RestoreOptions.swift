@@ -4,7 +4,7 @@ import ClusterConfiguration
 import ClusterTools
 import EventStore
 
-/// The flags that `cluster restore` and `init --restore` share.
+/// The flags that select what is restored, which `backup verify` takes too.
 struct RestoreOptions: ParsableArguments {
   @Option(help: "Revision or time to restore: 214, 10m or an RFC 3339 time.")
   var at: String?
@@ -40,17 +40,21 @@ struct RestoreOptions: ParsableArguments {
 
   /// Calls `body` with a local path for `source`, which is downloaded if it names a bucket.
   ///
-  /// - Parameter defaults: Settings for the `--s3` flags that were not given.
+  /// - Parameters:
+  ///   - defaults: Settings for the `--s3` flags that were not given.
+  ///   - mode: Nil for a command that restores nothing.
   func withSource<Value>(
-    _ source: String, defaults: S3Settings,
+    _ source: String, defaults: S3Settings, mode: RestoreMode?,
     _ body: (_ path: String, StoreRestore.Moment, RestoreKeys) async throws -> Value
   ) async throws -> Value {
     let (moment, passphrase) = (try moment(), try passphrase.read())
     let download = try await bucket.download(
       source, at: moment, passphrase: passphrase, defaults: defaults)
     defer { withExtendedLifetime(download) {} }
+    let newer = download?.newerWrites ?? []
+    if let mode { try mode.accept(newer) } else { for line in newer { print("note: \(line)") } }
     return try await body(
       download?.file.path ?? source, download?.moment ?? moment,
-      RestoreKeys(passphrase: passphrase, keyFile: keys))
+      RestoreKeys(passphrase: passphrase, keyFile: keys, isTrial: mode?.trial == true))
   }
 }

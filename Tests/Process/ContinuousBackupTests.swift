@@ -135,6 +135,44 @@ import Testing
     try await s3.stop()
   }
 
+  @Test func aFirstAttemptDoesNotHideTheOriginalStream() async throws {
+    let s3 = try await S3Server()
+    let (home, flags) = try makeHome(ids: [1], s3)
+    var written = Acknowledged()
+    var early = ""
+    try await home.whileRunning { client in
+      try await shipped(home, by: [1])
+      early =
+        try await written.write(to: client).json.at("metadata", "resourceVersion")?
+        .stringValue ?? ""
+      try await home.run("backup", home.folder.path + "/early.backup").expect(status: 0)
+      try await written.write(2, to: client)
+      try await shipped(home, by: [1])
+    }
+    try await home.run("cluster", "restore", "--from", home.folder.path + "/early.backup")
+      .expect(Self.url, "more revisions", "Nothing was changed", status: 1)
+    try await withHosts { folder, running in
+      let (first, second) = (
+        try LoopbackHost("one", 111, in: folder), try LoopbackHost("two", 112, in: folder)
+      )
+      let restore = ["init", "--restore", Self.url] + flags
+      let shipping = [
+        "s3.url=\(Self.url)", "s3.endpoint=\(s3.endpoint)",
+        "s3.credentialsFile=\(s3.credentialsFile)", "passphraseFile=\(flags[5])",
+      ].flatMap { ["--set", "backups.\($0)"] }
+      try await first.taffrail(restore + shipping + ["--at", early] + first.options)
+        .expect("Restored revision \(early)", status: 0)
+      running.append(try first.start())
+      try await eventually("a second stream begins") {
+        try await first.taffrail(["backup", "list"]).output.ranges(of: ", revisions ").count == 2
+      }
+      try await running[0].stop()
+      try await second.taffrail(restore + second.options)
+        .expect("more revisions", "--s3-stream", "Nothing was changed", status: 1)
+    }
+    try await s3.stop()
+  }
+
   @Test func aBucketRequiresAPassphrase() async throws {
     let folder = try TemporaryDirectory()
     try await runTaffrail(

@@ -192,7 +192,8 @@ private struct Subject {
       return
     } else if message.contains("--restore BACKUP") || message.contains("--from BACKUP") {
       try await host.taffrail(["reset", "--force"]).expect(status: 0)
-      try await host.taffrail(["init", "--restore", backup] + host.options).expect(status: 0)
+      try await host.taffrail(["init", "--yes", "--restore", backup] + host.options).expect(
+        status: 0)
     } else {
       throw ServerProcess.Failure(description: "this error names no remedy:\n\(message)")
     }

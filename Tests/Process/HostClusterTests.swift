@@ -27,6 +27,7 @@ struct HostClusterTests {
         try await two.taffrail(["cluster", "remove", "1"]).expect(status: 0)
         let backup = folder.path + "/backup"
         try await two.taffrail(["backup", backup]).expect(status: 0)
+        try await running[1].stop()
         let restore = ["--etcd-prefix", "/new", "--restore", backup, "--revision-margin", "100"]
         try await three.taffrail(start + restore + three.options).expect("Restored", status: 0)
         running.append(try three.start())

@@ -63,15 +63,117 @@ struct HostRecoveryTests {
       try await running[3].printed("to its successor")
       try await worker.client(as: two).untilReady(running[3])
       try await written.expectAll(from: worker.client(as: two))
-      // The returning servers are a quorum of the old cluster.
-      running += try [one.start(), three.start()]
-      for (host, process) in [(one, running[4]), (three, running[5])] {
+      // One after the other: together they would be a quorum of the old cluster.
+      for host in [one, three] {
+        let process = try host.start()
+        running.append(process)
         try await process.printed("to its successor")
         try await host.client().untilReady(process)
         try await written.expectAll(from: host.client())
         try await secret.expectServed(by: host.client())
-        #expect(host.entries.contains { $0.hasSuffix(".before-rejoin-1") })
+        let kept = try #require(host.entries.first { $0.hasSuffix(".before-rejoin-1") })
+        #expect(
+          FileManager.default.contentsEqual(
+            atPath: "\(host.home)/\(kept)/pki/ca.key", andPath: host.home + "/pki/ca.key"))
       }
+    }
+  }
+
+  @Test func aRestoreNeverOverrulesALiveQuorum() async throws {
+    try await withHosts { folder, running in
+      let hosts = try await form(from: 101, folder, &running)
+      let (one, two, three, worker) = (hosts[0], hosts[1], hosts[2], hosts[3])
+      let file = folder.path + "/old.backup"
+      try await one.taffrail(["backup", file]).expect(status: 0)
+      var written = Acknowledged()
+      try await written.write(2, to: one.client())
+      try await running[2].stop()
+      try FileManager.default.removeItem(atPath: three.home)
+      let restore = ["init", "--restore", file] + three.options
+      try await three.taffrail(restore).expect("a quorum", "taffrail join", "--trial", status: 1)
+      #expect(three.isAbsent)
+
+      // The restore succeeds during an outage, after which the old servers return first.
+      for index in [0, 1] { try await running[index].stop() }
+      try await three.taffrail(restore).expect("Restored", status: 0)
+      (running[0], running[1]) = (try one.start(), try two.start())
+      try await one.client().untilReady(running[0])
+      running[2] = try three.start()
+      for index in [0, 1, 3] { try await running[index].printed("still has a quorum") }
+      try await written.expectAll(from: two.client())
+      try await written.expectAll(from: worker.client(as: one))
+    }
+  }
+
+  @Test func aTrialSharesNoCredentialsWithTheRunningCluster() async throws {
+    try await withHosts { folder, running in
+      let (one, spare) = (
+        try LoopbackHost("one", 106, in: folder), try LoopbackHost("spare", 107, in: folder)
+      )
+      try await one.taffrail(["init"] + one.options).expect(status: 0)
+      running.append(try one.start())
+      try await one.client().untilReady(running[0])
+      let secret = RandomSecret("kept")
+      try await secret.write(to: one.client())
+      let file = folder.path + "/old.backup"
+      try await one.taffrail(["backup", file]).expect(status: 0)
+      let options = spare.options.filter { $0 != "--no-node" }
+      try await spare.taffrail(["init", "--restore", file, "--trial"] + options)
+        .expect("This is a trial", status: 0)
+      running.append(try spare.start())
+      try await spare.client().untilReady(running[1])
+      try await secret.expectServed(by: spare.client())
+      #expect(try await spare.client(as: one).get(Self.configMaps).status == 401)
+      #expect(try await one.client(as: spare).get(Self.configMaps).status == 401)
+      #expect(!spare.entries.contains("node"))
+      let settings = try String(contentsOfFile: spare.home + "/cluster.json", encoding: .utf8)
+      #expect(settings.contains(/controllers: \W*none/))
+    }
+  }
+
+  @Test func aRestoreAsksBeforeItLeavesAKeptReplicaBehind() async throws {
+    try await withHosts { folder, running in
+      let host = try LoopbackHost("one", 108, in: folder)
+      try await host.initialize()
+      running.append(try host.start())
+      try await host.client().untilReady(running[0])
+      let file = folder.path + "/old.backup"
+      try await host.taffrail(["backup", file]).expect(status: 0)
+      var written = Acknowledged()
+      try await written.write(2, to: host.client())
+      try await running[0].stop()
+      try await host.taffrail(["reset", "--force"]).expect(status: 0)
+      let restore = ["init", "--restore", file] + host.options
+      try await host.taffrail(restore)
+        .expect("server-1.before-reset-1 has", "more revisions", "Nothing was changed", status: 1)
+      try await host.taffrail(restore + ["--yes"]).expect("Restored", status: 0)
+    }
+  }
+
+  @Test func settingsThatARestoreWouldFailOnAreRejected() async throws {
+    try await withHosts { folder, running in
+      let host = try LoopbackHost("one", 109, in: folder)
+      try await host.initialize()
+      running.append(try host.start())
+      let (client, path) = (
+        host.client(), "/api/v1/namespaces/kube-system/configmaps/taffrail-cluster"
+      )
+      try await client.untilReady(running[0])
+      try await eventually("the settings exist") { try await client.get(path).status == 200 }
+      let edits = [
+        ("drills: perhaps", 422), ("podRange: 10.9.0.0/16", 422), ("controllers: typo", 422),
+        ("backups: {s3: {url: 's3://b/p'}}", 422), ("drills: true", 200),
+      ]
+      for (text, status) in edits {
+        let patch: JSONValue = ["data": ["cluster.conf": .string(text)]]
+        let response = try await client.request(
+          "PATCH", path, body: patch.serialized(), contentType: "application/merge-patch+json")
+        #expect(response.status == status, "\(text): \(response)")
+      }
+      let erased = try await client.request(
+        "PATCH", path, body: Array(#"{"data":null}"#.utf8),
+        contentType: "application/merge-patch+json")
+      #expect(erased.status == 422)
     }
   }
 
@@ -109,7 +211,9 @@ struct HostRecoveryTests {
       let volumes = try [old.makeVolume(), worker.makeVolume()]
       let file = folder.path + "/old.backup"
       try await old.taffrail(["backup", file]).expect(status: 0)
+      try await running[0].stop()
       try await new.taffrail(["init", "--restore", file] + new.options).expect(status: 0)
+      running[0] = try old.start()
       running.append(try new.start())
       let token = try await new.token("--server")
       var written = Acknowledged()

@@ -13,25 +13,30 @@ import SecretEncryption
 /// The data of `taffrail init --restore`: a backup, prepared for the first server of a new cluster.
 ///
 /// Bootstrap tokens are left out, because they would revive revoked tokens. Host records and Nodes
-/// are kept, so that intact hosts come back with their pods and volumes.
+/// are kept, so that intact hosts come back with their pods and volumes; a trial has no host records.
 public struct HostRestore: Sendable {
   private static let settingsKey: Key = systemKey("configmaps", ClusterSettingsObject.name)
+  private static let serversKey: Key = systemKey("configmaps", ServerDirectory.objectName)
 
   private let restore: StoreRestore
   private let keys: BackupKeys
+  private let isTrial: Bool
 
   /// Reads and verifies `source`, a backup or a replica's directory. Changes no file.
   public init(
     from source: String, at moment: StoreRestore.Moment, keys: RestoreKeys, margin: Revision? = nil
   ) throws {
-    let omittedKeys = [Self.settingsKey, Self.systemKey("configmaps", ServerDirectory.objectName)]
-    let tokens = Self.systemKey("secrets", "bootstrap-token-")
+    isTrial = keys.isTrial
+    let omittedKeys = [Self.settingsKey, Self.serversKey]
+    let secrets = (["bootstrap-token-"] + (isTrial ? [HostRecord.objectName(host: "")] : []))
+      .map { Self.systemKey("secrets", $0) }
     restore = try StoreRestore(
       from: source, at: moment, clusterID: .random(in: 1 ... .max),
-      omitting: { omittedKeys.contains($0) || $0.hasPrefix(tokens) }, succession: .restore,
+      omitting: { omittedKeys.contains($0) || secrets.contains(where: $0.hasPrefix) },
+      succession: isTrial ? .none : .restore,
       margin: { _ in margin ?? StoreRestore.revisionMargin })
     var found = try keys.collect(for: restore, dataDirectories: restore.isDirectory ? [source] : [])
-    if restore.isDirectory {
+    if restore.isDirectory, !isTrial {
       // `reset` moves the CAs into a replica that it keeps; otherwise they are beside the replica.
       let directory = ["\(source)/pki", "\(source)/../pki"].first {
         FileManager.default.fileExists(atPath: $0)
@@ -43,11 +48,33 @@ public struct HostRestore: Sendable {
     self.keys = found
   }
 
-  /// The cluster settings as YAML; nil if the source is not from a cluster of hosts.
-  public var settings: String? {
-    restore.omitted.first { $0.key == Self.settingsKey }
-      .flatMap { try? JSONValue(parsing: $0.value) }?
-      .at("data", ClusterSettingsObject.key)?.stringValue
+  /// The restored revision, and the number of objects in it.
+  public var extent: String { "revision \(restore.restored), \(restore.keyCount) objects" }
+
+  /// The servers of the source's cluster, and the CA certificate that verifies them.
+  public var servers: (list: [ClusterView.Server], authority: String)? {
+    keys.pki["ca.crt"].map { (ServerDirectory(object: omitted(Self.serversKey)).servers, $0) }
+  }
+
+  /// Returns the source's settings; nil if it is not from a cluster of hosts.
+  ///
+  /// - Throws: If they are invalid, which earlier releases allowed.
+  public func configuration() throws -> ClusterConfiguration? {
+    guard let text = omitted(Self.settingsKey)?.at("data", ClusterSettingsObject.key)?.stringValue
+    else { return nil }
+    do {
+      return try ClusterConfiguration.parse(settings: text, path: "the backup's settings")
+    } catch {
+      throw BackupError(
+        "\(error)\nRestore with --config and a corrected copy of these settings:\n\(text)")
+    }
+  }
+
+  /// Starts the search for writes that the source lacks.
+  public func newerWrites() throws -> NewerWrites { try NewerWrites(than: restore) }
+
+  private func omitted(_ key: Key) -> JSONValue? {
+    restore.omitted.first { $0.key == key }.flatMap { try? JSONValue(parsing: $0.value) }
   }
 
   /// - Throws: If the restored Services or Nodes have addresses outside the configured ranges.
@@ -110,7 +137,14 @@ public struct HostRestore: Sendable {
   /// Describes the result and the next steps, one line each.
   public func summary() throws -> [String] {
     var lines = restore.notes.map { "note: \($0)" }
-    lines.append("Restored revision \(restore.restored), \(restore.keyCount) objects.")
+    lines.append("Restored \(extent).")
+    if isTrial {
+      return lines + [
+        "This is a trial, with its own credentials and no node, controllers or continuous backup. "
+          + "To run workloads, set `controllers` in the ConfigMap kube-system/"
+          + "\(ClusterSettingsObject.name), restart the service and join a worker."
+      ]
+    }
     if keys.pki.isEmpty {
       lines.append("The source has no CAs, so earlier kubeconfigs and tokens are not valid.")
     }

@@ -9,8 +9,12 @@ public struct RestoreKeys {
   public var passphrase: [UInt8]?
   /// A `secret-keys` file with keys that the source lacks.
   public var keyFile: String?
+  /// Leaves out the CAs and service account keys, so that the original cluster and the copy accept
+  /// none of each other's credentials.
+  public var isTrial: Bool
 
-  public init(passphrase: [UInt8]? = nil, keyFile: String? = nil) {
+  public init(passphrase: [UInt8]? = nil, keyFile: String? = nil, isTrial: Bool = false) {
+    self.isTrial = isTrial
     self.passphrase = passphrase
     self.keyFile = keyFile
   }
@@ -54,6 +58,7 @@ public struct RestoreKeys {
           + (hints.first ?? ""))
     }
     keys.keyring = secrets.neededKeys(of: keys.keyring)
+    if isTrial { keys.pki = [:] }
     return keys
   }
 }

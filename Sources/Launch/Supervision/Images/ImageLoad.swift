@@ -45,15 +45,7 @@ public struct ImageLoad: Sendable {
   }
 
   private func load(_ archive: ImageArchive, into runtime: NodeRuntime) async throws -> [String] {
-    if let name = try await runtime.external?.name(), name != "containerd" {
-      throw OperationError("only containerd can import archives; use the tools of \(name)")
-    }
-    guard access(runtime.socketPath, W_OK) == 0 else {
-      throw OperationError(
-        errno == EACCES
-          ? "\(runtime.socketPath) is not accessible; run this command as root"
-          : "containerd is not running; start the node first")
-    }
+    try await runtime.requireContainerd(to: "import archives")
     let lines = Self.summary(ofImport: try await runtime.importImages([archive.path]))
     guard !lines.isEmpty else {
       throw OperationError("the archive has no named image; save the image by its tag, not its ID")

@@ -1,0 +1,65 @@
+import ArgumentParser
+import ClusterConfiguration
+import ClusterTools
+import ControlPlane
+import EventStore
+import Foundation
+import SecretEncryption
+
+extension BackupCommand {
+  struct Verify: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+      abstract: "Check that a backup restores.",
+      discussion: """
+        Selects a state as a restore does, and runs its checks: checksums, the bases of an \
+        incremental backup, the keys of every Secret, and the settings. It changes nothing. Without the \
+        passphrase of sealed keys, it checks only the checksums and reports `intact`, not `good`. \
+        Exits with 1 on failure.
+        """)
+
+    @OptionGroup var restore: RestoreOptions
+    @Argument(help: "The backup file, s3://BUCKET/PREFIX or a server's data directory.")
+    var file: String
+
+    func run() async throws {
+      var isDirectory: ObjCBool = false
+      _ = FileManager.default.fileExists(atPath: file, isDirectory: &isDirectory)
+      guard !file.hasPrefix(S3Settings.Location.scheme), !isDirectory.boolValue else {
+        return print("good: \(try await rehearse().extent)")
+      }
+      var keys: [UInt8]?
+      let headers = try Backup.verify(file) { keys = $0 }
+      let isUnopened =
+        restore.passphrase.passphraseFile == nil && keys.map(BackupKeys.isSealed) == true
+      // A restore could not do without the passphrase, so neither can the check of its flags.
+      let restored = isUnopened && restore.isEmpty ? nil : try await rehearse()
+      for header in headers {
+        let kind = header.isIncremental ? "since revision \(header.since)" : "full"
+        print(
+          "\(restored == nil ? "intact" : "good"): revision \(header.revision), \(kind), cluster "
+            + "\(String(header.clusterID, radix: 16)), \(header.byteCount) bytes")
+      }
+      if let restored, restore.at != nil { print("good: \(restored.extent)") }
+      if restored == nil {
+        print("note: the keys are sealed; pass --passphrase-file to check that the backup restores")
+      }
+    }
+
+    private func rehearse() async throws -> HostRestore {
+      let backup = try await restore.withSource(file, defaults: S3Settings(), mode: nil) {
+        try HostRestore(from: $0, at: $1, keys: $2, margin: restore.revisionMargin)
+      }
+      if let configuration = try backup.configuration() {
+        let settings = configuration.settings
+        if let error = settings.controllerError ?? settings.backups.s3Error {
+          throw BackupError("the backup's settings are invalid: \(error); restore it with --set")
+        }
+        try backup.checkRanges(of: configuration)
+      } else if backup.servers?.list.isEmpty == false {
+        // A cluster of hosts whose settings were deleted is restored with the defaults.
+        try backup.checkRanges(of: try ClusterConfiguration.parse(settings: "", path: ""))
+      }
+      return backup
+    }
+  }
+}
