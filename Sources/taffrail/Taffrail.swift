@@ -38,7 +38,7 @@ struct Taffrail: AsyncParsableCommand {
   static func main() async {
     MemoryAllocator.tune(CommandLine.arguments)
     OpenFileLimit.raise()
-    // Whoever can write to a data directory can add manifests, or replace an executable.
+    // Write access to a data directory lets a user add manifests, or replace an executable.
     umask(umask(0o022) | 0o022)
     if CommandLine.arguments.dropFirst().first == PlanCommand.name {
       return await PlanCommand.main(

@@ -46,7 +46,7 @@ public struct NewerWrites: Sendable {
     }
   }
 
-  /// Adds the replicas of the same cluster that were set aside in a data directory.
+  /// Adds a data directory's retired replicas of the same cluster.
   public mutating func addKeptReplicas(in home: TaffrailHome) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: home.path)) ?? []
     for name in names.sorted() where name.hasPrefix("server-") && name.contains(".before-") {

@@ -140,7 +140,8 @@ public struct CustomCatalogue: Sendable {
     let mayLackDefaults =
       schemas[definition.storageVersion]?.hasDefaults == true
       && definition.servedVersions.contains {
-        $0.name != definition.storageVersion && ($0.schema != stored || definition.conversion != nil)
+        $0.name != definition.storageVersion
+          && ($0.schema != stored || definition.conversion != nil)
       }
     var resources: [ResourceInfo] = []
     for version in definition.servedVersions {
