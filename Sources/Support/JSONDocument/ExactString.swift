@@ -26,6 +26,12 @@ public struct ExactString: Sendable, Hashable, ExpressibleByStringLiteral {
 extension String {
   /// Whether both strings have the same UTF-8 bytes.
   public func isExactly(_ other: String) -> Bool {
+    if let isSame = StringBits(self).matches(StringBits(other)) { return isSame }
+    return hasSameBytes(as: other)
+  }
+
+  @inline(never)
+  func hasSameBytes(as other: String) -> Bool {
     guard utf8.count == other.utf8.count else { return false }
     var (left, right) = (self, other)
     return left.withUTF8 { left in

@@ -4,7 +4,7 @@ struct JSONMember {
   var value: JSONValue
   /// Of the key, as far as it fits. Most keys differ in it, and it is quicker to look at; it stands where the
   /// value leaves room.
-  private let length: UInt32
+  fileprivate let length: UInt32
 
   init(key: String, value: JSONValue) {
     self.key = key
@@ -42,10 +42,12 @@ final class JSONMembers: ManagedBuffer<JSONMembersHeader, JSONMember> {
   /// The first member; the memory of `info.pointee.count` of them is initialized.
   var start: UnsafeMutablePointer<JSONMember> { withUnsafeMutablePointerToElements { $0 } }
 
-  var view: JSONMembersView {
-    if info.pointee.unread != nil { return read.view }
-    return JSONMembersView(info: info, start: start)
-  }
+  @inline(__always)
+  var view: JSONMembersView { storedView.resolved }
+
+  /// The members in this object's own memory; an unread object has none.
+  @inline(__always)
+  var storedView: JSONMembersView { JSONMembersView(info: info, start: start) }
 
   /// Those that have the members, which this object holds if they are others.
   var read: JSONMembers { info.pointee.unread?.read ?? self }
@@ -175,6 +177,21 @@ struct JSONMembersView {
 
   var count: Int { info.pointee.count }
 
+  /// This view, or for an unread object the view of its parsed members, which that object holds.
+  @inline(__always)
+  var resolved: JSONMembersView { info.pointee.unread == nil ? self : parsed() }
+
+  @inline(never)
+  private func parsed() -> JSONMembersView { info.pointee.unread?.read.view ?? self }
+
+  /// Returns the address of the member with a key, also of an unread object.
+  @inline(__always)
+  func member(_ key: String) -> UnsafePointer<JSONMember>? {
+    let view = resolved
+    guard let position = view.position(of: key) else { return nil }
+    return view[position]
+  }
+
   /// Whether a member can be added without more memory or an index.
   var hasRoom: Bool {
     info.pointee.count < min(info.pointee.capacity, JSONObject.indexThreshold)
@@ -192,8 +209,14 @@ struct JSONMembersView {
   func position(of key: String) -> Int? {
     if info.pointee.index != nil { return indexedPosition(of: key) }
     let length = JSONMember.length(of: key)
-    for position in 0..<count where start[position].isNamed(key, length: length) {
-      return position
+    let bits = StringBits(key)
+    // Reads single fields: a method call on the member would copy it and retain its value.
+    for position in 0..<count where start[position].length == length {
+      if let isSame = StringBits(start[position].key).matches(bits) {
+        if isSame { return position }
+      } else if start[position].key.hasSameBytes(as: key) {
+        return position
+      }
     }
     return nil
   }

@@ -83,8 +83,8 @@ extension JSONValue {
   /// other kind of value does nothing.
   public subscript(key: String) -> JSONValue? {
     get {
-      guard case .object(let object) = self else { return nil }
-      return object[key]
+      defer { withExtendedLifetime(self) {} }
+      return storedView?.member(key)?.pointee.value
     }
     set {
       switch self {
@@ -100,6 +100,13 @@ extension JSONValue {
     }
   }
 
+  /// The members of an object, without a reference to it: valid only while this value is alive.
+  @inline(__always)
+  private var storedView: JSONMembersView? {
+    guard case .object(let object) = self else { return nil }
+    return object.members?.storedView
+  }
+
   /// The element at `index` of an array; `nil` where this is no array or is shorter.
   public subscript(index: Int) -> JSONValue? {
     guard case .array(let array) = self, array.indices.contains(index) else { return nil }
@@ -110,10 +117,15 @@ extension JSONValue {
   public func at(_ path: String...) -> JSONValue? { at(path: path) }
 
   // The shortest paths, of which each write looks up many, without a list of their names.
-  public func at(_ first: String, _ second: String) -> JSONValue? { self[first]?[second] }
+  public func at(_ first: String, _ second: String) -> JSONValue? {
+    defer { withExtendedLifetime(self) {} }
+    return storedView?.member(first)?.pointee.value.storedView?.member(second)?.pointee.value
+  }
 
   public func at(_ first: String, _ second: String, _ third: String) -> JSONValue? {
-    self[first]?[second]?[third]
+    defer { withExtendedLifetime(self) {} }
+    let inner = storedView?.member(first)?.pointee.value.storedView?.member(second)
+    return inner?.pointee.value.storedView?.member(third)?.pointee.value
   }
 
   public func at(path: some Sequence<String>) -> JSONValue? {
