@@ -101,6 +101,23 @@ public struct JSONOutput: ~Copyable {
     append(UInt8(ascii: ":"))
   }
 
+  /// Appends a member name that consists of `prefix`, which must need no escapes, and `name`.
+  public mutating func append(member name: String, prefix: StaticString) {
+    let first = count
+    append(text: prefix)
+    append(quoted: name)
+    // The opening quote and the prefix trade places.
+    (start + first + 1).update(from: start + first, count: prefix.utf8CodeUnitCount)
+    start[first] = UInt8(ascii: "\"")
+    append(UInt8(ascii: ":"))
+  }
+
+  /// Discards the output from an offset on.
+  public mutating func truncate(to offset: Int) {
+    precondition(offset >= 0 && offset <= count, "offset \(offset) is beyond the written output")
+    count = offset
+  }
+
   /// A string. Escapes what Go's encoding/json does, also `&`, `<`, `>` and the line separators: clients
   /// compare what they serialize themselves with what they got, byte by byte.
   public mutating func append(quoted string: String) {

@@ -20,19 +20,23 @@ extension FieldManager {
   /// empty one comes to, in one walk and without sets, since every creation needs it.
   ///
   /// - Parameter object: without `managedFields`.
+  /// - Returns: An unread object. Nearly every create only stores its text.
   func fieldsOfCreation(_ object: JSONValue, ownedSpec: JSONValue? = nil) -> JSONObject {
     guard let members = object.objectValue else { return [:] }
-    var walk = CreatedFields(schema: schema, ownedSpec: ownedSpec)
-    let fields = walk.given(
+    var writer = CreatedFields(schema: schema, ownedSpec: ownedSpec)
+    writer.given(
       members, before: empty.objectValue ?? [:], schema.root, ignored: ignored,
       unowned: Self.unowned)
-    return walk.hasPositions ? [:] : fields
+    guard !writer.hasPositions else { return [:] }
+    return JSONValue(unreadObject: writer.output.bytes).objectValue ?? [:]
   }
 }
 
-private struct CreatedFields {
+/// Writes the `fieldsV1` of a new object as JSON text.
+private struct CreatedFields: ~Copyable {
   let schema: ApplySchema
   let ownedSpec: JSONValue?
+  var output = JSONOutput()
   /// Whether elements of a list lack their keys, so that who owns them can't be said.
   private(set) var hasPositions = false
 
@@ -41,125 +45,179 @@ private struct CreatedFields {
     self.ownedSpec = ownedSpec
   }
 
-  private static let itself = "."
-
-  /// Members of an object that was there, empty or with `before`.
+  /// Writes the node of an object that the empty object has too, with the members `before`.
+  ///
+  /// - Returns: Whether the node has children.
+  @discardableResult
   mutating func given(
     _ object: JSONObject, before: JSONObject, _ id: ApplySchema.ID, depth: Int = 0,
     ignored: FieldSet, unowned: FieldSet
-  ) -> JSONObject {
+  ) -> Bool {
     let fills = schema.fills[id] ?? [:]
-    var result = JSONObject()
+    let open = output.count
+    output.append(UInt8(ascii: "{"))
     for position in object.sortedPositions {
-      let (name, value) = (object.keys[position], object.values[position])
+      let (name, value) = object.member(at: position)
       if depth == 0, let ownedSpec, name == "spec" {
-        result.append(new: "f:spec", ownedSpec)
+        begin(field: name, in: open)
+        output.append(ownedSpec)
         continue
       }
-      let element = PathElement.field(name)
-      let left = ignored[element]
-      if left.isMember { continue }
-      let nobody = unowned[element]
+      guard let old = before[name] ?? fills[name] else {
+        added(field: name, value, of: id, in: open, depth: depth, ignored, unowned)
+        continue
+      }
+      let left = ignored[.field(name)]
+      if left.isMember || old == value { continue }
+      let nobody = unowned[.field(name)]
       let member = schema.member(name, of: id)
-      var children = JSONObject()
-      var isOwned = false
-      if let old = before[name] ?? fills[name] {
-        if old == value { continue }
-        switch (schema.kind(member), value) {
-        case (.object, .object(let object)) where !object.isEmpty,
-          (.deduced, .object(let object)) where !object.isEmpty:
-          children = given(
-            object, before: old.objectValue ?? [:], member, depth: depth + 1,
-            ignored: left.children, unowned: nobody.children)
-        case (.set, .array(let items)) where !items.isEmpty,
-          (.keyed, .array(let items)) where !items.isEmpty:
-          // No field is filled with items.
-          children = added(
-            value, member, depth: depth + 1, ignored: left.children, unowned: nobody.children)
-        default: isOwned = true
-        }
-      } else {
-        children = added(
-          value, member, depth: depth + 1, ignored: left.children, unowned: nobody.children)
-        isOwned = true
+      let start = output.count
+      begin(field: name, in: open)
+      let isKept: Bool
+      switch (schema.kind(member), value) {
+      case (.object, .object(let object)) where !object.isEmpty,
+        (.deduced, .object(let object)) where !object.isEmpty:
+        isKept = given(
+          object, before: old.objectValue ?? [:], member, depth: depth + 1,
+          ignored: left.children, unowned: nobody.children)
+      case (.set, .array(let items)) where !items.isEmpty,
+        (.keyed, .array(let items)) where !items.isEmpty:
+        // No field is filled with items.
+        isKept = added(
+          value, member, depth: depth + 1, left.children, nobody.children, isOwned: false)
+      default:
+        output.append(text: "{}")
+        isKept = !nobody.isMember
       }
-      isOwned = isOwned && !nobody.isMember
-      if !isOwned && children.isEmpty { continue }
-      result.append(new: "f:" + name, Self.node(isOwned: isOwned, children))
+      if !isKept { output.truncate(to: start) }
     }
-    return result
+    let hasChildren = output.count > open + 1
+    output.append(UInt8(ascii: "}"))
+    return hasChildren
   }
 
-  /// What lies below a value that is new altogether.
+  /// Writes the node of a value that is new altogether.
   ///
-  /// - Parameter isOwned: whether the value itself is owned as well, which is said beside what lies below it.
+  /// - Parameter isOwned: Whether the value itself is owned, which `.` states beside its children.
+  /// - Returns: Whether the node has children.
+  @discardableResult
   private mutating func added(
-    _ value: JSONValue, _ id: ApplySchema.ID, depth: Int, ignored: FieldSet = FieldSet(),
-    unowned: FieldSet = FieldSet(), isOwned: Bool = false
-  ) -> JSONObject {
-    var result = JSONObject()
-    func begin(_ count: Int) {
-      result.reserveCapacity(count + 1)
-      if isOwned { result.append(new: Self.itself, .object([:])) }
-    }
-    guard depth < ApplySchema.maximumDepth else { return result }
-    func add(_ element: PathElement, _ value: JSONValue?, _ member: ApplySchema.ID) {
-      let left = ignored.isEmpty ? FieldSet.Node() : ignored[element]
-      if left.isMember { return }
-      let nobody = unowned.isEmpty ? FieldSet.Node() : unowned[element]
-      let children =
-        value.map {
-          added(
-            $0, member, depth: depth + 1, ignored: left.children, unowned: nobody.children,
-            isOwned: !nobody.isMember)
-        } ?? [:]
-      if nobody.isMember && children.isEmpty { return }
-      let node = JSONValue.object(children)
-      if case .field = element {
-        result.append(new: element.encoded, node)
-      } else {
-        if case .index = element { hasPositions = true }
-        // Items that differ may be written alike: 1 and 1.0.
-        result[element.encoded] = node
-      }
-    }
-    switch (schema.kind(id), value) {
-    case (.object, .object(let object)), (.deduced, .object(let object)):
-      begin(object.count)
-      for position in object.sortedPositions {
-        let name = object.keys[position]
-        add(.field(name), object.values[position], schema.member(name, of: id))
-      }
-    case (.set, .array(let items)), (.keyed, .array(let items)):
-      begin(items.count)
-      let elements = items.indices.map { schema.element(items[$0], at: $0, of: id) }
-      let isInOrder = elements.indices.dropFirst().allSatisfy {
-        PathElement.order(elements[$0 - 1], elements[$0]) < 0
-      }
-      if isInOrder {
-        // As most lists are, in which nothing has to be looked for then.
-        for (element, item) in zip(elements, items) {
-          add(element, item, schema.child(element, of: id))
+    _ value: JSONValue, _ id: ApplySchema.ID, depth: Int, _ ignored: FieldSet, _ unowned: FieldSet,
+    isOwned: Bool
+  ) -> Bool {
+    let open = output.count
+    output.append(text: isOwned ? #"{".":{}"# : "{")
+    let firstChild = output.count
+    if depth < ApplySchema.maximumDepth {
+      switch (schema.kind(id), value) {
+      case (.object, .object(let object)), (.deduced, .object(let object)):
+        for position in object.sortedPositions {
+          let (name, value) = object.member(at: position)
+          added(field: name, value, of: id, in: open, depth: depth, ignored, unowned)
         }
-        break
+      case (.set, .array(let items)), (.keyed, .array(let items)):
+        added(items: items, of: id, in: open, depth: depth)
+      default: break
       }
-      let groups = schema.grouped(items, id)
-      for element in groups.order.sorted(by: { PathElement.order($0, $1) < 0 }) {
-        let items = groups[element]
-        add(element, items.count == 1 ? items[0] : nil, schema.child(element, of: id))
-      }
-    default: break
     }
-    // A field below which there is nothing is written without any members.
-    return isOwned && result.count == 1 ? JSONObject() : result
+    let hasChildren = output.count > firstChild
+    // A node without children has no `.` either.
+    if !hasChildren { output.truncate(to: open + 1) }
+    output.append(UInt8(ascii: "}"))
+    return hasChildren
   }
 
-  private static func node(isOwned: Bool, _ children: JSONObject) -> JSONValue {
-    guard isOwned, !children.isEmpty else { return .object(children) }
-    var node = JSONObject()
-    node.reserveCapacity(children.count + 1)
-    node.append(new: itself, .object([:]))
-    for (name, value) in children { node.append(new: name, value) }
-    return .object(node)
+  /// Writes a new member of an object of type `id`, whose node begins at the offset `open`.
+  private mutating func added(
+    field name: String, _ value: JSONValue, of id: ApplySchema.ID, in open: Int, depth: Int,
+    _ ignored: FieldSet, _ unowned: FieldSet
+  ) {
+    let left = ignored.isEmpty ? FieldSet.Node() : ignored[.field(name)]
+    if left.isMember { return }
+    let nobody = unowned.isEmpty ? FieldSet.Node() : unowned[.field(name)]
+    let start = output.count
+    begin(field: name, in: open)
+    var hasChildren = false
+    switch value {
+    case .object, .array:
+      hasChildren = added(
+        value, schema.member(name, of: id), depth: depth + 1, left.children, nobody.children,
+        isOwned: !nobody.isMember)
+    default: output.append(text: "{}")
+    }
+    if nobody.isMember && !hasChildren { output.truncate(to: start) }
+  }
+
+  /// Writes the elements of a new list. The paths of ignored and unowned fields enter no list.
+  private mutating func added(items: [JSONValue], of id: ApplySchema.ID, in open: Int, depth: Int) {
+    for (element, item) in schema.sortedElements(items, of: id) {
+      if case .index = element { hasPositions = true }
+      separate(in: open)
+      output.append(member: element.encoded, isFirst: true)
+      added(
+        item, schema.child(element, of: id), depth: depth + 1, FieldSet(), FieldSet(), isOwned: true
+      )
+    }
+  }
+
+  private mutating func begin(field name: String, in open: Int) {
+    separate(in: open)
+    output.append(member: name, prefix: "f:")
+  }
+
+  private mutating func separate(in open: Int) {
+    if output.count > open + 1 { output.append(UInt8(ascii: ",")) }
+  }
+}
+
+extension ApplySchema {
+  fileprivate typealias ListEntry = (element: PathElement, item: JSONValue)
+
+  /// Returns a list's elements in order, each encoding once. A repeated element's item is null.
+  fileprivate func sortedElements(_ items: [JSONValue], of id: ID) -> [ListEntry] {
+    var entries: [ListEntry] = items.indices.map { (element(items[$0], at: $0, of: id), items[$0]) }
+    guard entries.count > 1 else { return entries }
+    let isInOrder = entries.indices.dropFirst().allSatisfy {
+      PathElement.order(entries[$0 - 1].element, entries[$0].element) < 0
+    }
+    if !isInOrder {
+      var groups = ElementGroups()
+      for entry in entries { groups.add(entry.item, as: entry.element) }
+      entries = groups.order.sorted { PathElement.order($0, $1) < 0 }.map { element -> ListEntry in
+        let items = groups[element]
+        return (element, items.count == 1 ? items[0] : JSONValue.null)
+      }
+    }
+    if entries.allSatisfy({ $0.element.hasUniqueEncoding }) { return entries }
+    // The last of equally encoded elements takes the position of the first.
+    var positions: [ExactString: Int] = [:]
+    var unique: [ListEntry] = []
+    for entry in entries {
+      let text = ExactString(entry.element.encoded)
+      if let position = positions[text] {
+        unique[position] = entry
+      } else {
+        positions[text] = unique.count
+        unique.append(entry)
+      }
+    }
+    return unique
+  }
+}
+
+extension PathElement {
+  /// False if the element may contain a double: 1.0 differs from 1 and has the same encoding.
+  fileprivate var hasUniqueEncoding: Bool {
+    func isExact(_ value: JSONValue) -> Bool {
+      switch value {
+      case .null, .bool, .int, .string: true
+      case .double, .array, .object: false
+      }
+    }
+    switch self {
+    case .field, .index: return true
+    case .key(let pairs): return pairs.allSatisfy { isExact($0.value) }
+    case .value(let value): return isExact(value)
+    }
   }
 }
