@@ -30,9 +30,13 @@ public enum NameRules {
 
   /// Letters, digits, `-`, `_` and `.`, with a letter or digit at both ends.
   static func isQualifiedPart(_ text: some StringProtocol) -> Bool {
-    guard let first = text.utf8.first, isAlphanumeric(first) else { return false }
+    isQualifiedPart(bytes: text.utf8)
+  }
+
+  private static func isQualifiedPart(bytes: some Collection<UInt8>) -> Bool {
+    guard let first = bytes.first, isAlphanumeric(first) else { return false }
     var last = first
-    for byte in text.utf8 {
+    for byte in bytes {
       guard
         isAlphanumeric(byte) || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "_")
           || byte == UInt8(ascii: ".")
@@ -43,11 +47,11 @@ public enum NameRules {
   }
 
   /// Labels of `isLabelSyntax`, joined by dots.
-  private static func isSubdomainSyntax(_ text: String) -> Bool {
+  private static func isSubdomainSyntax(_ bytes: some Sequence<UInt8>) -> Bool {
     let dot = UInt8(ascii: ".")
     // A label begins at the start and behind each dot.
     var previous = dot
-    for byte in text.utf8 {
+    for byte in bytes {
       let isRight =
         switch byte {
         case dot: isLowerAlphanumeric(previous)
@@ -83,7 +87,7 @@ public enum NameRules {
   public static func dns1123Subdomain(_ text: String) -> [String] {
     var problems: [String] = []
     if text.utf8.count > 253 { problems.append(tooLong(253, "characters")) }
-    if !isSubdomainSyntax(text) {
+    if !isSubdomainSyntax(text.utf8) {
       problems.append(
         "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or "
           + "'.', and must start and end with an alphanumeric character (e.g. 'example.com', regex "
@@ -129,10 +133,19 @@ public enum NameRules {
     return false
   }
 
+  /// Whether the bytes are a valid `prefix/name`.
+  private static func isPrefixedName(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+    guard let slash = bytes.firstIndex(of: UInt8(ascii: "/")) else { return false }
+    let (prefix, name) = (bytes[..<slash], bytes[(slash + 1)...])
+    return prefix.count <= 253 && name.count <= 63 && isSubdomainSyntax(prefix)
+      && isQualifiedPart(bytes: name)
+  }
+
   /// `[prefix/]name`, as of label and annotation keys, finalizers and resources.
   public static func qualifiedName(_ text: String, what: String = "a qualified name") -> [String] {
     // Every label of every write comes here, and most have no prefix.
     if text.utf8.count <= 63, isQualifiedPart(text) { return [] }
+    if text.utf8.withContiguousStorageIfAvailable(isPrefixedName) == true { return [] }
     var problems: [String] = []
     let parts = text.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
       .map { Substring($0) }

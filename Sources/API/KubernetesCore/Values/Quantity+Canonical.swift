@@ -5,6 +5,33 @@ extension Quantity {
   ///
   /// - Parameter places: decimal places that stay; what is beyond them is rounded up.
   package static func canonicalText(of text: String, places: Int = 9) -> Result<String, Problem> {
+    if places >= 3, text.utf8.withContiguousStorageIfAvailable(isPlainlyCanonical) == true {
+      return .success(text)
+    }
+    return parsedCanonicalText(of: text, places: places)
+  }
+
+  /// Recognizes the usual canonical forms, such as `2`, `100m` and `128Mi`; false proves nothing.
+  private static func isPlainlyCanonical(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+    let zero = UInt8(ascii: "0")
+    var (number, end) = (0, 0)
+    while end < min(bytes.count, 6), bytes[end] &- zero < 10 {
+      number = number * 10 + Int(bytes[end] - zero)
+      end += 1
+    }
+    guard end > 0, bytes[0] != zero else { return false }
+    switch bytes.count - end {
+    case 0: return number % 1000 != 0
+    case 1: return "mkMG".utf8.contains(bytes[end]) && number % 1000 != 0
+    case 2:
+      return "KMG".utf8.contains(bytes[end]) && bytes[end + 1] == UInt8(ascii: "i")
+        && number % 1024 != 0
+    default: return false
+    }
+  }
+
+  /// The same as `canonicalText`, for any text.
+  static func parsedCanonicalText(of text: String, places: Int) -> Result<String, Problem> {
     let parts: Parts
     switch Parts.read(text) {
     case .success(let read): parts = read
