@@ -42,6 +42,7 @@ extension Validation.Checker {
   }
 
   private mutating func initContainers(_ field: String, _ pod: PodScope, names: Set<String>) {
+    guard pod.spec["initContainers"] != nil else { return }
     var names = names
     let wasRestarted = wasRestarted(field)
     for (index, container) in (pod.spec["initContainers"]?.arrayValue ?? []).enumerated() {
@@ -79,6 +80,7 @@ extension Validation.Checker {
   /// Whether an init container of the pod as it was would be started again to be given more, which
   /// older servers took: who has such a pod keeps it.
   private func wasRestarted(_ field: String) -> Bool {
+    guard !isCreate else { return false }
     let path = field.split(separator: ".").map(String.init) + ["initContainers"]
     return (old?.at(path: path)?.arrayValue ?? []).contains {
       $0["restartPolicy"] != "Always" && Self.restartsOnResize($0)
@@ -130,11 +132,11 @@ extension Validation.Checker {
   }
 
   /// Templates may have a blank for what is filled in later, pods may not.
-  mutating func paddedImage(of container: JSONValue, _ field: String) {
+  mutating func paddedImage(of container: JSONValue, _ field: @autoclosure () -> String) {
     let image = container["image"]?.stringValue ?? ""
     guard image.first?.isWhitespace == true || image.last?.isWhitespace == true else { return }
     add(
-      .invalid("\(field).image", .string(image), "must not have leading or trailing whitespace"))
+      .invalid("\(field()).image", .string(image), "must not have leading or trailing whitespace"))
   }
 
   private mutating func container(_ container: JSONValue, _ field: String, _ pod: PodScope) {
@@ -144,16 +146,22 @@ extension Validation.Checker {
     oneOf(
       container["terminationMessagePolicy"], "\(field).terminationMessagePolicy",
       inOrder: ["File", "FallbackToLogsOnError"])
-    ports(container["ports"], "\(field).ports")
+    if let list = container["ports"] { ports(list, "\(field).ports") }
     environment(container, field, pod)
     mounts(container, field, pod)
     devices(container, field, pod)
     oneOf(
       container["imagePullPolicy"], "\(field).imagePullPolicy", ["Always", "IfNotPresent", "Never"])
     resources(container["resources"], "\(field).resources")
-    claims(of: container["resources"], "\(field).resources.claims", spec: pod.spec)
-    resizePolicy(container["resizePolicy"], "\(field).resizePolicy", spec: pod.spec)
-    containerSecurity(container["securityContext"], "\(field).securityContext", spec: pod.spec)
+    if container.at("resources", "claims") != nil {
+      claims(of: container["resources"], "\(field).resources.claims", spec: pod.spec)
+    }
+    if let policy = container["resizePolicy"] {
+      resizePolicy(policy, "\(field).resizePolicy", spec: pod.spec)
+    }
+    if let context = container["securityContext"] {
+      containerSecurity(context, "\(field).securityContext", spec: pod.spec)
+    }
   }
 
   /// When a container is started again, other than its pod says (KEP-5307).

@@ -127,7 +127,9 @@ extension Validation.Checker {
     var bytes = 0
     for (key, annotation) in value?.objectValue ?? [:] {
       // Annotation keys may have upper case letters in their prefix.
-      add(NameRules.qualifiedName(key.lowercased()), field, .string(key))
+      if !NameRules.qualifiedName(key).isEmpty {
+        add(NameRules.qualifiedName(key.lowercased()), field, .string(key))
+      }
       bytes += key.utf8.count + (annotation.stringValue ?? "").utf8.count
     }
     if bytes > NameRules.maximumAnnotationBytes {

@@ -35,14 +35,14 @@ extension Validation.Checker {
       }
       let sub = mount["subPath"]?.stringValue ?? ""
       let expression = mount["subPathExpr"]?.stringValue ?? ""
-      localPath(sub, "\(list).subPath")
+      if !sub.isEmpty { localPath(sub, "\(list).subPath") }
       if !sub.isEmpty, !expression.isEmpty {
         add(
           .invalid(
             "\(place).subPathExpr", .string(expression),
             "subPathExpr and subPath are mutually exclusive"))
       }
-      localPath(expression, "\(list).subPathExpr")
+      if !expression.isEmpty { localPath(expression, "\(list).subPathExpr") }
       mountOptions(mount, list, isPrivileged: isPrivileged)
     }
   }

@@ -116,19 +116,18 @@ extension Validation.Checker {
   /// Containers that are processes of their host: all of a pod's or none, in the host's network, and
   /// only where privileged ones are allowed.
   mutating func hostProcesses(_ spec: JSONValue, _ field: String) {
-    let path = ["securityContext", "windowsOptions", "hostProcess"]
-    let ofPod = spec.at(path: path)
+    let ofPod = spec.at("securityContext", "windowsOptions", "hostProcess")
     var count = 0
     var hostCount = 0
     for list in Self.containerLists {
       for (index, container) in (spec[list]?.arrayValue ?? []).enumerated() {
         count += 1
-        let own = container.at(path: path)
+        let own = container.at("securityContext", "windowsOptions", "hostProcess")
         if (own ?? ofPod) == true { hostCount += 1 }
         guard let own, let ofPod, own != ofPod else { continue }
         add(
           .invalid(
-            "\(field).\(list)[\(index)].\(path.joined(separator: "."))", own,
+            "\(field).\(list)[\(index)].securityContext.windowsOptions.hostProcess", own,
             "pod hostProcess value must be identical if both are specified, was \(ofPod.text)"))
       }
     }

@@ -5,7 +5,7 @@ import KubernetesCore
 extension Validation.Checker {
   mutating func tolerations(_ value: JSONValue?, _ field: String) {
     for (index, toleration) in (value?.arrayValue ?? []).enumerated() {
-      let place = "\(field)[\(index)]"
+      var place: String { "\(field)[\(index)]" }
       let key = toleration["key"]?.stringValue ?? ""
       let word = toleration["operator"]
       if !key.isEmpty { add(NameRules.labelKey(key), "\(place).key", .string(key)) }

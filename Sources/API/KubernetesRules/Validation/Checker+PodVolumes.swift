@@ -30,7 +30,11 @@ extension Validation.Checker {
   }
 
   private mutating func source(of volume: JSONValue, _ field: String) {
-    let sources = Self.volumeSources.filter { volume[$0] != nil }
+    guard let members = volume.objectValue else {
+      return add(.required(field, "must specify a volume type"))
+    }
+    if members.count == 2, members.contains("name"), TokenProjection.isSource(of: volume) { return }
+    let sources = Self.volumeSources.filter { members.contains($0) }
     guard let kind = sources.first, let source = volume[kind] else {
       return add(.required(field, "must specify a volume type"))
     }

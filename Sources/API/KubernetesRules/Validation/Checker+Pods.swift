@@ -7,7 +7,7 @@ extension Validation.Checker {
     podSpec(object["spec"], "spec")
     annotatedProfiles(object.at("metadata", "annotations"), object["spec"], "spec")
     // Templates need not say whose tokens these are, or where the pod goes.
-    if (value("spec.serviceAccountName")?.stringValue ?? "").isEmpty { noTokens() }
+    if (object.at("spec", "serviceAccountName")?.stringValue ?? "").isEmpty { noTokens() }
     for list in ["containers", "initContainers"] {
       for (index, container) in (object["spec"]?[list]?.arrayValue ?? []).enumerated() {
         paddedImage(of: container, "spec.\(list)[\(index)]")
@@ -17,10 +17,10 @@ extension Validation.Checker {
       add(.forbidden(Self.wholeObject, "static pods do not support resource claims"))
     }
     guard isCreate else { return }
-    if !(value("spec.ephemeralContainers")?.arrayValue ?? []).isEmpty {
+    if !(object.at("spec", "ephemeralContainers")?.arrayValue ?? []).isEmpty {
       add(.forbidden("spec.ephemeralContainers", "cannot be set on create"))
     }
-    if !(value("spec.schedulingGates")?.arrayValue ?? []).isEmpty,
+    if !(object.at("spec", "schedulingGates")?.arrayValue ?? []).isEmpty,
       !(value("spec.nodeName")?.stringValue ?? "").isEmpty
     {
       add(
@@ -70,7 +70,7 @@ extension Validation.Checker {
   private mutating func podSpec(_ spec: JSONValue?, _ field: String) {
     let spec = spec ?? [:]
     let volumes = volumes(spec["volumes"], "\(field).volumes")
-    podClaims(spec["resourceClaims"], "\(field).resourceClaims")
+    if let claims = spec["resourceClaims"] { podClaims(claims, "\(field).resourceClaims") }
     containers(field, PodScope(spec: spec, volumes: volumes))
     podResources(spec, "\(field).resources")
     hostNetworkPorts(spec, field)
@@ -79,12 +79,14 @@ extension Validation.Checker {
     oneOf(
       spec["dnsPolicy"], "\(field).dnsPolicy",
       inOrder: ["ClusterFirstWithHostNet", "ClusterFirst", "Default", "None"])
-    labels(spec["nodeSelector"], "\(field).nodeSelector")
+    if let selector = spec["nodeSelector"] { labels(selector, "\(field).nodeSelector") }
     podSecurityContext(spec, field)
-    affinity(spec["affinity"], "\(field).affinity")
+    if let rules = spec["affinity"] { affinity(rules, "\(field).affinity") }
     dnsConfiguration(spec, "\(field).dnsConfig")
     gates(spec, field)
-    topologySpread(spec["topologySpreadConstraints"], "\(field).topologySpreadConstraints")
+    if let constraints = spec["topologySpreadConstraints"] {
+      topologySpread(constraints, "\(field).topologySpreadConstraints")
+    }
     hostProcesses(spec, field)
     ownUsers(spec, field)
     for key in ["serviceAccountName", "nodeName"] {
@@ -95,7 +97,7 @@ extension Validation.Checker {
       spec["activeDeadlineSeconds"], "\(field).activeDeadlineSeconds", 1...Int64(Int32.max))
     hostNames(spec, field)
     tolerations(spec["tolerations"], "\(field).tolerations")
-    hostAliases(spec["hostAliases"], "\(field).hostAliases")
+    if let aliases = spec["hostAliases"] { hostAliases(aliases, "\(field).hostAliases") }
     for key in ["priorityClassName", "runtimeClassName"] {
       guard let name = spec[key]?.stringValue, !name.isEmpty || key == "runtimeClassName" else {
         continue

@@ -80,9 +80,11 @@ extension Validation {
     }
 
     /// - Parameter names: in the order in which upstream names them, where that is not the alphabet's.
-    mutating func oneOf(_ value: JSONValue?, _ field: String, inOrder names: [String]) {
+    mutating func oneOf(
+      _ value: JSONValue?, _ field: @autoclosure () -> String, inOrder names: [String]
+    ) {
       guard let text = value?.stringValue, !names.contains(text) else { return }
-      add(.notSupported(field, value, inOrder: names))
+      add(.notSupported(field(), value, inOrder: names))
     }
 
     mutating func within(

@@ -1,5 +1,5 @@
-import APIRegistry
 import JSONDocument
+import KubernetesCore
 
 /// The projected volume that gives a pod its service account token.
 enum TokenVolume {

@@ -2,7 +2,8 @@ import JSONDocument
 
 /// The source of the service account token volume, which admission adds to nearly every pod.
 ///
-/// All pods share one tree. It has its defaults and causes no warning, so those passes skip it.
+/// All pods share one tree. It has its defaults, is valid and causes no warning, so those passes
+/// skip it.
 package enum TokenProjection {
   package static let source: JSONValue = [
     "sources": [
@@ -23,7 +24,7 @@ package enum TokenProjection {
   ]
 
   /// Whether a volume has the shared tree itself, which proves that nothing has edited it.
-  static func isSource(of volume: JSONValue) -> Bool {
+  package static func isSource(of volume: JSONValue) -> Bool {
     volume["projected"]?.isIdentical(to: source) == true
   }
 }
