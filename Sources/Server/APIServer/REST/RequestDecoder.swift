@@ -47,9 +47,10 @@ struct RequestDecoder: Sendable {
   /// Decodes an object of the resource's kind, and validates its fields.
   private func body(_ call: ResourceCall) throws(APIStatus) -> JSONValue {
     let resource = call.resource
-    let parsed = try RequestBody.parse(
+    var parsed = try RequestBody.parse(
       call.request, kind: resource.kind, isTyped: resource.custom == nil)
     var object = parsed.value.isNull ? .object([:]) : parsed.value
+    parsed.value = .null  // A second reference would make the field checks copy the whole tree.
     try registry.checkType(of: object, resource)
     if object["kind"]?.stringValue ?? "" == "" { object["kind"] = .string(resource.kind) }
     if object["apiVersion"]?.stringValue ?? "" == "" {
