@@ -41,6 +41,24 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   /// write. The event becomes the cause only if the key has no other.
   public func wake(_ key: Key, by revision: UInt64) { add(key, cause: 0, fallback: revision) }
 
+  /// Like `wake`, but lets further events of the key gather for at most `milliseconds`.
+  ///
+  /// Does not wait in a `ReconcileScope`, which counts a delayed key as idle, or on standby.
+  public func wake(_ key: Key, by revision: UInt64, withinMilliseconds milliseconds: Int64) {
+    guard firstRevision == 0 else { return wake(key, by: revision) }
+    let cause = QueuedCause(0, fallback: revision)
+    changeState { state in
+      guard state.hasWorkers || state.backlog == nil else {
+        state.backlog?.add(key, cause: cause)
+        return
+      }
+      let deadline = WorkQueueState<Key>.deadline(
+        afterMilliseconds: milliseconds, now: state.core.time)
+      state.core.delay(key, cause: cause, until: deadline)
+      state.reconciliations[key]?.queued(cause, by: Informer.handledResource)
+    }
+  }
+
   private func add(_ key: Key, cause: UInt64, fallback: UInt64) {
     guard max(cause, fallback) >= firstRevision else { return }
     let cause = QueuedCause(cause, fallback: fallback)

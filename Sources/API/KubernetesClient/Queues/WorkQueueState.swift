@@ -93,6 +93,11 @@ public struct WorkQueueState<Key: Hashable & Sendable>: Sendable {
 
   mutating func add(_ key: Key, cause: QueuedCause, at deadline: Int64) {
     statistics.retries += 1
+    delay(key, cause: cause, until: deadline)
+  }
+
+  /// Like `add(_:cause:at:)`, without counting a retry.
+  mutating func delay(_ key: Key, cause: QueuedCause, until deadline: Int64) {
     if var known = delayed[key] {
       known.cause = max(known.cause, cause)
       let isEarlier = deadline < known.deadline

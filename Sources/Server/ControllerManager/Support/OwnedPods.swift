@@ -25,8 +25,16 @@ struct OwnedPods: Sendable {
     causes = CauseTracker(owners: owners)
     let (queue, pending, causes) = (queue, pending, causes)
     let changes = NIOLockedValueBox(PodChanges())
+    let starting = kind.gathersPodEvents ? NIOLockedValueBox(StartingPods()) : nil
     owners.addHandler { delta in
       if delta.new == nil { pending.withLockedValue { $0.forget(delta.key) } }
+      // Otherwise each status write would be followed at once by the next.
+      if starting?.withLockedValue({ $0.contains(podOf: delta.key) }) == true,
+        !delta.changesDesiredState
+      {
+        return queue.wake(
+          delta.key, by: delta.revision, withinMilliseconds: StartingPods.gatherMilliseconds)
+      }
       queue.add(delta.key, for: delta)
     }
     pods.addHandler { delta in
@@ -35,23 +43,32 @@ struct OwnedPods: Sendable {
         changes.withLockedValue { causes.record(delta, from: oldOwner, to: newOwner, kind, &$0) }
       }
       Self.podChanged(
-        delta, from: oldOwner, to: newOwner, kind, queue: queue, pending: pending, owners: selectors)
+        delta, from: oldOwner, to: newOwner, starting: starting, queue: queue, pending: pending,
+        owners: selectors)
     }
   }
 
   private static func podChanged(
     _ delta: InformerDelta, from oldOwner: ObjectKey?, to newOwner: ObjectKey?,
-    _ kind: PodOwnerKind, queue: WorkQueue<ObjectKey>, pending: NIOLockedValueBox<PendingPods>,
-    owners: SelectorIndex
+    starting: NIOLockedValueBox<StartingPods>?, queue: WorkQueue<ObjectKey>,
+    pending: NIOLockedValueBox<PendingPods>, owners: SelectorIndex
   ) {
     let object = delta.object
     if let key = newOwner ?? oldOwner {
-      pending.withLockedValue { pending in
+      let isSettled: Bool = pending.withLockedValue { pending in
         if delta.new != nil, delta.old == nil { pending.created(delta.key.name, for: key) }
         if delta.new == nil || object.meta.isBeingDeleted {
           pending.created(delta.key.name, for: key)
           pending.deleted(uid: object.meta.uid, for: key)
         }
+        return pending.isSettled(key, now: MonotonicClock.nowNanoseconds)
+      }
+      let urgency = starting?.withLockedValue {
+        $0.observe(delta, from: oldOwner, to: newOwner, isSettled: isSettled)
+      }
+      if urgency == .gathered {
+        return queue.wake(
+          key, by: delta.revision, withinMilliseconds: StartingPods.gatherMilliseconds)
       }
     }
     if let newOwner { queue.wake(newOwner, by: delta.revision) }
@@ -78,7 +95,12 @@ struct OwnedPods: Sendable {
     let found = pods.lists(
       (index: SharedIndex.owner, value: uid),
       (index: SharedIndex.orphans, value: SharedIndex.orphanValue(for: owner, kind, in: pods)))
-    return (found[0].filter { $0.isControlled(by: owner) }, found[1])
+    let namespace = owner.meta.namespace
+    let owned = found[0].filter { pod in
+      let metadata = pod.meta
+      return metadata.controllerView?.uid == uid && metadata.namespace == namespace
+    }
+    return (owned, found[1])
   }
 
   // MARK: Claiming

@@ -36,6 +36,10 @@ struct PodOwnerKind: Sendable, Equatable {
   /// Whether any new pod can replace any lost one.
   var hasInterchangeablePods: Bool { name != "DaemonSet" && name != "StatefulSet" }
 
+  /// Whether the events of starting pods may share a reconcile; see `StartingPods`. A StatefulSet
+  /// and a Job act on single pods as they start.
+  var gathersPodEvents: Bool { name != "StatefulSet" && name != "Job" }
+
   /// Returns a pod's slot in `WorkloadCauses`.
   func slot(of pod: JSONValue) -> String {
     name == "DaemonSet" ? DaemonPlacement.node(of: pod) ?? "" : pod.meta.name
