@@ -2,7 +2,7 @@ import JSONDocument
 
 /// The nodes in stable slots, with caches of everything that depends on Node objects alone.
 ///
-/// A change that matters to a filter drops the caches, and `prepare` refills them. The accessors
+/// `prepare` fills the caches, and a node's change updates its own slot in them. The accessors
 /// compute what is not cached, so a missing `prepare` costs time but never changes a result.
 struct NodeTable: Sendable {
   /// The fields of a pod that determine its `NodeEligibility`. Most pods share them.
@@ -19,6 +19,18 @@ struct NodeTable: Sendable {
     }
   }
 
+  private struct Eligibilities {
+    /// Any pod with the constraints.
+    let pod: SchedulingPod
+    var bySlot: [NodeEligibility]
+
+    mutating func update(_ node: SchedulingNode) {
+      let eligibility = NodeEligibility(of: pod, for: node)
+      if node.slot == bySlot.count { bySlot.append(eligibility) }
+      bySlot[node.slot] = eligibility
+    }
+  }
+
   /// The number of entries at which a cache is emptied.
   private static let cacheLimit: Int = 256
 
@@ -29,7 +41,7 @@ struct NodeTable: Sendable {
   private var freeSlots: [Int] = []
   private var cachedOrder: [Int]?
   private var topologies: [String: Topology] = [:]
-  private var eligibilities: [Constraints: [NodeEligibility]] = [:]
+  private var eligibilities: [Constraints: Eligibilities] = [:]
 
   var count: Int { sorted.count }
 
@@ -41,10 +53,11 @@ struct NodeTable: Sendable {
   mutating func set(_ facts: NodeFacts) -> Bool {
     let slot = allocateSlot(for: facts.name)
     let matters = !slots[slot].exists || !slots[slot].facts.filtersEqually(facts)
+    if !slots[slot].exists || slots[slot].labels != facts.labels { cachedOrder = nil }
     if !slots[slot].exists { sorted.insert(slot, at: position(of: facts.name)) }
     slots[slot].facts = facts
     slots[slot].exists = true
-    if matters { dropCaches() }
+    if matters { updateCaches(at: slot) }
     return matters
   }
 
@@ -53,7 +66,8 @@ struct NodeTable: Sendable {
     sorted.remove(at: position(of: name))
     slots[slot].exists = false
     releaseIfUnused(slot)
-    dropCaches()
+    cachedOrder = nil
+    updateCaches(at: slot)
   }
 
   /// Puts a pod on its node, which need not exist, and returns the node's slot.
@@ -76,7 +90,7 @@ struct NodeTable: Sendable {
     let slot = freeSlots.popLast() ?? slots.count
     if slot == slots.count {
       slots.append(SchedulingNode(name: name, slot: slot))
-      dropCaches()
+      updateCaches(at: slot)
     } else {
       slots[slot] = SchedulingNode(name: name, slot: slot)
     }
@@ -102,7 +116,19 @@ struct NodeTable: Sendable {
 
   // MARK: Caches
 
-  private mutating func dropCaches() { (cachedOrder, topologies, eligibilities) = (nil, [:], [:]) }
+  private mutating func updateCaches(at slot: Int) {
+    let node = slots[slot]
+    var topology = topologies.startIndex
+    while topology != topologies.endIndex {
+      topologies.values[topology].update(node)
+      topologies.formIndex(after: &topology)
+    }
+    var entry = eligibilities.startIndex
+    while entry != eligibilities.endIndex {
+      eligibilities.values[entry].update(node)
+      eligibilities.formIndex(after: &entry)
+    }
+  }
 
   /// Caches what a decision on the pod will read.
   mutating func prepare(for pod: SchedulingPod, topologyKeys: [String]) {
@@ -114,14 +140,14 @@ struct NodeTable: Sendable {
     let constraints = Constraints(pod)
     guard eligibilities[constraints] == nil else { return }
     if eligibilities.count >= Self.cacheLimit { eligibilities = [:] }
-    eligibilities[constraints] = eligibility(for: pod)
+    eligibilities[constraints] = Eligibilities(pod: pod, bySlot: eligibility(for: pod))
   }
 
   func topology(_ key: String) -> Topology { topologies[key] ?? Topology(key: key, nodes: slots) }
 
   /// Returns the pod's eligibility for each slot.
   func eligibility(for pod: SchedulingPod) -> [NodeEligibility] {
-    eligibilities[Constraints(pod)] ?? slots.map { NodeEligibility(of: pod, for: $0) }
+    eligibilities[Constraints(pod)]?.bySlot ?? slots.map { NodeEligibility(of: pod, for: $0) }
   }
 
   /// The slots of the existing nodes with zones in turn, so that a sample covers all zones.
@@ -129,13 +155,22 @@ struct NodeTable: Sendable {
     if let cachedOrder { return cachedOrder }
     let topology = topology(SpreadConstraint.zone)
     var seen = Array(repeating: 0, count: topology.domainCount + 1)
-    var rounds: [[Int]] = []
+    // A counting sort by round, which is a node's position within its zone.
+    var rounds: [Int] = []
+    rounds.reserveCapacity(sorted.count)
+    var starts = Array(repeating: 0, count: sorted.count + 1)
     for slot in sorted {
       let zone = topology.domains[slot] + 1
-      if seen[zone] == rounds.count { rounds.append([]) }
-      rounds[seen[zone]].append(slot)
+      rounds.append(seen[zone])
       seen[zone] += 1
+      starts[seen[zone]] += 1
     }
-    return Array(rounds.joined())
+    for round in sorted.indices { starts[round + 1] += starts[round] }
+    var order = sorted
+    for (slot, round) in zip(sorted, rounds) {
+      order[starts[round]] = slot
+      starts[round] += 1
+    }
+    return order
   }
 }
