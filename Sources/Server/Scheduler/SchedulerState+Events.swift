@@ -20,13 +20,13 @@ extension SchedulerState {
       return podChanged(nil, new, revision: revision, now: now)
     }
     guard CoreV1.Pod(new).spec.nodeName.isEmpty else {
-      return boundPodChanged(SchedulingPod(new), revision: revision)
+      return boundPodChanged(samples.read(new), revision: revision)
     }
     guard !new.meta.isBeingDeleted,
       new.at("spec", "schedulerName")?.stringValue ?? Self.name == Self.name,
       new.at("spec", "schedulingGates")?.arrayValue?.isEmpty ?? true
     else { return podRemoved(new, revision: revision) }
-    let pod = SchedulingPod(new)
+    let pod = samples.read(new)
     guard assumed[pod.uid] == nil else {
       assumed[pod.uid] = pod
       return

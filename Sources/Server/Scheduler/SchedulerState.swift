@@ -59,6 +59,7 @@ struct SchedulerState: Sendable {
 
   var cluster = ClusterSnapshot()
   var queue = SchedulingQueue()
+  var samples: PodSamples = PodSamples()
   /// Pods that were placed and whose binding has not been seen yet, in their newest version.
   var assumed: [String: SchedulingPod] = [:]
   var groups: [ObjectKey: PodGroupState] = [:]

@@ -18,6 +18,7 @@ enum PodDemand {
       ("containers", "containerStatuses"), ("initContainers", "initContainerStatuses"),
     ] {
       for status in pod.at("status", statuses)?.arrayValue ?? [] {
+        guard status["allocatedResources"] != nil || status["resources"] != nil else { continue }
         let given = [status["allocatedResources"], status.at("resources", "requests")]
           .compactMap { $0 }.map(PodResources.amounts)
         let containers = held.at("spec", list)?.arrayValue ?? []

@@ -3,6 +3,8 @@ import KubernetesClient
 import KubernetesCore
 
 /// A pod as scheduling sees it, read once.
+///
+/// `PodSamples` copies one for a sibling, and must set each field that spec and labels leave open.
 public struct SchedulingPod: Sendable {
   public struct HostPort: Sendable, Hashable {
     var address: String
@@ -67,7 +69,7 @@ public struct SchedulingPod: Sendable {
     nodeName = view.nodeName
     // 32 bits in the API; sums of priorities count on it.
     priority = Int64(Int32(clamping: spec["priority"]?.intValue ?? 0))
-    ownerUID = pod.meta.controller.flatMap { Self.spreadOwners.contains($0.kind) ? $0.uid : nil }
+    ownerUID = Self.ownerUID(of: pod)
     let held = PodDemand.held(by: pod)
     requests = Resources(PodDemand.total(of: held))
     requestsForScore = PodDemand.forScore(held)
@@ -77,9 +79,7 @@ public struct SchedulingPod: Sendable {
     isBeingDeleted = pod.meta.isBeingDeleted
     object = pod
     deviceClaims = DeviceClaimReference.all(of: pod)
-    claims = ClaimFacts.claims(of: pod).map {
-      ObjectKey(namespace: pod.meta.namespace, name: $0.name)
-    }
+    claims = Self.claims(of: pod)
     disks = view.volumes.compactMap(InlineDisk.init)
     groupName = view.schedulingGroup.podGroupName
     let sidecars = view.initContainers.filter { $0.restartPolicy == "Always" }
@@ -117,6 +117,14 @@ public struct SchedulingPod: Sendable {
     }
     spread = (spec["topologySpreadConstraints"]?.arrayValue ?? [])
       .map { SpreadConstraint($0, labels: labels) }
+  }
+
+  static func ownerUID(of pod: JSONValue) -> String? {
+    pod.meta.controller.flatMap { spreadOwners.contains($0.kind) ? $0.uid : nil }
+  }
+
+  static func claims(of pod: JSONValue) -> [ObjectKey] {
+    ClaimFacts.claims(of: pod).map { ObjectKey(namespace: pod.meta.namespace, name: $0.name) }
   }
 
   var group: ObjectKey? {
