@@ -20,10 +20,13 @@ struct TemplateSharing: Sendable {
       for section in ["metadata", "spec"] {
         guard var members = object[section]?.objectValue, let known = sample[section]?.objectValue
         else { continue }
+        var hasChanged = false
         for (name, value) in known where value.arrayValue != nil || value.objectValue != nil {
-          if members[name] == value { members[name] = value }
+          guard let own = members[name], !own.isIdentical(to: value), own == value else { continue }
+          members[name] = value
+          hasChanged = true
         }
-        object[section] = .object(members)
+        if hasChanged { object[section] = .object(members) }
       }
     } else if samples.count >= Self.maximumOwners {
       samples.removeAll()

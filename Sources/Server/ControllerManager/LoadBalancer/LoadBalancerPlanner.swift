@@ -50,10 +50,11 @@ struct LoadBalancerPlanner: Sendable {
   /// The host ports of a pod that is bound to a node and has not finished.
   static func hostPorts(of pod: CoreV1.Pod) -> [PortUse] {
     // A hostNetwork pod listens itself, and its node reports that.
-    guard !pod.spec.nodeName.isEmpty, !pod.isTerminal, pod.spec.hostNetwork != true else {
+    let spec = pod.spec
+    guard spec.hasHostPort, !spec.nodeName.isEmpty, !pod.isTerminal, spec.hostNetwork != true else {
       return []
     }
-    return (pod.spec.initContainers + pod.spec.containers).flatMap(\.ports)
+    return (spec.initContainers + spec.containers).flatMap(\.ports)
       .filter { $0.hostPort ?? 0 > 0 }.map { port in
         PortUse(
           port: TransportPort(port.protocol, port.hostPort),
@@ -245,5 +246,17 @@ struct LoadBalancerPlanner: Sendable {
     if service.spec.externalTrafficPolicy == "Local" { needs.append("a ready pod of the Service") }
     return "Waiting for a ready node" + (needs.isEmpty ? "" : " with ")
       + needs.joined(separator: " and ")
+  }
+}
+
+extension CoreV1.PodSpec {
+  /// Whether a container port names a `hostPort`. Allocates nothing: every pod event asks.
+  fileprivate var hasHostPort: Bool {
+    func hasHostPort(_ containers: JSONValue?) -> Bool {
+      containers?.arrayValue?.contains { container in
+        container["ports"]?.arrayValue?.contains { $0["hostPort"] != nil } ?? false
+      } ?? false
+    }
+    return hasHostPort(json["containers"]) || hasHostPort(json["initContainers"])
   }
 }

@@ -53,16 +53,19 @@ struct ReplicaSetPlanner {
   func status(active: [JSONValue], failure: (reason: String, message: String)?) -> JSONValue? {
     let old = replicaSet["status"] ?? [:]
     let templateLabels = replicaSet.at("spec", "template", "metadata", "labels")?.stringMembers ?? [:]
+    let minReadySeconds = minReadySeconds
     var labeled = 0
     var ready = 0
     var available = 0
     for pod in active {
       let facts = CoreV1.Pod(pod)
-      let labels = pod.meta.labels.dictionary
-      if templateLabels.allSatisfy({ labels[$0.key] == $0.value }) { labeled += 1 }
+      let labels = pod.meta.labelObject ?? [:]
+      if templateLabels.allSatisfy({ labels[$0.key]?.stringValue == $0.value }) { labeled += 1 }
       if facts.isReady {
         ready += 1
-        if facts.isAvailable(minReadySeconds: minReadySeconds, now: now) { available += 1 }
+        if minReadySeconds == 0 || facts.isAvailable(minReadySeconds: minReadySeconds, now: now) {
+          available += 1
+        }
       }
     }
     var status = old

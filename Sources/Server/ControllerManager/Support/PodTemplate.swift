@@ -4,7 +4,13 @@ import JSONDocument
 enum PodTemplate {
   /// Whether both make the same pods. The hash label tells ReplicaSets apart, not templates.
   static func equal(_ left: JSONValue, _ right: JSONValue) -> Bool {
-    normalized(left) == normalized(right)
+    // A ReplicaSet's spec is a copy of its Deployment's, and is most of the template.
+    if var left = left.objectValue, var right = right.objectValue, left["spec"] == right["spec"] {
+      left["spec"] = nil
+      right["spec"] = nil
+      return normalized(.object(left)) == normalized(.object(right))
+    }
+    return normalized(left) == normalized(right)
   }
 
   static func normalized(_ template: JSONValue) -> JSONValue {
