@@ -21,6 +21,8 @@ protocol RequestTransport: AnyObject {
   /// Writes a part of the body that `isWritable` takes into account until it is sent.
   func write(counted part: ByteBuffer)
   func flush()
+  /// Flushes after the loop's present task, together with the connection's other streams.
+  func flushLater()
 
   /// Goes on with a request's body that was held.
   func readOn()
@@ -32,4 +34,8 @@ protocol RequestTransport: AnyObject {
   func takeMessages()
   /// The connection is none of HTTP's any more. HTTP/1.1 only.
   func handOver(to exchange: BackendExchange, through codec: [any ChannelHandler])
+}
+
+extension RequestTransport {
+  func flushLater() { flush() }
 }

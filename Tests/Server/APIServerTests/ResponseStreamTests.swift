@@ -40,7 +40,7 @@ import Testing
   init() {
     let loop = EmbeddedEventLoop()
     transport = Kept(loop)
-    stream = ResponseStream(eventLoop: loop, maximumPendingBytes: 4)
+    stream = ResponseStream(eventLoop: loop, timers: StreamTimers(loop), maximumPendingBytes: 4)
   }
 
   private func body(_ bytes: UInt8...) -> HTTPServerResponsePart {

@@ -82,7 +82,7 @@ import Testing
     #expect(other.revisions == [1])
   }
 
-  @Test(arguments: [(false, 800, 4), (true, 1, 4), (true, 100, 200), (true, 5_000, 1_000)])
+  @Test(arguments: [(false, 800, 4), (true, 1, 4), (true, 100, 400), (true, 5_000, 4_000)])
   func deliveriesToManyNodesAreFurtherApart(servesNodes: Bool, watches: Int, milliseconds: Int) {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let pacer = WatchPacers().pacer(of: loop, servesNodes: servesNodes)

@@ -19,8 +19,8 @@ final class WatchPacer: Sendable {
   static let interval = TimeAmount.milliseconds(4)
 
   /// The least time between two deliveries to nodes, for each watch that the first one served.
-  private static let restPerNodeWatch: TimeAmount = .milliseconds(2)
-  private static let longestRest: TimeAmount = .seconds(1)
+  private static let restPerNodeWatch: TimeAmount = .milliseconds(4)
+  private static let longestRest: TimeAmount = .seconds(4)
 
   private let loop: any EventLoop
   private let servesNodes: Bool
@@ -63,7 +63,9 @@ final class WatchPacer: Sendable {
     for pump in pumps { pump.drain() }
     let end = NIODeadline.now()
     let earliest = start + interval(afterServing: pumps.count)
-    let due = max(earliest, end + .nanoseconds((end - start).nanoseconds / 4))
+    let worked = (end - start).nanoseconds
+    let rest = servesNodes ? min(.nanoseconds(3 * worked), Self.longestRest) : .zero
+    let due = max(earliest, end + max(rest, .nanoseconds(worked / 4)))
     let hasMore = state.withLock { state in
       state.due = due
       state.isScheduled = !state.waiting.isEmpty

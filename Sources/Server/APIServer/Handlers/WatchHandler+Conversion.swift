@@ -2,6 +2,7 @@ import HTTPServing
 import Keyspace
 import KubernetesCore
 import KubernetesRules
+import NIOCore
 
 extension WatchHandler {
   /// The limit of batches that wait for the webhook. Beyond it the watch ends.
@@ -11,7 +12,7 @@ extension WatchHandler {
   func runConverted(
     _ call: ResourceCall, _ request: WatchRequest, from start: Result<WatchStart, APIStatus>,
     _ custom: CustomResource, _ webhook: ConversionWebhook, _ session: WatchSession,
-    timeoutSeconds: Int64, on stream: ResponseStream
+    until end: NIODeadline, on stream: ResponseStream
   ) async {
     let info = call.resource
     do throws(APIStatus) {
@@ -39,15 +40,12 @@ extension WatchHandler {
         })
       let forget = registry.customResources.whenGone(info.gvr) { session.finish() }
       stream.onClose { waiting.finish() }
-      let bookmarks =
-        request.allowBookmarks
-        ? WatchBookmarks(
-          of: session, on: stream.eventLoop, timeoutSeconds: timeoutSeconds,
-          intervalSeconds: call.request.query["bookmarkSeconds"].flatMap(Int64.init)) : nil
+      if request.allowBookmarks {
+        BookmarkSchedule(of: call).run(on: stream, end: end) { session.bookmark() }
+      }
       defer {
         forget()
         watch.cancel()
-        bookmarks?.cancel()
       }
       for await delivery in deliveries {
         guard case .changes(let changes, let upTo) = delivery else {

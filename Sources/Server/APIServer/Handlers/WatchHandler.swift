@@ -67,12 +67,11 @@ struct WatchHandler: Sendable {
     let loop = stream.eventLoop
     metrics.watchStarted(call.info)
     defer { metrics.watchEnded(call.info) }
-    let ending = loop.scheduleTask(in: .seconds(timeoutSeconds)) { session.finish() }
-    defer { ending.cancel() }
+    let end = loop.now + .seconds(timeoutSeconds)
+    stream.schedule(at: end) { session.finish() }
     if let custom = call.resource.custom, let webhook = custom.conversion {
       return await runConverted(
-        call, request, from: start, custom, webhook, session, timeoutSeconds: timeoutSeconds,
-        on: stream)
+        call, request, from: start, custom, webhook, session, until: end, on: stream)
     }
     do throws(APIStatus) {
       let start = try start.get()
@@ -83,11 +82,12 @@ struct WatchHandler: Sendable {
       let watch = try registry.watch(
         from: start, loop: loop, takesEvents: true, isPaced: true,
         backpressure: { stream.callWhenTaken($0) }, receive: { session.receive($0) })
-      let bookmarks =
-        request.allowBookmarks
-        ? WatchBookmarks(
-          of: session, watch: watch, on: loop, timeoutSeconds: timeoutSeconds,
-          intervalSeconds: call.request.query["bookmarkSeconds"].flatMap(Int64.init)) : nil
+      if request.allowBookmarks {
+        BookmarkSchedule(of: call).run(on: stream, end: end) {
+          watch.deliverProgress()
+          session.bookmark()
+        }
+      }
       var forget: (@Sendable () -> Void)?
       if call.resource.custom != nil {
         // The watch ends when its CRD is no longer served.
@@ -98,7 +98,6 @@ struct WatchHandler: Sendable {
       await stream.waitUntilClosed()
       forget?()
       watch.cancel()
-      bookmarks?.cancel()
     } catch {
       session.receive(.failure(error))
     }

@@ -102,7 +102,8 @@ final class WatchSession: Sendable {
         hasColumns: owesColumns.get())
       owesColumns.set(false)
     }
-    if let bytes = encoded(object) { stream.write(message(frame(.bookmark, bytes: bytes))) }
+    guard let bytes = encoded(object) else { return }
+    stream.write(message(frame(.bookmark, bytes: bytes)), sharesFlush: true)
   }
 
   private func message(_ frame: ByteBuffer) -> ByteBuffer {

@@ -35,8 +35,8 @@ struct PeerBroadcast {
   private static let blockedPause: Duration = .milliseconds(20)
   /// The least length of a round for each watch that it serves, up to `longestRest`. It bounds the
   /// writes per second under constant change, and does not delay a change after a quiet time.
-  static let restPerWatch: Duration = .milliseconds(1)
-  private static let longestRest: Duration = .seconds(2)
+  static let restPerWatch: Duration = .milliseconds(2)
+  private static let longestRest: Duration = .seconds(4)
   private static let longestYield: Duration = .milliseconds(250)
 
   private var watches: [ObjectIdentifier: Watch] = [:]

@@ -11,7 +11,7 @@ final class PeerViewHandler: Sendable {
   private struct WatchOptions: Sendable {
     var timeoutSeconds: Int64
     /// Nil without bookmarks.
-    var bookmarkSeconds: Int64?
+    var bookmarks: BookmarkSchedule?
     var marksInitialEvents: Bool
   }
 
@@ -43,8 +43,8 @@ final class PeerViewHandler: Sendable {
     return [pending]
   }
 
-  func respond(to request: APIRequest, _ info: RequestInfo, view: PeerView) async throws(APIStatus)
-    -> HTTPResponse
+  func respond(to request: APIRequest, _ info: RequestInfo, view: PeerView, user: UserInfo)
+    async throws(APIStatus) -> HTTPResponse
   {
     guard let feed = feeds[view], info.name.isEmpty, view == .pods || info.namespace.isEmpty
     else { throw .unknownResource }
@@ -65,7 +65,7 @@ final class PeerViewHandler: Sendable {
     let after = Revision(version) ?? 0
     let sendsState =
       query["sendInitialEvents"] == nil ? after == 0 : query.isTrue("sendInitialEvents")
-    let options = try Self.watchOptions(query, sendsState: sendsState)
+    let options = try Self.watchOptions(query, sendsState: sendsState, user: user)
     let state: (objects: [PeerObject], revision: Revision) =
       sendsState || after == 0 ? try await list() : ([], after)
     // The closure lives as long as the watch, and must not keep the objects.
@@ -75,14 +75,12 @@ final class PeerViewHandler: Sendable {
       metrics.watchStarted(info)
       defer { metrics.watchEnded(info) }
       let watch = PeerWatchStream(view, stream: stream)
-      let timeout = stream.eventLoop.scheduleTask(in: .seconds(options.timeoutSeconds)) {
-        stream.finish()
-      }
-      defer { timeout.cancel() }
+      let end = stream.eventLoop.now + .seconds(options.timeoutSeconds)
+      stream.schedule(at: end) { stream.finish() }
       await watch.sendInitialEvents(initial.get())
       initial.set([])
       if options.marksInitialEvents { watch.bookmark(start, endsInitialEvents: true) }
-      await watch.follow(feed, selection, after: start, bookmarkSeconds: options.bookmarkSeconds)
+      await watch.follow(feed, selection, after: start, bookmarks: options.bookmarks, until: end)
     }
   }
 
@@ -104,15 +102,15 @@ final class PeerViewHandler: Sendable {
     return selection.resourceVersion
   }
 
-  private static func watchOptions(_ query: QueryParameters, sendsState: Bool) throws(APIStatus)
-    -> WatchOptions
+  private static func watchOptions(_ query: QueryParameters, sendsState: Bool, user: UserInfo)
+    throws(APIStatus) -> WatchOptions
   {
     let timeout = try query.integer("timeoutSeconds") ?? 0
-    let interval = min(max(try query.integer("bookmarkSeconds") ?? 55, 1), 55)
+    let interval = try query.integer("bookmarkSeconds")
     let hasBookmarks = query.isTrue("allowWatchBookmarks")
     return WatchOptions(
       timeoutSeconds: timeout == 0 ? .random(in: 1_800...3_600) : max(0, min(timeout, 86_400)),
-      bookmarkSeconds: hasBookmarks ? interval : nil,
+      bookmarks: hasBookmarks ? BookmarkSchedule(intervalSeconds: interval, user: user) : nil,
       marksInitialEvents: hasBookmarks && sendsState)
   }
 

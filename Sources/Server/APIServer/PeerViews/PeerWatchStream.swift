@@ -49,17 +49,13 @@ final class PeerWatchStream: PeerWatchOutput {
 
   /// Sends changes and bookmarks until the stream ends.
   func follow(
-    _ feed: PeerFeed, _ selection: PeerSelection, after revision: Revision, bookmarkSeconds: Int64?
+    _ feed: PeerFeed, _ selection: PeerSelection, after revision: Revision,
+    bookmarks: BookmarkSchedule?, until end: NIODeadline
   ) async {
     do throws(APIStatus) {
       let progress = try await feed.addWatch(selection, after: revision, output: self)
-      let bookmarks = bookmarkSeconds.map { seconds in
-        stream.eventLoop.scheduleRepeatedTask(
-          initialDelay: .seconds(seconds), delay: .seconds(seconds)
-        ) { _ in self.bookmark(progress()) }
-      }
+      bookmarks?.run(on: stream, end: end) { self.bookmark(progress()) }
       await stream.waitUntilClosed()
-      bookmarks?.cancel()
       await feed.removeWatch(selection, output: self)
     } catch {
       write(.error, error.object)
@@ -80,6 +76,6 @@ final class PeerWatchStream: PeerWatchOutput {
 
   private func write(_ kind: WatchEventKind, _ object: JSONValue) {
     let event: JSONValue = ["type": .string(kind.rawValue), "object": object]
-    stream.write(event.serialized() + [UInt8(ascii: "\n")])
+    stream.write(ByteBuffer(bytes: event.serialized() + [UInt8(ascii: "\n")]), sharesFlush: true)
   }
 }

@@ -80,7 +80,8 @@ final class RequestDispatcher: Sendable {
         return try await handlers.resourceMetrics.respond(to: request, filtered.info)
       case .history(let handler): return try await handler.respond(to: request, filtered)
       case .peerView(let view):
-        return try await handlers.peerViews.respond(to: request, filtered.info, view: view)
+        return try await handlers.peerViews.respond(
+          to: request, filtered.info, view: view, user: filtered.user)
       case .resource(let resource):
         return try await handlers.rest.respond(to: request, filtered, for: resource)
       case .unknownGroup: return .pageNotFound

@@ -28,6 +28,7 @@ final class HTTP2Connection: ChannelInboundHandler {
   private var window = HTTP2Window()
   /// Whether an answer's header was sent: the client knows the names from then on.
   private var hasAnswered = false
+  private var isFlushQueued: Bool = false
   private(set) var context: ChannelHandlerContext?
   /// Where encoded frames go.
   private var writes: GatheredWrites?
@@ -218,4 +219,13 @@ final class HTTP2Connection: ChannelInboundHandler {
   }
 
   func flush() { context?.flush() }
+
+  func flushLater() {
+    guard let loop = context?.eventLoop, !isFlushQueued else { return }
+    isFlushQueued = true
+    loop.assumeIsolated().execute {
+      self.isFlushQueued = false
+      self.flush()
+    }
+  }
 }

@@ -218,6 +218,11 @@ extension HTTP2Stream: RequestTransport {
     connection.flush()
   }
 
+  func flushLater() {
+    release()
+    connection.flushLater()
+  }
+
   func readOn() {
     while !held.isEmpty, !requests.isHeld { requests.receive(held.removeFirst()) }
     widen()

@@ -200,7 +200,7 @@ final class HTTPRequestHandler {
     let isShort = policy.isShort && content.body.readableBytes <= LoopExecutor.maximumBodyBytes
     let executor = isShort ? connections.executors.executor(of: loop) : nil
     let (connections, application) = (connections, application)
-    let pendingLimit = limits.maximumPendingStreamBytes
+    let (pendingLimit, timers) = (limits.maximumPendingStreamBytes, timeouts.streamTimers)
     let bound = NIOLoopBound((handler: self, transport: transport), eventLoop: loop)
     task = Task(executorPreference: executor) {
       defer { connections.endTask() }
@@ -213,7 +213,7 @@ final class HTTPRequestHandler {
       let stream: ResponseStream? =
         if case .stream = response.body {
           ResponseStream(
-            eventLoop: loop, maximumPendingBytes: pendingLimit,
+            eventLoop: loop, timers: timers, maximumPendingBytes: pendingLimit,
             // After another protocol there is no way back to HTTP.
             closesAfterEnd: !keepAlive || response.status == .switchingProtocols)
         } else { nil }

@@ -20,12 +20,16 @@ final class RequestTimeouts {
 
   /// The loop's requests share this as well.
   let stamps = AnswerStamps()
+  let streamTimers: StreamTimers
   private let loop: any EventLoop
   private var nextLook = NIODeadline.uptimeNanoseconds(0)
   private var waiting: ContiguousArray<HTTPRequestHandler> = []
   private var look: (at: NIODeadline, timer: Scheduled<Void>)?
 
-  init(_ loop: any EventLoop) { self.loop = loop }
+  init(_ loop: any EventLoop) {
+    self.loop = loop
+    streamTimers = StreamTimers(loop)
+  }
 
   /// In place of an earlier time: after `time`, `handler.timeIsUp()` is called.
   func set(_ handler: HTTPRequestHandler, in time: TimeAmount) {

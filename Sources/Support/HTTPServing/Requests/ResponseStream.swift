@@ -21,6 +21,8 @@ package final class ResponseStream: Sendable {
     var transport: NIOLoopBound<any RequestTransport>?
     var onClose: [@Sendable () -> Void] = []
     var onTaken: [@Sendable () -> Void] = []
+    var timers: [UInt64: StreamTimers.Timer] = [:]
+    var timerCount: UInt64 = 0
   }
 
   /// What `waitUntilTaken` leaves for the client to take.
@@ -28,11 +30,16 @@ package final class ResponseStream: Sendable {
 
   private let state = Mutex(State())
   package let eventLoop: any EventLoop
+  private let timers: StreamTimers
   let maximumPendingBytes: Int
   /// Whether the connection ends with the body.
   private let closesAfterEnd: Bool
 
-  init(eventLoop: any EventLoop, maximumPendingBytes: Int, closesAfterEnd: Bool = false) {
+  init(
+    eventLoop: any EventLoop, timers: StreamTimers, maximumPendingBytes: Int,
+    closesAfterEnd: Bool = false
+  ) {
+    self.timers = timers
     self.eventLoop = eventLoop
     self.closesAfterEnd = closesAfterEnd
     self.maximumPendingBytes = maximumPendingBytes
@@ -41,8 +48,11 @@ package final class ResponseStream: Sendable {
   package var isClosed: Bool { state.withLock { $0.isClosed } }
 
   /// Queues bytes; false where the stream is closed, or gets closed for being too slow.
+  ///
+  /// - Parameter sharesFlush: Lets the streams of one connection that write in the same task of its
+  ///   event loop share a system call.
   @discardableResult
-  package func write(_ buffer: ByteBuffer) -> Bool {
+  package func write(_ buffer: ByteBuffer, sharesFlush: Bool = false) -> Bool {
     enum Next { case drain, wait, refuse, tooSlow }
     let next: Next = state.withLock { state in
       if state.isClosed || state.isFinishing { return .refuse }
@@ -58,7 +68,7 @@ package final class ResponseStream: Sendable {
       return .drain
     }
     switch next {
-    case .drain: scheduleDrain()
+    case .drain: scheduleDrain(sharesFlush: sharesFlush)
     case .wait: break
     case .refuse: return false
     case .tooSlow:
@@ -95,9 +105,9 @@ package final class ResponseStream: Sendable {
   /// The head is written: the body may follow. On the event loop.
   func open() { drain() }
 
-  private func scheduleDrain() {
+  private func scheduleDrain(sharesFlush: Bool = false) {
     if eventLoop.inEventLoop {
-      drain()
+      drain(sharesFlush: sharesFlush)
     } else {
       eventLoop.execute { self.drain() }
     }
@@ -129,6 +139,18 @@ package final class ResponseStream: Sendable {
     if runNow { action() }
   }
 
+  /// Calls `action` on the event loop up to 100 ms after `deadline`, unless the stream has ended.
+  package func schedule(at deadline: NIODeadline, _ action: @escaping @Sendable () -> Void) {
+    state.withLock { state in
+      guard !state.isClosed else { return }
+      state.timerCount += 1
+      let number = state.timerCount
+      state.timers[number] = timers.add(at: deadline) {
+        if self.state.withLock({ $0.timers.removeValue(forKey: number) }) != nil { action() }
+      }
+    }
+  }
+
   /// The channel is gone or the body has ended.
   func closed() {
     let (actions, waiters) = state.withLock { state in
@@ -141,6 +163,7 @@ package final class ResponseStream: Sendable {
       state.onTaken = []
       return (actions, waiters)
     }
+    for timer in state.withLock({ exchange(&$0.timers, with: [:]) }).values { timers.cancel(timer) }
     for action in actions { action() }
     for waiter in waiters { waiter() }
   }
@@ -181,7 +204,7 @@ package final class ResponseStream: Sendable {
     for waiter in waiters { waiter() }
   }
 
-  private func drain() {
+  private func drain(sharesFlush: Bool = false) {
     let (buffers, isEnd, transport) = state.withLock { state in
       let buffers = state.pending
       state.pending = []
@@ -202,7 +225,7 @@ package final class ResponseStream: Sendable {
         transport.write(part, promise: nil)
       }
     }
-    guard isEnd else { return transport.flush() }
+    guard isEnd else { return sharesFlush ? transport.flushLater() : transport.flush() }
     // Before the end is written, which may bring in the connection's next request.
     closed()
     guard closesAfterEnd else {
