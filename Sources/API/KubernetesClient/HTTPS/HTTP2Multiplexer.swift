@@ -28,6 +28,8 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
   /// The window of a new connection (RFC 9113, section 6.9.2).
   private static let initialWindowBytes: Int = 65_535
   private static let settingsTimeout: TimeAmount = .seconds(10)
+  /// client-go's wait for the acknowledgement of a PING.
+  private static let longestPingWait: TimeAmount = .seconds(15)
   /// Timers are never cancelled, which would search the timers of all connections on the loop.
   /// This bounds how long one keeps a closed connection's handler alive.
   private static let longestTimer: TimeAmount = .seconds(30)
@@ -273,7 +275,8 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
 
   /// The time to send a PING or, with one outstanding, to give the connection up.
   private func pingDeadline(_ timeout: TimeAmount) -> NIODeadline {
-    (pingTime ?? lastRead) + .nanoseconds(timeout.nanoseconds / 2)
+    let wait = min(.nanoseconds(timeout.nanoseconds / 2), Self.longestPingWait)
+    return pingTime.map { $0 + wait } ?? lastRead + timeout - wait
   }
 
   private func check() {

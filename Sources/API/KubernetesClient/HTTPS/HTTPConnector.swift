@@ -78,7 +78,8 @@ struct HTTPConnector: Sendable {
     let peer = (host: proxy?.host ?? host, port: proxy?.port ?? port)
     let timeout = proxy == nil ? handshakeTimeout : max(handshakeTimeout, Self.tunnelTimeout)
     do {
-      return try await bootstrap.connect(host: peer.host, port: peer.port).flatMap { channel in
+      let connected = bootstrap.connect(hostOrAddress: peer.host, port: peer.port)
+      return try await connected.flatMap { channel in
         let limit = loop.scheduleTask(in: timeout) { channel.close(promise: nil) }
         return ready.futureResult.always { _ in limit.cancel() }.flatMap {
           let selector = try? channel.pipeline.syncOperations.handler(type: ProtocolSelector.self)

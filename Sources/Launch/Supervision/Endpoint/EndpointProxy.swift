@@ -243,7 +243,7 @@ public final class EndpointProxy: Sendable {
       .channelOption(.autoRead, value: false)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
-      .connect(host: address.host, port: address.port)
+      .connect(hostOrAddress: address.host, port: address.port)
       .whenComplete { [self] result in
         fallback.cancel()
         switch result {

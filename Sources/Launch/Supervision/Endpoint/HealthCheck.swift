@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ConnectionSupport
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -132,7 +133,7 @@ final class HealthCheck: Sendable {
           try pipeline.addHandler(ProbeHandler())
         }
       }
-      .connect(host: address.host, port: address.port)
+      .connect(hostOrAddress: address.host, port: address.port)
       .whenComplete { [self] result in
         let answer = bound.value
         switch result {

@@ -25,9 +25,13 @@ struct NodeClients: Sendable {
     options.pageSize = 2_000
     // Bounds the data in flight when all nodes list at once, and the queue ahead of a response.
     options.receiveWindowBytes = 256 << 10
+    var heartbeatOptions = options
+    heartbeatOptions.maximumConnections = 2
+    // Bookmarks then make PINGs needless, and a slow server is not sent every watch again. The
+    // host's proxy and TCP keepalives notice a failed server sooner.
+    options.silenceTimeoutSeconds = 50
     main = try HTTPSClient(configuration: configuration, options: options, group: group)
-    options.maximumConnections = 2
-    heartbeat = main.withSeparateConnection(options: options)
+    heartbeat = main.withSeparateConnection(options: heartbeatOptions)
   }
 
   func shutDown() {
