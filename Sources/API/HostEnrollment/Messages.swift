@@ -139,6 +139,8 @@ public struct HostResponse: Sendable, Codable {
   public var certificates: NodeCertificates?
   /// For the `rejoin` of a server: its Raft ID in this cluster.
   public var serverID: Int?
+  /// For `sync`: the number of hosts in the cluster, by which a worker paces its requests.
+  public var hostCount: Int?
 
   public init(view: ClusterView, member: String?) {
     self.view = view

@@ -82,7 +82,8 @@ final class HostSync {
           lastError = code
         }
       }
-      let pause = startupAttempts > 0 ? Self.startupIntervalMilliseconds : Self.intervalMilliseconds
+      let interval = Self.intervalMilliseconds * proxy.pace.factor
+      let pause = startupAttempts > 0 ? Self.startupIntervalMilliseconds : interval
       try? await Task.sleep(for: .milliseconds(pause))
     }
     return nil
@@ -168,6 +169,7 @@ final class HostSync {
       client.skipCurrentServer()
       throw EnrollmentError(EnrollmentError.misdirected, "a server of another cluster responded")
     }
+    if host.serverID == nil { proxy.pace = PollingPace(hosts: response.hostCount ?? 1) }
     if let certificates = response.certificates {
       guard certificates.areValid() else {
         client.skipCurrentServer()

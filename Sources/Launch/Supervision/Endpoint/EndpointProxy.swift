@@ -41,6 +41,7 @@ public final class EndpointProxy: Sendable {
   private let start = NIODeadline.now()
   private let checkTimeoutMilliseconds: Int64
   private let inspection: ServerInspection?
+  private let currentPace: Mutex<PollingPace> = Mutex(PollingPace())
 
   /// - Parameter preferred: The server on this host; see `BackendTable`.
   /// - Parameter inspection: If given, only servers that pass it get connections.
@@ -72,6 +73,12 @@ public final class EndpointProxy: Sendable {
   public func update(backends: [HostPort]) {
     precondition(!backends.isEmpty)
     table.withLockedValue { $0.update(backends) }
+  }
+
+  /// The pace of `checkServers`, from each server's next check on.
+  public var pace: PollingPace {
+    get { currentPace.withLock { $0 } }
+    set { currentPace.withLock { $0 = newValue } }
   }
 
   private func reads(_ index: Int) -> ReadCounter.Count {
@@ -132,7 +139,7 @@ public final class EndpointProxy: Sendable {
           timeoutMilliseconds: checkTimeoutMilliseconds)
         tasks.addTask {
           await check.run(
-            inspection: self.inspection,
+            inspection: self.inspection, pace: { self.pace },
             inspected: { self.note(index, address, $0, changed: changed) },
             report: { self.note(index, address, $0, milliseconds: $1, changed: changed) })
         }

@@ -48,17 +48,19 @@ final class HealthCheck: Sendable {
   /// - Parameter inspected: Receives each result of `inspection`, which precedes the checks on
   ///   every connection.
   func run(
-    inspection: ServerInspection? = nil,
+    inspection: ServerInspection? = nil, pace currentPace: @Sendable () -> PollingPace,
     inspected: @Sendable (ServerInspection.Standing) -> Void = { _ in },
     report: @Sendable (BackendTable.CheckResult, Int64) -> Void
   ) async {
     var lastInspection: NIODeadline?
     var silentChecks = 0
     while !Task.isCancelled {
-      let timeoutMilliseconds = Self.timeout(self.timeoutMilliseconds, afterSilent: silentChecks)
+      let pace = currentPace()
+      let usualTimeout = pace.timeout(self.timeoutMilliseconds)
+      let timeoutMilliseconds = Self.timeout(usualTimeout, afterSilent: silentChecks)
       var begin = NIODeadline.now()
       var failure: BackendTable.CheckResult?
-      if let inspection, await needsInspection(after: lastInspection) {
+      if let inspection, await needsInspection(after: lastInspection, pace) {
         let stale = ServerInspection.staleMilliseconds
         let isFresh = lastInspection.map { begin < $0 + .milliseconds(stale) } ?? false
         let response = await get(
@@ -75,18 +77,19 @@ final class HealthCheck: Sendable {
       }
       var result = if let failure { failure } else { await check(within: timeoutMilliseconds) }
       // Only readiness counts when it comes late: a server without a quorum must still be given up.
-      if result == .notReady, timeoutMilliseconds > self.timeoutMilliseconds { result = .silent }
+      if result == .notReady, timeoutMilliseconds > usualTimeout { result = .silent }
       silentChecks = result == .silent ? silentChecks + 1 : 0
       if result == .refused { lastInspection = nil }
       report(result, (NIODeadline.now() - begin).nanoseconds / 1_000_000)
-      try? await Task.sleep(for: .milliseconds(Int.random(in: Self.pauseMilliseconds)))
+      let pause = pace.pause(.random(in: Self.pauseMilliseconds), afterSilent: silentChecks)
+      try? await Task.sleep(for: .milliseconds(pause))
     }
     eventLoop.execute { self.drop() }
   }
 
-  private func needsInspection(after last: NIODeadline?) async -> Bool {
-    guard let last, NIODeadline.now() < last + .milliseconds(ServerInspection.intervalMilliseconds)
-    else { return true }
+  private func needsInspection(after last: NIODeadline?, _ pace: PollingPace) async -> Bool {
+    let interval = ServerInspection.intervalMilliseconds * Int64(pace.factor)
+    guard let last, NIODeadline.now() < last + .milliseconds(interval) else { return true }
     return (try? await eventLoop.submit { self.channel.value?.isActive }.get()) != true
   }
 

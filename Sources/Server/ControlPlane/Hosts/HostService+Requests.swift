@@ -4,6 +4,7 @@ import EventStore
 import Foundation
 import HostEnrollment
 import JSONDocument
+import Keyspace
 import KubernetesCore
 import Raft
 
@@ -118,11 +119,19 @@ extension HostService {
       }
     }
     if [.status, .sync].contains(request.action) { await labelNode(of: record.host, objects) }
+    if request.action == .sync { response.hostCount = hostCount }
     if request.action == .sync, let keys = request.keys {
       guard keys.isValid else { throw EnrollmentError(400, "the public keys are not P-256 keys") }
       response.certificates = try sign(keys, for: record.host)
     }
     return response
+  }
+
+  private var hostCount: Int {
+    let records = Key(
+      resource: "secrets", group: "", namespace: HostObjects.namespace,
+      name: HostRecord.objectName(host: ""))
+    return store.base.current().count(from: records, to: records.prefixEnd)
   }
 
   /// A failure does not fail the request; the host's next sync tries again.
