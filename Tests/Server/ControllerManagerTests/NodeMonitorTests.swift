@@ -76,6 +76,13 @@ import Testing
     #expect(silentAt == test.silentAt)
   }
 
+  @Test(arguments: [(now: 100_000, grace: 120_000), (now: 151_000, grace: 40_000)])
+  func anOverloadLastsWhileTheLateNodesStaySilent(test: (now: Int, grace: Int)) {
+    var late = LateHeartbeats(gracePeriodMilliseconds: 40_000)
+    for number in 0..<10 { late.observe("n\(number)", gap: 30_000, now: 30_000) }
+    #expect(late.gracePeriod(nodes: 20, now: Int64(test.now)) == Int64(test.grace))
+  }
+
   @Test func anEvictionIsCausedByTheWriteThatAddedItsTaint() {
     let taint: JSONValue = ["key": "k", "effect": "NoExecute", "timeAdded": "2026-01-01T00:00:00Z"]
     let node: JSONValue = ["metadata": ["name": "a"], "spec": ["taints": [taint]]]
