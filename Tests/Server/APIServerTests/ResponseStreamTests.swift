@@ -36,9 +36,9 @@ import Testing
 
   private let transport: Kept
   private let stream: ResponseStream
+  private let loop: EmbeddedEventLoop = EmbeddedEventLoop()
 
   init() {
-    let loop = EmbeddedEventLoop()
     transport = Kept(loop)
     stream = ResponseStream(eventLoop: loop, timers: StreamTimers(loop), maximumPendingBytes: 4)
   }
@@ -56,6 +56,21 @@ import Testing
     #expect(transport.parts == [body(1), body(2)])
     stream.write([3])
     #expect(transport.parts == [body(1), body(2), body(3)])
+  }
+
+  @Test func timersRunInOrderAndNeverEarlyUntilTheStreamEnds() {
+    let calls = LockedValue<[Int64]>([])
+    for due: Int64 in [2_000, 150, 900, 5_000] {
+      stream.schedule(at: loop.now + .milliseconds(due)) { calls.set(calls.get() + [due]) }
+    }
+    loop.advanceTime(by: .milliseconds(149))
+    #expect(calls.get() == [])
+    loop.advanceTime(by: .milliseconds(1_851))
+    #expect(calls.get() == [150, 900, 2_000])
+    stream.abort()
+    stream.schedule(at: loop.now) { calls.set([]) }
+    loop.advanceTime(by: .seconds(10))
+    #expect(calls.get() == [150, 900, 2_000])
   }
 
   @Test func oneThatEndsBeforeItBeganEndsAll() throws {

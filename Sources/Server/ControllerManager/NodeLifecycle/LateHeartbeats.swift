@@ -34,7 +34,9 @@ struct LateHeartbeats: Sendable {
   mutating func gracePeriod(nodes: Int, now: Int64) -> Int64 {
     let (usual, extended) = (configured, Self.graceFactor * configured)
     if now != lastExpiry {
-      arrivals = arrivals.filter { now - $0.value.time <= ($0.value.hasRecovered ? usual : extended) }
+      arrivals = arrivals.filter {
+        now - $0.value.time <= ($0.value.hasRecovered ? usual : extended)
+      }
       lastExpiry = now
     }
     return arrivals.count >= max(Self.fewestNodes, nodes / 100) ? extended : usual
