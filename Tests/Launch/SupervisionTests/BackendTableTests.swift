@@ -131,7 +131,7 @@ struct BackendTableTests {
     #expect(table.order(nowMilliseconds: 0) == [1])
   }
 
-  @Test(arguments: [(2_000, false), (4_000, true)] as [(Int64, Bool)])
+  @Test(arguments: [(2_000, false), (14_000, false), (16_000, true)] as [(Int64, Bool)])
   func aSlowServerKeepsItsConnections(latency: Int64, isGivenUp: Bool) {
     var table = BackendTable([HostPort(host: "a", port: 1), HostPort(host: "b", port: 1)])
     _ = table.checked(0, .ready)

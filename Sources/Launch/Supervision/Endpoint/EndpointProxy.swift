@@ -20,6 +20,9 @@ public final class EndpointProxy: Sendable {
   static let patienceMilliseconds: Int64 = 1_000
   static let retryMilliseconds: Int64 = 25
   static let connectTimeoutMilliseconds: Int64 = 500
+  /// For a server that has connections, and so more likely a full backlog than no power. The kernel
+  /// repeats the SYN at little cost, whereas a client that is turned away returns at once.
+  static let busyConnectTimeoutMilliseconds: Int64 = 10_000
   /// The wait for one server before the next is tried in parallel, as in RFC 8305. Only a server
   /// on another host can leave a connection attempt unanswered.
   static let fallbackMilliseconds: Int64 = 150
@@ -235,7 +238,9 @@ public final class EndpointProxy: Sendable {
       }
       return
     }
-    let address = table.withLockedValue { $0.address(index) }
+    let (address, isInUse) = table.withLockedValue { ($0.address(index), $0.connections(index) > 0) }
+    let timeout =
+      isInUse ? Self.busyConnectTimeoutMilliseconds : pace.timeout(Self.connectTimeoutMilliseconds)
     let hasAdvanced = Flag()
     let advance: @Sendable () -> Void = { [self] in
       guard hasAdvanced.set() else { return }
@@ -245,7 +250,7 @@ public final class EndpointProxy: Sendable {
       if candidates.count > 1, !address.host.hasPrefix("127.") { advance() }
     }
     ClientBootstrap(group: client.eventLoop)
-      .connectTimeout(.milliseconds(Self.connectTimeoutMilliseconds))
+      .connectTimeout(.milliseconds(timeout))
       .channelOption(.allowRemoteHalfClosure, value: true)
       .channelOption(.autoRead, value: false)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)

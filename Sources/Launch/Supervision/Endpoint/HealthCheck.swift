@@ -98,10 +98,12 @@ final class HealthCheck: Sendable {
     await get("/readyz", timeoutMilliseconds: milliseconds ?? timeoutMilliseconds).result
   }
 
-  /// Returns the timeout of the next check. Every tenth in a row waits six times as long, so that a
-  /// server that is only overloaded keeps its connections: moving them would overload the others.
+  /// Returns the timeout of the next check. Every tenth in a row waits six times as long, and the
+  /// last before a server is given up at least 15 s, so that a server that is only overloaded keeps
+  /// its connections: moving them would overload the others.
   static func timeout(_ usual: Int64, afterSilent checks: Int) -> Int64 {
-    checks % 10 == 9 ? 6 * usual : usual
+    if checks == BackendTable.lostAfterChecks - 1 { return max(6 * usual, 15_000) }
+    return checks % 10 == 9 ? 6 * usual : usual
   }
 
   private func get(_ path: String, timeoutMilliseconds: Int64) async -> ProbeResponse {

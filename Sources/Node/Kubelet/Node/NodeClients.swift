@@ -19,8 +19,9 @@ struct NodeClients: Sendable {
     // Nodes that start together must not renew their watches together.
     var options = HTTPSClient.Options(
       userAgent: "kubelet/\(nodeName)", watchTimeoutSeconds: .random(in: 300...480))
-    // When all nodes connect at once, a shorter limit would discard finished handshakes.
-    options.handshakeTimeoutSeconds = 10
+    // When all nodes connect at once, they queue in the servers' backlogs. With a shorter limit
+    // the servers would serve only handshakes whose clients have given up.
+    options.handshakeTimeoutSeconds = 30
     // Each unfinished list holds a snapshot on the server, which keeps few of them in memory.
     options.pageSize = 2_000
     // Bounds the data in flight when all nodes list at once, and the queue ahead of a response.

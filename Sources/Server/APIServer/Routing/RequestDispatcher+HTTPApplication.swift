@@ -30,7 +30,7 @@ private final class AcceptedRequest: PendingRequest {
     let isLongRunning = info.isLongRunning
     var policy = RequestPolicy(
       streamsBody: dispatcher.routes.streamsBody(info), isLongRunning: isLongRunning,
-      isShort: !isLongRunning && Self.isForOneObject(info),
+      isShort: !isLongRunning && (Self.isForOneObject(info) || info.access == .probe),
       maximumBodyBytes: info.access == .public ? NonResourceRoute.maximumPublicBodyBytes : .max)
     policy.auditID = head.audit?.id
     self.policy = policy
