@@ -62,7 +62,9 @@ public final class APIServer: Sendable {
     let tokens = ServiceAccountTokens(
       keys: try TokenKeys { try? UserText.read(keyPath) },
       issuers: configuration.serviceAccountIssuers)
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
+    let lag = LoopLag()
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 2, metricsDelegate: lag)
+    let heartbeats = HeartbeatGuard { lag.sample(group) }
     do {
       let access = try AccessServices(configuration, group: group, logger: logger)
       let authorizer = Authorizer(store: store)
@@ -82,16 +84,16 @@ public final class APIServer: Sendable {
       let handlers = try Handlers(
         configuration: configuration, registry: registry, authorizer: authorizer, tokens: tokens,
         servingTLS: tls, limiter: limiter, flowControl: flowControl,
-        serverMetrics: { await serverMetrics() + access.metrics }, history: history,
-        tunnels: tunnels, jwt: access.jwt, logger: logger)
+        serverMetrics: { await serverMetrics() + access.metrics + [heartbeats.family] },
+        history: history, tunnels: tunnels, jwt: access.jwt, logger: logger)
       let dispatcher = RequestDispatcher(
         filters: FilterChain(
           authenticator: Authenticator(
             tokens: tokens, jwt: access.jwt,
             store: configuration.offline == nil ? store : FrozenStore.empty,
             anonymousAuth: configuration.anonymousAuth),
-          flowControl: flowControl, limiter: limiter, authorizer: authorizer,
-          offline: configuration.offline),
+          flowControl: flowControl, limiter: limiter, heartbeats: heartbeats,
+          authorizer: authorizer, offline: configuration.offline),
         routes: try RouteTable(
           handlers,
           extensions: NonResourceRoute.cluster(status: clusterStatus, change: clusterChange)

@@ -37,18 +37,20 @@ final class FilterChain: Sendable {
   private let authenticator: Authenticator
   let flowControl: FlowControl
   private let limiter: RequestLimiter
+  private let heartbeats: HeartbeatGuard
   private let impersonation: ImpersonationGate
   private let authorizer: Authorizer
   private let offline: OfflineMode?
 
   init(
     authenticator: Authenticator, flowControl: FlowControl, limiter: RequestLimiter,
-    authorizer: Authorizer, offline: OfflineMode? = nil
+    heartbeats: HeartbeatGuard, authorizer: Authorizer, offline: OfflineMode? = nil
   ) {
     self.offline = offline
     self.authenticator = authenticator
     self.flowControl = flowControl
     self.limiter = limiter
+    self.heartbeats = heartbeats
     impersonation = ImpersonationGate(authorizer: authorizer)
     self.authorizer = authorizer
   }
@@ -130,7 +132,7 @@ final class FilterChain: Sendable {
 
   // MARK: Flow control
 
-  // In-process requests are exempt: each component bounds its own concurrency with its workers.
+  // In-process requests take no seat: each component bounds its own concurrency with its workers.
 
   /// Finds the priority level. Of the long-running requests only watches have one.
   private func classify(_ request: inout FilteredRequest) {
@@ -145,12 +147,17 @@ final class FilterChain: Sendable {
   /// A Lease renewal first tries its node's own seat, because its level also carries the
   /// registrations and statuses of all nodes.
   private func acquireSeats(_ request: inout FilteredRequest) async throws(APIStatus) {
-    guard request.http != nil else { return }
+    guard request.http != nil else {
+      if request.info.isMutating, !RequestLimiter.Kind.isHeartbeat(request.info) {
+        await heartbeats.admitWrite(of: request.user.name)
+      }
+      return
+    }
     if RequestLimiter.Kind.isRenewal(request.info, request.user),
       await limiter.enter(.renewal, user: request.user.name)
     {
       request.serverSeat = (.renewal, request.user.name)
-      return
+      return await heartbeats.gatherRenewal()
     }
     let kind = RequestLimiter.Kind(of: request.info, request.user)
     if kind != .longRunning, let level = request.priorityLevel, let queue = level.queue {

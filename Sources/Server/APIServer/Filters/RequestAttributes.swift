@@ -49,7 +49,7 @@ extension RequestLimiter.Kind {
       && NodeIdentity.nodeName(of: user) == info.name
   }
 
-  private static func isHeartbeat(_ info: RequestInfo) -> Bool {
+  static func isHeartbeat(_ info: RequestInfo) -> Bool {
     info.resource == "leases" || info.resource == "nodes" && info.subresource == "status"
   }
 
