@@ -122,6 +122,10 @@ final class NodeBenchRun {
   /// Creates the Services last, so that each EndpointSlice is written once.
   private func addPods(_ numbers: Range<Int>) async throws {
     try await workload.createDeployments(numbers)
+    // A busy controller creates the pods of all ReplicaSets before it updates the first status.
+    try await wait(for: "pods to be created") {
+      numbers.upperBound * size.replicas - (try await workload.podCount())
+    }
     try await wait(for: "pods") { workload.pendingPods(of: numbers, generation: 1) }
     try await workload.createServices(numbers)
     try await waitForEndpoints(numbers)

@@ -74,6 +74,13 @@ struct NodeBenchWorkload: Sendable {
     }
   }
 
+  /// Returns the number of pods in the cluster.
+  func podCount() async throws -> Int {
+    let page = try await Self.retrying { try await client.read(path: "/api/v1/pods?limit=1") }
+    let remaining = page.at("metadata", "remainingItemCount")?.intValue ?? 0
+    return (page["items"]?.arrayValue?.count ?? 0) + Int(remaining)
+  }
+
   /// Returns the number of pods that the Deployments lack or have in excess at `generation`.
   func pendingPods(of numbers: Range<Int>, generation: Int64) -> Int {
     numbers.reduce(0) { sum, number in

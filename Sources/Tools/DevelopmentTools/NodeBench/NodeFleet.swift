@@ -21,6 +21,9 @@ final class NodeFleet {
   /// Small enough that the nodes of a killed simulator are back well within the grace period.
   private static let groupSize: Int = 500
 
+  /// Trades the simulators' memory for CPU time, which they take from the servers.
+  private static let tunables: String = "glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=127"
+
   private let binary: String
   private let directory: String
   private let joinRate: Int
@@ -132,7 +135,7 @@ final class NodeFleet {
       [binary] + arguments,
       ChildProcess.Options(
         output: .appended(toFile: "\(directory)/\(log).log"),
-        environment: ["TAFFRAIL_HOME": directory + "/home"]))
+        environment: ["TAFFRAIL_HOME": directory + "/home", "GLIBC_TUNABLES": Self.tunables]))
   }
 
   private func check(_ process: ChildProcess, log name: String) throws {
