@@ -18,6 +18,7 @@ final class PeerViewHandler: Sendable {
   private let registry: Registry
   private let metrics: Metrics
   private let feeds: [PeerView: PeerFeed]
+  private let largeLists: LargeLists = LargeLists()
 
   init(registry: Registry, metrics: Metrics) {
     self.registry = registry
@@ -60,7 +61,11 @@ final class PeerViewHandler: Sendable {
       let revision = try await registry.reader(resourceVersion: version).revision
       return try await feed.list(selection, notOlderThan: revision)
     }
-    guard info.verb == "watch" else { return Self.response(try await list(), of: view) }
+    guard info.verb == "watch" else {
+      let list = try await list()
+      let seat = try await largeLists.admit(list.objects, for: user.name)
+      return Self.response(list, of: view, holding: seat)
+    }
 
     let after = Revision(version) ?? 0
     let sendsState =
@@ -70,6 +75,7 @@ final class PeerViewHandler: Sendable {
       sendsState || after == 0 ? try await list() : ([], after)
     // The closure lives as long as the watch, and must not keep the objects.
     let initial = LockedValue(sendsState ? state.objects : [])
+    let seat = LockedValue(try await largeLists.admit(initial.get(), for: user.name))
     let start = state.revision
     return HTTPResponse(contentType: "application/json") { [metrics] stream in
       metrics.watchStarted(info)
@@ -79,6 +85,7 @@ final class PeerViewHandler: Sendable {
       stream.schedule(at: end) { stream.finish() }
       await watch.sendInitialEvents(initial.get())
       initial.set([])
+      seat.set(nil)
       if options.marksInitialEvents { watch.bookmark(start, endsInitialEvents: true) }
       await watch.follow(feed, selection, after: start, bookmarks: options.bookmarks, until: end)
     }
@@ -116,8 +123,10 @@ final class PeerViewHandler: Sendable {
 
   /// Returns a list that is written as the client reads it.
   private static func response(
-    _ list: (objects: [PeerObject], revision: Revision), of view: PeerView
+    _ list: (objects: [PeerObject], revision: Revision), of view: PeerView,
+    holding seat: LargeLists.Seat?
   ) -> HTTPResponse {
+    let held = LockedValue(seat)
     let head =
       #"{"kind":"\#(view.kind)List","apiVersion":"\#(view.resource.apiVersion)","#
       + #""metadata":{"resourceVersion":"\#(list.revision)"},"items":["#
@@ -133,7 +142,10 @@ final class PeerViewHandler: Sendable {
           list.objects[next].write(to: &output)
           next += 1
         }
-        if next == list.objects.count { output.writeStaticString("]}\n") }
+        if next == list.objects.count {
+          output.writeStaticString("]}\n")
+          held.set(nil)
+        }
         position.set(next < list.objects.count ? next : nil)
         return output
       })
