@@ -21,6 +21,8 @@ struct CommandLineTests {
       ("kubelet --hollow 1", "--kubeconfig is required"),
       ("kubelet --kubeconfig k --name n", "--root is required"),
       ("kubelet --kubeconfig k --hollow 1 --cluster-cidr x", "--cluster-cidr must be a range"),
+      ("kubelet --kubeconfig k --hollow 1 --name-prefix Bad_", "gives invalid node names"),
+      ("kubelet --kubeconfig k --hollow 1 --address foo", "--address must be"),
       ("init --trial", "require --restore"), ("init --disable dhcp", "--disable must be"),
       ("init --restore f --revision-margin 1", "--revision-margin must be"),
       ("backup restore", "./restore"), ("plan", "name the change"),

@@ -102,6 +102,12 @@ struct KubeletCommand: AsyncParsableCommand {
         throw ValidationError("--hollow must be 1 to 10000")
       }
       guard joinRate >= 1 else { throw ValidationError("--join-rate must be at least 1") }
+      if let error = NameRules.dns1123Subdomain("\(namePrefix)\(hollow)").first {
+        throw ValidationError("--name-prefix gives invalid node names: \(error)")
+      }
+      guard IPAddresses(parsing: node.address) != nil else {
+        throw ValidationError("--address must be an IP address, or one of each family")
+      }
       let descriptors = 2 * hollow + 256
       guard !realTraffic || descriptors <= OpenFileLimit.raise() else {
         throw ValidationError(
