@@ -25,6 +25,7 @@ import Testing
     #expect(pod.text == copy.text)
     #expect(TokenProjection.isSource(of: try #require(pod.at("spec", "volumes")?[volumes.count])))
     #expect(ObjectWarnings.volumes(copy["spec"], "spec").isEmpty)
+    copy.set("default", at: "spec", "serviceAccountName")
     let errors = Validation.create(copy, resource: info)
     #expect(!errors.contains { $0.field.hasPrefix("spec.volumes") })
   }
