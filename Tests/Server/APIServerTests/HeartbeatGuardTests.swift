@@ -1,4 +1,6 @@
+import APIRegistry
 import Foundation
+import KubernetesCore
 import NIOCore
 import NIOPosix
 import Testing
@@ -39,6 +41,23 @@ import Testing
     } else {
       #expect(heartbeats.family.samples.map(\.value) == [0])
     }
+  }
+
+  @Test(arguments: [
+    (account: "replicaset-controller", verb: "create", resource: "pods", yields: true),
+    (account: "replicaset-controller", verb: "get", resource: "pods", yields: false),
+    (account: "replicaset-controller", verb: "update", resource: "leases", yields: false),
+    (account: "node-controller", verb: "update", resource: "pods", yields: false),
+  ])
+  func electionsAndNodeFailuresNeverWait(
+    test: (account: String, verb: String, resource: String, yields: Bool)
+  ) {
+    let info = InProcessAPI.Target(
+      GroupVersionResource(group: "", resource: test.resource), namespace: "a"
+    )
+    .info(verb: test.verb)
+    let user = UserInfo(name: "system:serviceaccount:kube-system:" + test.account, groups: [])
+    #expect(RequestLimiter.Kind.yieldsToHeartbeats(info, user) == test.yields)
   }
 
   @Test func aBusyLoopLagsUntilItsTurnEnds() async throws {

@@ -148,7 +148,7 @@ final class FilterChain: Sendable {
   /// registrations and statuses of all nodes.
   private func acquireSeats(_ request: inout FilteredRequest) async throws(APIStatus) {
     guard request.http != nil else {
-      if request.info.isMutating, !RequestLimiter.Kind.isHeartbeat(request.info) {
+      if RequestLimiter.Kind.yieldsToHeartbeats(request.info, request.user) {
         await heartbeats.admitWrite(of: request.user.name)
       }
       return

@@ -49,7 +49,14 @@ extension RequestLimiter.Kind {
       && NodeIdentity.nodeName(of: user) == info.name
   }
 
-  static func isHeartbeat(_ info: RequestInfo) -> Bool {
+  /// Whether a component's write waits during an overload. Elections and the response to a failed
+  /// node do not.
+  static func yieldsToHeartbeats(_ info: RequestInfo, _ user: UserInfo) -> Bool {
+    info.isMutating && !isHeartbeat(info)
+      && user.name != "system:serviceaccount:kube-system:node-controller"
+  }
+
+  private static func isHeartbeat(_ info: RequestInfo) -> Bool {
     info.resource == "leases" || info.resource == "nodes" && info.subresource == "status"
   }
 
