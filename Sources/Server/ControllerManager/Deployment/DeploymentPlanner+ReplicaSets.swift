@@ -66,8 +66,7 @@ extension DeploymentPlanner {
       changes[DeploymentKeys.revision] = String(revision)
       if new.revision > 0 {
         let history = meta.annotation(DeploymentKeys.revisionHistory)
-        changes[DeploymentKeys.revisionHistory] =
-          history.map { "\($0),\(new.revision)" } ?? String(new.revision)
+        changes[DeploymentKeys.revisionHistory] = Self.history(history, adding: new.revision)
       }
     }
     var patch: JSONValue = [:]
@@ -76,6 +75,14 @@ extension DeploymentPlanner {
       patch.set(.int(deployment.minReadySeconds), at: "spec", "minReadySeconds")
     }
     return patch == [:] ? [] : [.patchReplicaSet(name: new.name, patch: patch, scale: nil)]
+  }
+
+  /// Appends to the `revision-history` annotation, and drops its oldest entries beyond 2,000 bytes.
+  private static func history(_ text: String?, adding revision: Int64) -> String {
+    var entries: ArraySlice<Substring> = "\(text ?? ""),\(revision)".split(separator: ",")[...]
+    var length = entries.reduce(-1) { $0 + $1.utf8.count + 1 }
+    while length > 2_000, let oldest = entries.popFirst() { length -= oldest.utf8.count + 1 }
+    return entries.joined(separator: ",")
   }
 
   private func isSized(_ replicaSet: ReplicaSetFacts) -> Bool {
@@ -90,7 +97,11 @@ extension DeploymentPlanner {
     if active.count <= 1 {
       // The one in use; or the newest where none is.
       guard let target = active.first ?? newReplicaSet ?? replicaSets.last else { return [] }
-      if target.replicas == deployment.replicas && isSized(target) { return [] }
+      // A stale `desired-replicas` on an active ReplicaSet would count as scaling forever.
+      let desired = target.annotated(DeploymentKeys.desiredReplicas) ?? deployment.replicas
+      if target.replicas == deployment.replicas, target.replicas == 0 || desired == target.replicas {
+        return []
+      }
       return [scale(target, to: deployment.replicas)]
     }
     if let new = newReplicaSet, new.replicas == deployment.replicas,
@@ -142,9 +153,11 @@ extension DeploymentPlanner {
     return Int(size) - replicaSet.replicas
   }
 
-  /// Forgets the oldest revisions beyond the limit, once an update is through.
+  /// Forgets the oldest revisions beyond the limit, once an update is through or while it is paused.
   func cleanupActions() -> [DeploymentAction] {
-    guard let new = newReplicaSet, isComplete(status(with: new)) else { return [] }
+    guard deployment.isPaused || newReplicaSet.map({ isComplete(status(with: $0)) }) == true else {
+      return []
+    }
     let cleanable = oldReplicaSets.filter { !$0.object.meta.isBeingDeleted }
     let excess = cleanable.count - max(0, deployment.revisionHistoryLimit)
     guard excess > 0 else { return [] }

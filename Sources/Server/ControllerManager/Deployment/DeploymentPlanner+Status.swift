@@ -68,7 +68,7 @@ extension DeploymentPlanner {
           : "Deployment does not have minimum availability.",
       ])
     setProgress(in: &conditions, status: status, old: old, new: new, begins: begins)
-    let failure = replicaSets.lazy.compactMap {
+    let failure = ([new].compactMap { $0 } + replicaSets).lazy.compactMap {
       Conditions.find("ReplicaFailure", in: $0.object["status"])
     }.first
     if var failure {

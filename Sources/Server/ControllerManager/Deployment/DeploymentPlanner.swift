@@ -41,9 +41,11 @@ struct DeploymentPlanner {
       (left.meta.creationText, left.meta.name)
         < (right.meta.creationText, right.meta.name)
     }.map { ReplicaSetFacts(object: $0) }
-    let new = sorted.first {
-      PodTemplate.equal($0.object.at("spec", "template") ?? [:], facts.template)
+    func first(_ matches: (JSONValue, JSONValue) -> Bool) -> ReplicaSetFacts? {
+      sorted.first { matches(AppsV1.ReplicaSet($0.object).spec.template.json, facts.template) }
     }
+    // Earlier releases made a ReplicaSet for each spelling of a quantity, so an exact match wins.
+    let new = first(PodTemplate.equal) ?? first(PodTemplate.semanticallyEqual)
     self.deployment = facts
     self.replicaSets = sorted
     newReplicaSet = new
@@ -64,7 +66,9 @@ struct DeploymentPlanner {
   }
 
   var newName: String {
-    String(decoding: object.meta.name.utf8.prefix(240), as: UTF8.self) + "-\(hash)"
+    let suffix = "-\(hash)"
+    return String(decoding: object.meta.name.utf8.prefix(253 - suffix.utf8.count), as: UTF8.self)
+      + suffix
   }
 
   func plan() -> [DeploymentAction] {
@@ -72,7 +76,11 @@ struct DeploymentPlanner {
     // Its ReplicaSets are looked at once it has the template that it asks for.
     if !deployment.isPaused, let rollback { return [rollback] }
     if deployment.isPaused || isScaling && !isReplacing {
-      return scaleActions() + cleanupActions() + statusActions(with: newReplicaSet)
+      let sync = newReplicaSet.map(syncActions) ?? []
+      // A ReplicaSet that is scaled up in this plan still looks unused.
+      let scaling = scaleActions()
+      return sync + (scaling.isEmpty ? cleanupActions() : scaling)
+        + statusActions(with: newReplicaSet, revision: newReplicaSet.map { _ in revision })
     }
     return deployment.isRecreate ? recreate() : rollingUpdate()
   }
