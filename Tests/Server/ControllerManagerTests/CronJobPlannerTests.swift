@@ -71,6 +71,10 @@ import Testing
     #expect(plan(Self.cronJob(["schedule": "@every 1m"], status: status)).waitMilliseconds == 40_000)
   }
 
+  @Test func aLateIntervalRunStaysOnItsPeriod() {
+    #expect(plan(Self.cronJob(["schedule": "@every 7m"])).due?.rfc3339() == "2026-01-01T10:28:10Z")
+  }
+
   @Test func theConcurrencyPolicyDecides() {
     let status: JSONValue = ["active": [["name": "old", "uid": "old"]]]
     let jobs = [Self.job("old")]

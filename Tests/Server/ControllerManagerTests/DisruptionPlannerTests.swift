@@ -40,6 +40,20 @@ import Testing
     #expect(planner(spec, ready: ready, status: status).plan().status == nil)
   }
 
+  @Test func aBudgetWithoutALimitExpectsNoPods() throws {
+    let status = try #require(planner([:], ready: 5).plan().status)
+    #expect(status["expectedPods"] == 0 && status["disruptionsAllowed"] == 0)
+  }
+
+  @Test func aFinishedPodIsExpectedButNotHealthy() throws {
+    var failed = pod("failed")
+    failed.set("Failed", at: "status", "phase")
+    let planner = DisruptionPlanner(
+      budget: ["spec": ["minAvailable": 1]], pods: [pod("a"), failed], scale: 0, now: now)
+    let status = try #require(planner.plan().status)
+    #expect(status["expectedPods"] == 2 && status["currentHealthy"] == 1)
+  }
+
   @Test func aPodInSeveralBudgetsIsTold() {
     let pod: JSONValue = ["metadata": ["namespace": "n", "name": "p"]]
     #expect(DisruptionPlanner.rivalry(over: pod, among: ["a"]) == nil)
@@ -81,6 +95,7 @@ import Testing
     let condition = Conditions.find("DisruptionAllowed", in: status)
     #expect(condition?["status"] == "False" && condition?["reason"] == "SyncFailed")
     #expect(condition?["message"]?.stringValue == message)
+    #expect(condition?["observedGeneration"] == nil)
     budget["status"] = status
     let later = now.adding(seconds: 60)
     #expect(DisruptionPlanner.failure(of: budget, message, now: later) == nil)

@@ -58,6 +58,30 @@ import Testing
     }.joined(separator: " ")
   }
 
+  @Test func withoutRollingUpdateALostPodKeepsItsRevision() {
+    let set = Self.set(3, ["updateStrategy": ["type": "RollingUpdate"]])
+    #expect(planner(set, Self.pods(" +-", revisions: " o")).revision(of: 0) == "db-old")
+    #expect(planner(set, Self.pods("++", revisions: "oo")).revision(of: 2) == "db-new")
+    #expect(planner(set, Self.pods(" ++")).revision(of: 0) == "db-new")
+  }
+
+  @Test func eventsBeginWithACapital() {
+    #expect(
+      PodOwnerKind.statefulSet.message(.delete, "db-0", of: Self.set(1))
+        == "Delete Pod db-0 in StatefulSet db successful")
+  }
+
+  @Test func revisionsInUseCountTowardTheLimitOfADaemonSetOnly() {
+    let revisions: [JSONValue] = (1...2).map {
+      ["metadata": ["name": .string("db-\($0)")], "revision": JSONValue($0)]
+    }
+    let surplus = [PodOwnerKind.daemonSet, .statefulSet].map {
+      RevisionHistory(kind: $0, owner: Self.set(1, ["revisionHistoryLimit": 1]), found: revisions)
+        .surplus(liveHashes: ["db-2"]).map(\.meta.name)
+    }
+    #expect(surplus == [["db-1"], []])
+  }
+
   @Test(arguments: [
     (Self.set(3), Self.pods(""), "+0"),
     (Self.set(3), Self.pods("-"), ""),

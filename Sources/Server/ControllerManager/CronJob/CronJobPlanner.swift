@@ -66,8 +66,14 @@ struct CronJobPlanner {
           message: "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or "
             + "check clock skew"))
     }
-    guard let due = timetable.last(after: earliest, until: now, offset: zone.offset) else {
+    guard var due = timetable.last(after: earliest, until: now, offset: zone.offset) else {
       return plan
+    }
+    if view.spec.schedule.contains("@every") {
+      // Its times are whole periods after the last run, however many were missed.
+      let period = max(1, next.seconds - now.seconds)
+      due = Timestamp(
+        microseconds: (now.seconds - (now.seconds - earliest.seconds) % period) * 1_000_000)
     }
     if let seconds = cronJob.at("spec", "startingDeadlineSeconds")?.intValue,
       due.adding(seconds: seconds) < now

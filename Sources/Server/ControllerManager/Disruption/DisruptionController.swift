@@ -56,7 +56,6 @@ struct DisruptionController: Sendable {
     guard let budget = budgets[key] else { return nil }
     let selector = LabelSelector(object: budget.at("spec", "selector"))
     let selected = labeledPods.objects(in: key.namespace, matching: selector)
-      .filter { !CoreV1.Pod($0).isTerminal }
     report(selected, of: budget)
     let scale: Int
     do {

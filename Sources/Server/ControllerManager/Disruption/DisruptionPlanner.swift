@@ -44,7 +44,7 @@ struct DisruptionPlanner {
     var disrupted: [(String, JSONValue)] = []
     var wait: Int64?
     let staying = Dictionary(
-      pods.filter { !$0.meta.isBeingDeleted }.map { ($0.meta.name, $0) },
+      pods.filter { CoreV1.Pod($0).isActive }.map { ($0.meta.name, $0) },
       uniquingKeysWith: { first, _ in first })
     for (name, value) in budget.at("status", "disruptedPods")?.objectValue ?? [:] {
       guard staying[name] != nil,
@@ -80,6 +80,10 @@ struct DisruptionPlanner {
       "reason": .string(reason), "message": .string(message),
       "observedGeneration": .int(budget.meta.generation),
     ]
+    // A failed sync has not observed the generation.
+    if reason == "SyncFailed" {
+      condition["observedGeneration"] = budget.at("status", "observedGeneration")
+    }
     if let position = conditions.firstIndex(where: { $0["type"] == "DisruptionAllowed" }) {
       let before = conditions[position]
       condition["lastTransitionTime"] =
@@ -97,7 +101,7 @@ struct DisruptionPlanner {
     if let unavailable = IntOrString(budget.at("spec", "maxUnavailable")) {
       return (scale, max(0, scale - (unavailable.scaled(of: scale, roundUp: true) ?? 0)))
     }
-    let available = IntOrString(budget.at("spec", "minAvailable")) ?? .int(0)
+    guard let available = IntOrString(budget.at("spec", "minAvailable")) else { return (0, 0) }
     if case .int(let number) = available { return (pods.count, Int(number)) }
     return (scale, available.scaled(of: scale, roundUp: true) ?? 0)
   }

@@ -159,18 +159,19 @@ struct StatefulSetController: Sendable {
 
   private func create(_ claim: JSONValue, for statefulSet: JSONValue, pod: String) async throws {
     let reference = members.kind.eventReference(to: statefulSet)
-    let what = "create Claim \(claim.meta.name) Pod \(pod) in StatefulSet \(statefulSet.meta.name)"
+    let action = "Create Claim \(claim.meta.name)"
+    let subject = "Pod \(pod) in StatefulSet \(statefulSet.meta.name)"
     do {
       _ = try await context.client.create(
         .persistentVolumeClaims, namespace: claim.meta.namespace, object: claim)
       context.recorder.record(
-        about: reference, reason: "SuccessfulCreate", message: "\(what) success")
+        about: reference, reason: "SuccessfulCreate", message: "\(action) \(subject) success")
     } catch let status as APIStatus where status.reason == "AlreadyExists" {
       return
     } catch {
       context.recorder.record(
         about: reference, .warning, reason: "FailedCreate",
-        message: "\(what) failed error: \(error.apiMessage)")
+        message: "\(action) for \(subject) failed error: \(error.apiMessage)")
       throw error
     }
   }

@@ -56,7 +56,14 @@ struct StatefulSetPlanner {
 
   /// Which revision a pod is made of: below the partition of an update the old one.
   func revision(of ordinal: Int) -> String {
-    isRolling && ordinal < partition ? current : update
+    guard isRolling, !spec.updateStrategy.rollingUpdate.isPresent else {
+      return isRolling && ordinal < partition ? current : update
+    }
+    // Without `rollingUpdate`, the number of pods that are not updated yet acts as the partition.
+    let remaining = pods.count {
+      $0.key != ordinal && !$0.value.meta.isBeingDeleted && revision($0.value) == current
+    }
+    return ordinal < wanted.lowerBound + remaining ? current : update
   }
 
   /// Whether a pod is unready because of a template that its replacement would not have.

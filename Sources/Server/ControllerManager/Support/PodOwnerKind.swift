@@ -60,7 +60,7 @@ struct PodOwnerKind: Sendable, Equatable {
     -> String
   {
     if self == .statefulSet {
-      let what = "\(write.rawValue) Pod \(pod) in StatefulSet \(owner.meta.name)"
+      let what = "\(write == .create ? "Create" : "Delete") Pod \(pod) in StatefulSet \(owner.meta.name)"
       return error.map { "\(what) failed error: \($0)" } ?? "\(what) successful"
     }
     switch write {

@@ -93,6 +93,8 @@ struct RevisionHistory {
   func surplus(liveHashes: Set<String>) -> [JSONValue] {
     let limit = Int(clamping: owner.at("spec", "revisionHistoryLimit")?.intValue ?? 10)
     let unused = old.filter { !liveHashes.contains(podHash(of: $0)) }
-    return Array(unused.prefix(max(0, unused.count - limit)))
+    // Revisions in use count toward the limit of a DaemonSet, but not of a StatefulSet.
+    let counted = kind == .daemonSet ? old.count : unused.count
+    return limit < 0 ? [] : Array(unused.prefix(max(0, counted - limit)))
   }
 }
