@@ -41,6 +41,18 @@ import Testing
         == "Usage of EmptyDir volume \"a\" exceeds the limit \"1Mi\". ")
   }
 
+  @Test func initContainersRaiseOnlyThePodsLimit() throws {
+    var sidecar = Self.container("s", "1Mi")
+    sidecar["restartPolicy"] = "Always"
+    let spec: JSONValue = [
+      "initContainers": [Self.container("i", "4Mi"), sidecar],
+      "containers": [Self.container("m", "1Mi")],
+    ]
+    let limits = try #require(StorageLimits(Sample.pod(spec)))
+    #expect(limits.violation(by: .init(volumes: ["a": 2 << 20], containers: ["s": 2 << 20])) == nil)
+    #expect(limits.violation(by: .init(volumes: ["a": 5 << 20]))?.message.hasSuffix(" 4Mi. ") == true)
+  }
+
   @Test func containersAndAllTogether() throws {
     let limits = try #require(
       Self.limits(Self.container("m", "1Mi"), Self.container("n", "2Mi"), Self.container("o")))

@@ -234,6 +234,8 @@ import Testing
     try files.createSymbolicLink(atPath: folder + "/link", withDestinationPath: "/usr")
     let usage = FolderUsage.measure(folder)
     #expect(usage.inodes == 5 && usage.bytes >= 100_000 && usage.bytes < 1_000_000)
+    for name in ["/a/second", "/third"] { #expect(link(folder + "/a/b/c", folder + name) == 0) }
+    #expect(FolderUsage.measure(folder) == usage, "hard links count once")
     #expect(FolderUsage.measure(folder + "/none") == FolderUsage())
   }
 }

@@ -15,6 +15,8 @@ struct StorageLimits: Sendable {
 
   private var volumes: [Limit] = []
   private var containers: [Limit] = []
+  /// The limit of the whole pod, in which init containers count as they do for other resources.
+  private var total: Quantity?
 
   /// Nil: as much as there is room for.
   init?(_ pod: PodSpecification) {
@@ -22,11 +24,13 @@ struct StorageLimits: Sendable {
     for volume in pod.view.spec.volumes.map(\.json) where volume.at("emptyDir", "medium") != "Memory" {
       volumes += Self.limit(volume["name"], volume.at("emptyDir", "sizeLimit"))
     }
-    for container in pod.containers + pod.initContainers.filter(\.isSidecar) {
+    for container in pod.containers {
       containers += Self.limit(
         .string(container.name), container.json.at("resources", "limits", "ephemeral-storage"))
     }
-    if volumes.isEmpty, containers.isEmpty { return nil }
+    total = PodResources.total(of: pod.view.json, .limits)["ephemeral-storage"]
+    if total?.isZero == true { total = nil }
+    if volumes.isEmpty, total == nil { return nil }
   }
 
   private static func limit(_ name: JSONValue?, _ size: JSONValue?) -> [Limit] {
@@ -44,8 +48,7 @@ struct StorageLimits: Sendable {
     for (name, limit) in volumes where isOver(usage.volumes[name], limit) {
       return .evicted("Usage of EmptyDir volume \"\(name)\" exceeds the limit \"\(limit)\". ")
     }
-    if let first = containers.first {
-      let limit = containers.dropFirst().reduce(first.size) { $0 + $1.size }
+    if let limit = total {
       let bytes = (Array(usage.volumes.values) + usage.containers.values).reduce(0, &+)
       if isOver(bytes, limit) {
         return .evicted(

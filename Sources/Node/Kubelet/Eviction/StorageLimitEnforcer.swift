@@ -22,7 +22,8 @@ struct StorageLimitEnforcer: Sendable {
         }
         guard let violation = await limits.violation(by: usage(snapshot, layers: layers ?? [:]))
         else { continue }
-        await runner.stop(graceSeconds: 0, failure: violation)
+        // As upstream: one second, in which a `preStop` hook begins.
+        await runner.stop(graceSeconds: 1, failure: violation)
       }
     }
   }

@@ -56,7 +56,8 @@ struct FolderUsage: Sendable, Hashable {
   private static let maximumDepth = 100
 
   /// Of a folder with all that is in it, on its own filesystem. Blocks for as long as that takes.
-  /// Links are not followed, also where they come while this runs.
+  /// Links are not followed, also where they come while this runs. A file with several hard links
+  /// counts once.
   ///
   /// - Parameter skipped: Paths relative to `path` that are not even opened.
   static func measure(_ path: String, skipping skipped: Set<String> = []) -> FolderUsage {
@@ -65,6 +66,7 @@ struct FolderUsage: Sendable, Hashable {
     }
     var total = FolderUsage()
     total.add(status)
+    var linked: Set<ino_t> = []
     var open: [(folder: OpenFile, prefix: String, names: [String])] = [
       (root, "", (try? root.names()) ?? [])
     ]
@@ -77,8 +79,10 @@ struct FolderUsage: Sendable, Hashable {
       guard let child = try? open[last].folder.child(name), let found = try? child.status(),
         found.st_dev == status.st_dev
       else { continue }
+      let isDirectory = found.st_mode & S_IFMT == S_IFDIR
+      if !isDirectory, found.st_nlink > 1, !linked.insert(found.st_ino).inserted { continue }
       total.add(found)
-      if found.st_mode & S_IFMT == S_IFDIR, open.count < maximumDepth {
+      if isDirectory, open.count < maximumDepth {
         open.append((child, "\(open[last].prefix)\(name)/", (try? child.names()) ?? []))
       }
     }
