@@ -33,6 +33,13 @@ import Testing
   func refuses(text: String) {
     #expect(throws: ImageReference.Invalid.self) { try ImageReference(parsing: text) }
   }
+
+  @Test(arguments: [("Web:1", "library/Web"), ("r.io/team/Web", "team/Web")])
+  func namesARepositoryInUppercase(text: String, name: String) {
+    let error = #expect(throws: ImageReference.Invalid.self) { try ImageReference(parsing: text) }
+    #expect(
+      error?.message == "invalid reference format: repository name (\(name)) must be lowercase")
+  }
 }
 
 @Suite struct WantedImageTests {
@@ -241,5 +248,12 @@ import Testing
     ] as [(Int64, String)])
   func readsAsGoPrintsIt(milliseconds: Int64, text: String) {
     #expect(Duration.milliseconds(milliseconds).goText == text)
+  }
+}
+
+extension ImageAccess {
+  fileprivate func permits(_ image: String, logins: [RegistryLogin]) -> Bool {
+    var copy = self
+    return copy.admit(image, credentials: logins.map { PullCredential(login: $0) })
   }
 }

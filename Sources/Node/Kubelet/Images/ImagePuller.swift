@@ -46,15 +46,22 @@ actor ImagePuller {
   /// Whether every pod may use an image that the node has.
   func isFree(_ image: String) -> Bool { access.isFree(image) }
 
-  /// Whether a pod with these logins may use an image that the node has.
-  func permits(_ image: String, logins: [RegistryLogin]) -> Bool {
-    access.permits(image, logins: logins)
+  /// Returns whether a pod with these credentials may use a cached image, and records its Secret.
+  @discardableResult
+  func admit(_ image: String, credentials: [PullCredential]) -> Bool {
+    let before = access
+    defer { if access != before { save() } }
+    return access.admit(image, credentials: credentials)
   }
 
   private func record(_ image: String, _ login: RegistryLogin?) async {
     if login == nil, access.isFree(image) { return }
     let present = (try? await runtime.listImages()).map { Set($0.map(\.id)) }
     access.record(image, login: login, present: present)
+    save()
+  }
+
+  private func save() {
     // A file that can't be written is missed only by the agent's next run.
     try? AtomicFile.write(bytes: access.json.serialized(), to: accessFile, mode: 0o600)
   }
@@ -96,17 +103,24 @@ actor ImagePuller {
     var messages: [String] = []
     let nodeLogins = await registries?.prepare(pullOf: request.image) ?? []
     let logins = request.logins + nodeLogins
+    // A login does not take a cached image from the pods that may already use it.
+    let cached = request.logins.isEmpty ? nil : try? await runtime.imageStatus(request.image)?.id
+    let free = cached.flatMap { access.isFree($0) ? $0 : nil }
     for login in logins.isEmpty ? [nil] : logins.map(Optional.some) {
       do {
         let id = try await runtime.pullImage(request.image, credentials: login, sandbox: sandbox)
         // Every pod has the node's logins.
-        await record(id, nodeLogins.contains { $0 == login } ? nil : login)
+        if id != free { await record(id, nodeLogins.contains { $0 == login } ? nil : login) }
         let took = (ContinuousClock.now - start).components
         return .success(
           Pulled(
             id: id, milliseconds: took.seconds * 1000 + took.attoseconds / 1_000_000_000_000_000))
       } catch {
-        let message = (error as? ContainerRuntimeError)?.message ?? "\(error)"
+        // As upstream, a status other than Unknown is part of the message.
+        let message =
+          (error as? ContainerRuntimeError).map {
+            $0.status == "Unknown" ? $0.message : $0.rpcDescription
+          } ?? "\(error)"
         if !messages.contains(message) { messages.append(message) }
       }
     }

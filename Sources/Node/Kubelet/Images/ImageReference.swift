@@ -40,7 +40,9 @@ struct ImageReference: Sendable, Hashable {
     }
     if registry == "index.docker.io" { registry = "docker.io" }
     if path != path.lowercased() {
-      throw Invalid(message: "invalid reference format: repository name must be lowercase")
+      let name = registry == "docker.io" && !path.contains("/") ? "library/\(path)" : path
+      throw Invalid(
+        message: "invalid reference format: repository name (\(name)) must be lowercase")
     }
     guard path.split(separator: "/", omittingEmptySubsequences: false).allSatisfy(Self.isComponent)
     else { throw Self.malformed }

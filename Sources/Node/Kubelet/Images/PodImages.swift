@@ -14,6 +14,7 @@ actor PodImages {
   private let node: NodeContext
   private let wakeup: PodWakeup
   private var progress: [WantedImage: Progress] = [:]
+  private var hasCheckedSecrets: Bool = false
 
   init(node: NodeContext, wakeup: PodWakeup) {
     self.node = node
@@ -65,7 +66,8 @@ actor PodImages {
     let present = wanted.pullPolicy == "Always" ? nil : try await node.runtime.imageStatus(name)
     if let present, await mayUse(present, name, pod) {
       node.events.note(
-        pod, "Pulled", "Container image \(quoted) already present on machine",
+        pod, "Pulled",
+        "Container image \(quoted) already present on machine and can be accessed by the pod",
         container: wanted.container)
       progress[wanted] = .present(id: present.id)
       return present
@@ -86,18 +88,27 @@ actor PodImages {
   }
 
   private func mayUse(_ image: Image, _ name: String, _ pod: PodSpecification) async -> Bool {
-    if await node.puller.isFree(image.id) { return true }
-    return await node.puller.permits(image.id, logins: logins(for: name, pod))
+    if await node.puller.isFree(image.id) {
+      // A missing Secret is reported before another node needs it, but the start does not wait.
+      if !pod.pullSecretReferences.isEmpty, !exchange(&hasCheckedSecrets, with: true) {
+        Task { await keyring(of: pod) }
+      }
+      return true
+    }
+    let credentials = await keyring(of: pod).credentials(for: Self.repository(of: name))
+    return await node.puller.admit(image.id, credentials: credentials)
   }
 
   private func pull(_ wanted: WantedImage, _ name: String, _ snapshot: PodSnapshot) async {
     let (pod, start) = (snapshot.pod, Timestamp.now)
     let sandbox = ContainerSettings.sandbox(
       pod, attempt: snapshot.observed.sandbox?.attempt ?? 0, configuration: node.configuration)
-    let request = ImagePuller.Request(image: name, logins: await logins(for: name, pod))
+    let (keyring, repository) = (await keyring(of: pod), Self.repository(of: name))
+    let request = ImagePuller.Request(image: name, logins: keyring.logins(for: repository))
     let (result, event): (Progress, PodEvent)
     do {
       let pulled = try await node.puller.pull(request, sandbox: sandbox)
+      await node.puller.admit(pulled.id, credentials: keyring.credentials(for: repository))
       let size = try? await node.runtime.imageStatus(pulled.id)?.size
       let own = Duration.milliseconds(pulled.milliseconds)
       let total = Duration.milliseconds(max(Timestamp.now.milliseconds(since: start), 0))
@@ -118,9 +129,14 @@ actor PodImages {
     wakeup.wake()
   }
 
-  private func logins(for name: String, _ pod: PodSpecification) async -> [RegistryLogin] {
+  private static func repository(of name: String) -> String {
+    (try? ImageReference(parsing: name))?.repository ?? ""
+  }
+
+  /// Reads the pod's pull secrets, and records an event about those that are missing.
+  @discardableResult
+  private func keyring(of pod: PodSpecification) async -> RegistryKeyring {
     let references = pod.pullSecretReferences
-    guard !references.isEmpty, let image = try? ImageReference(parsing: name) else { return [] }
     var (secrets, missing) = ([JSONValue](), [String]())
     for reference in references {
       if let secret = try? await node.objects.latest(reference, for: pod.view.metadata.uid) {
@@ -135,6 +151,6 @@ actor PodImages {
         "Unable to retrieve some image pull secrets (\(missing.joined(separator: ", "))); "
           + "attempting to pull the image may not succeed.")
     }
-    return RegistryKeyring(secrets: secrets).logins(for: image.repository)
+    return RegistryKeyring(secrets: secrets)
   }
 }

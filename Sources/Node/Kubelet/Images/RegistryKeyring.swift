@@ -10,7 +10,7 @@ import KubernetesCore
 struct RegistryKeyring: Sendable {
   private struct Entry {
     var place: String
-    var login: RegistryLogin
+    var credential: PullCredential
   }
 
   private var entries: [Entry] = []
@@ -35,14 +35,18 @@ struct RegistryKeyring: Sendable {
         }
       files.append(logins?.objectValue ?? [:])
     }
-    self.init(logins: files)
+    let identities = secrets.map { "\($0.meta.uid)/\($0.meta.namespace)/\($0.meta.name)" }
+    self.init(files: Array(zip(files, identities.map(Optional.some))))
   }
 
   /// - Parameter logins: The `auths` of each `config.json`, or a whole `.dockercfg`.
-  init(logins: [JSONObject]) {
-    for file in logins {
+  init(logins: [JSONObject]) { self.init(files: logins.map { ($0, nil) }) }
+
+  private init(files: [(logins: JSONObject, secret: String?)]) {
+    for (file, secret) in files {
       for (place, login) in file {
-        entries.append(Entry(place: Self.normalized(place), login: Self.login(login)))
+        let credential = PullCredential(login: Self.login(login), secret: secret)
+        entries.append(Entry(place: Self.normalized(place), credential: credential))
       }
     }
     // The longer of two places that begin alike goes first: it says more.
@@ -54,12 +58,17 @@ struct RegistryKeyring: Sendable {
   ///
   /// - Parameter repository: with its registry, e.g. `docker.io/library/web`.
   func logins(for repository: String) -> [RegistryLogin] {
-    var found = entries.filter { Self.matches($0.place, repository) }.map(\.login)
-    if found.isEmpty, repository.hasPrefix("docker.io/") {
-      found = entries.filter { $0.place == Self.dockerHub }.map(\.login)
-    }
     var seen: Set<RegistryLogin> = []
-    return found.filter { seen.insert($0).inserted }
+    return credentials(for: repository).map(\.login).filter { seen.insert($0).inserted }
+  }
+
+  /// The logins in the same order, once for each of their sources.
+  func credentials(for repository: String) -> [PullCredential] {
+    var found = entries.filter { Self.matches($0.place, repository) }
+    if found.isEmpty, repository.hasPrefix("docker.io/") {
+      found = entries.filter { $0.place == Self.dockerHub }
+    }
+    return found.map(\.credential)
   }
 
   static func login(_ json: JSONValue) -> RegistryLogin {
