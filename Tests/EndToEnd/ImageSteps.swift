@@ -87,7 +87,7 @@ enum Images {
     let reasons = ".status.containerStatuses[*].state.waiting.reason"
     field(
       cluster, "refused", reasons,
-      "ImagePullBackOff ErrImageNeverPull InvalidImageName CreateContainerConfigError")
+      "ErrImageNeverPull ImagePullBackOff InvalidImageName CreateContainerConfigError")
     field(cluster, "sysctl", ".status.reason", "SysctlForbidden")
     field(cluster, "sysctl", ".status.phase", "Failed")
   }

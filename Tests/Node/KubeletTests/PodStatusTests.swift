@@ -38,6 +38,17 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
     (status["conditions"]?.arrayValue ?? []).first { $0["type"]?.stringValue == type }
   }
 
+  @Test func containersAreListedInUpstreamsOrder() {
+    let spec: JSONValue = [
+      "initContainers": [["name": "z", "restartPolicy": "Always"], ["name": "y"]],
+      "containers": [["name": "b"], ["name": "a"]],
+    ]
+    let status = builder([], spec: spec).status()
+    let view = CoreV1.PodStatus(status)
+    #expect((view.initContainerStatuses + view.containerStatuses).map(\.name) == ["z", "y", "a", "b"])
+    #expect(condition(status, "Ready")?["message"] == "containers with unready status: [z b a]")
+  }
+
   @Test func beforeAnythingRuns() {
     let status = builder([]).status()
     #expect(status["phase"] == "Pending")
@@ -144,6 +155,9 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
       let state = status[list]?[index]?["state"]
       return state?.at("terminated", "reason") ?? state?.at("waiting", "reason")
     }
+    let interrupted = status([["name": "a"], ["name": "b"]], [Sample.exited("a", 0)])
+    #expect(interrupted["phase"] == "Failed")
+    #expect(condition(interrupted, "Ready")?["reason"] == "ContainersNotReady")
     let plain = status([])
     #expect(plain["phase"] == "Failed")
     #expect(reason(plain, "containerStatuses") == "ContainerStatusUnknown")

@@ -165,14 +165,14 @@ private func container(
     #expect(
       steps(never, observed, failed: ["main": .init(message: "why", graceSeconds: 3)]) == [
         .kill(
-          id: "main-0", container: "main", graceSeconds: 3, message: "Stopping container main")
-      ], "the pod ends with it")
+          id: "main-0", container: "main", graceSeconds: 30, message: "Stopping container main")
+      ], "the pod ends with it, in the pod's grace period")
     never["containers"] = [["name": "main", "image": "i"], ["name": "other", "image": "i"]]
     let both = ObservedPod(
       sandboxes: [sandbox()], containers: [container(.running), container(.running, name: "other")])
     #expect(
-      steps(never, both, failed: ["main": .init(message: "why")]) == [
-        .kill(id: "main-0", container: "main", graceSeconds: 30, message: "why")
+      steps(never, both, failed: ["main": .init(message: "why", graceSeconds: 3)]) == [
+        .kill(id: "main-0", container: "main", graceSeconds: 3, message: "why")
       ])
   }
 
@@ -361,6 +361,17 @@ private func container(
       previous = last
     }
     #expect(waits == expected)
+  }
+}
+
+@Suite struct BackoffMessageTests {
+  @Test(arguments: [(3, "40s"), (4, "1m20s"), (6, "5m0s")])
+  func theDelayIsPrintedAsInGo(restarts: Int, text: String) {
+    let (pod, last) = (Sample.pod(["containers": [["name": "a"]]]), Sample.exited("a", 1))
+    var worker = PodWorker()
+    for _ in 0..<restarts { worker.backoff.restarted(pod.containers[0], after: last, nil) }
+    let plan = worker.plan(pod: pod, observed: Sample.observed(last), intent: .run, now: at(3))
+    #expect(plan.waiting["a"]?.message.hasPrefix("back-off \(text) restarting") == true)
   }
 }
 

@@ -30,6 +30,11 @@ enum PodPhase: String, Sendable {
       ? .running : .pending
   }
 
+  /// Whether a pod was deleted before all its containers had started, and without having failed.
+  static func isDeletedWhilePending(pod: PodSpecification, observed: ObservedPod) -> Bool {
+    pod.view.metadata.isBeingDeleted && judged(pod, observed) == .pending
+  }
+
   private static func reported(_ pod: PodSpecification) -> PodPhase? {
     PodPhase(rawValue: pod.view.status.phase)
   }

@@ -22,6 +22,8 @@ struct PodSpecification: Sendable, Equatable {
     var podLimits: JSONValue?
 
     var isSidecar: Bool { role == .sidecar }
+    /// The subject of an event about its restart.
+    var title: String { "\(isSidecar ? "Init container" : "Container") \(name)" }
     var view: CoreV1.Container { CoreV1.Container(json) }
     var memoryRequestBytes: Int64 { view.resources.requests["memory"]?.value ?? 0 }
   }

@@ -58,7 +58,7 @@ extension PodStatusBuilder {
     let isRunning = { (container: PodSpecification.Container) in
       observed.instances(of: container.name).first?.state == .running
     }
-    let long = pod.containers + pod.initContainers.filter(\.isSidecar)
+    let long = pod.initContainers.filter(\.isSidecar) + pod.containers
     let unready = long.filter {
       !(isRunning($0) && ready.contains($0.name) && started.contains($0.name))
     }

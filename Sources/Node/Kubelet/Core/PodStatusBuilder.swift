@@ -71,8 +71,8 @@ struct PodStatusBuilder: Sendable {
     let lost = phase.isFinal ? unaccounted : []
     for (list, containers) in [
       ("initContainerStatuses", pod.initContainers),
-      ("containerStatuses", pod.containers),
-      ("ephemeralContainerStatuses", pod.ephemeralContainers),
+      ("containerStatuses", pod.containers.sorted { $0.name < $1.name }),
+      ("ephemeralContainerStatuses", pod.ephemeralContainers.sorted { $0.name < $1.name }),
     ] where list == "containerStatuses" || !containers.isEmpty {
       status[list] = .array(
         containers.map {
@@ -81,7 +81,12 @@ struct PodStatusBuilder: Sendable {
         })
     }
     describeResources(phase, &status)
-    status["conditions"] = .array(conditions(lost.isEmpty || failure != nil ? phase : .pending))
+    // Upstream fails such a pod after it has derived the conditions.
+    let isUnfinished =
+      !lost.isEmpty
+      || phase == .failed && pod.containers.contains { !pod.hasRun($0.name) }
+        && PodPhase.isDeletedWhilePending(pod: pod, observed: observed)
+    status["conditions"] = .array(conditions(isUnfinished && failure == nil ? .pending : phase))
     return status
   }
 

@@ -235,19 +235,20 @@ struct PodWorker: Sendable {
     _ current: PodInstances, _ run: Run
   ) -> (message: String, graceSeconds: Int64?, isReplaced: Bool)? {
     let name = container.name
+    let outlook = container.isSidecar ? "" : ", will be restarted"
     if container.role != .initial, !instance.wantedImage.isEmpty,
       instance.wantedImage != container.image
     {
-      return ("Container \(name) definition changed, will be restarted", nil, true)
+      return ("\(container.title) definition changed\(outlook)", nil, true)
     }
     if let probe = run.failedProbes[name] {
       // As upstream: one that may be restarted after a failure is, even if it ends well now.
       if current.pod.consequence(of: 137, in: container) != .none {
-        return ("\(probe.message), will be restarted", probe.graceSeconds, true)
+        return (probe.message + outlook, probe.graceSeconds, true)
       }
       // With the last one the pod ends.
-      let message = current.isLast(name) ? Self.stopMessage(name) : probe.message
-      return (message, probe.graceSeconds, false)
+      if current.isLast(name) { return (Self.stopMessage(name), nil, false) }
+      return (probe.message, probe.graceSeconds, false)
     }
     if PodResize.change(container, instance) == .restart {
       return ("Container \(name) resize requires restart", nil, true)
@@ -268,7 +269,7 @@ struct PodWorker: Sendable {
       return
     }
     plan.wake(at: notBefore)
-    let delay = HumanDuration.text(milliseconds: backoff.delaySeconds(container) * 1000)
+    let delay = Duration.seconds(backoff.delaySeconds(container)).goText
     plan.waiting[name] = Waiting(
       reason: Waiting.crashLoop,
       message: "back-off \(delay) restarting failed container=\(name) pod=\(current.pod.title)")

@@ -39,7 +39,17 @@ struct ProbeState: Sendable, Hashable {
     failureThreshold = max(number("failureThreshold", 3), 1)
     // A container is alive until proven otherwise; started and ready it must prove.
     hasPassed = kind == .liveness || hadPassed
-    nextAt = startedAt.adding(seconds: initialDelaySeconds)
+    // Upstream's timer ticks once a period from just before the container's start, and skips the
+    // ticks within the initial delay. A readiness probe's timer starts anew, with a tick, just after.
+    let delay = kind == .readiness ? initialDelaySeconds : initialDelaySeconds + 1
+    nextAt = startedAt.adding(seconds: (delay + periodSeconds - 1) / periodSeconds * periodSeconds)
+  }
+
+  /// Drops the ticks up to `now`, during which the container could not be probed.
+  mutating func skipTicks(through now: Timestamp) {
+    guard nextAt <= now else { return }
+    let missed = now.milliseconds(since: nextAt) / (periodSeconds * 1_000) + 1
+    nextAt = nextAt.adding(seconds: missed * periodSeconds)
   }
 
   /// The container could not be asked, which says nothing about its state.
@@ -47,7 +57,7 @@ struct ProbeState: Sendable, Hashable {
 
   /// Brings the next probe forward after the clock was set back.
   mutating func followClock(_ now: Timestamp) {
-    nextAt = min(nextAt, now.adding(seconds: max(periodSeconds, initialDelaySeconds)))
+    nextAt = min(nextAt, now.adding(seconds: periodSeconds + initialDelaySeconds))
   }
 
   mutating func record(success: Bool, at now: Timestamp) {

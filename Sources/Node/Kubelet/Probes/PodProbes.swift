@@ -19,6 +19,8 @@ struct PodProbes: Sendable {
 
   private var states: [Key: ProbeState] = [:]
   private var inFlight: Set<Key> = []
+  /// The probes that were enabled in the last pass.
+  private var enabled: Set<Key> = []
 
   /// Follows the running containers, and returns the probes to run now.
   mutating func advance(_ snapshot: PodSnapshot) -> (
@@ -26,6 +28,7 @@ struct PodProbes: Sendable {
   ) {
     var (due, results) = ([(key: Key, state: ProbeState)](), Results())
     let previous = exchange(&states, with: [:])
+    let wasEnabled = exchange(&enabled, with: [])
     for container in snapshot.pod.allContainers {
       let name = container.name
       guard let instance = snapshot.observed.instances(of: name).first, instance.state == .running,
@@ -41,7 +44,6 @@ struct PodProbes: Sendable {
             startedAt: min(instance.startedAt ?? snapshot.now, snapshot.now),
             hadPassed: Self.hadPassed(kind, instance, snapshot.pod))
         state.followClock(snapshot.now)
-        states[key] = state
         let isEnabled: Bool
         switch kind {
         case .startup:
@@ -50,9 +52,15 @@ struct PodProbes: Sendable {
         case .liveness: isEnabled = snapshot.intent == .run && isStarted && !state.hasFailed
         case .readiness: (isReady, isEnabled) = (state.hasPassed, isStarted)
         }
+        // A probe that can kill waits for its next tick after a hook or a startup probe.
+        if isEnabled, kind != .readiness, !wasEnabled.contains(key) {
+          state.skipTicks(through: snapshot.now)
+        }
+        if isEnabled { enabled.insert(key) }
+        states[key] = state
         if state.hasFailed, kind != .readiness {
           results.failed[name] = PodWorker.FailedProbe(
-            message: "Container \(name) failed \(kind.rawValue) probe",
+            message: "\(container.title) failed \(kind.rawValue) probe",
             graceSeconds: probe.terminationGracePeriodSeconds)
         }
         guard isEnabled, !inFlight.contains(key) else { continue }

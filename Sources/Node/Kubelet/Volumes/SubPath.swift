@@ -20,9 +20,7 @@ enum SubPath {
       let reason =
         error.code == EXDEV
         ? "it resolves outside the volume" : String(cString: strerror(error.code))
-      throw PodError(
-        "CreateContainerConfigError",
-        "failed to prepare subPath \"\(path)\" for volumeMount: \(reason)")
+      throw PodError("CreateContainerConfigError", "\"\(path)\": \(reason)")
     }
   }
 
@@ -113,9 +111,7 @@ enum SubPath {
         mount(nil, target, nil, UInt(MS_SLAVE | MS_REC), nil) == 0
       else { throw FileProblem(target) }
     } catch {
-      throw PodError(
-        "CreateContainerConfigError",
-        "failed to prepare subPath \"\(path)\" for volumeMount: \(error)")
+      throw PodError("CreateContainerConfigError", "\"\(path)\": \(error)")
     }
   }
 

@@ -96,8 +96,9 @@ struct VolumeContents: Sendable {
       let key = item["key"]?.stringValue ?? ""
       guard let bytes = contents[key] else {
         if isOptional { continue }
-        throw PodError(
-          "FailedMount", "references non-existent \(isSecret ? "secret" : "config") key: \(key)")
+        let cause =
+          isSecret ? "references non-existent secret" : "configmap references non-existent config"
+        throw PodError("FailedMount", "\(cause) key: \(key)")
       }
       files.append(
         VolumeFile(

@@ -39,8 +39,15 @@ struct VolumeStep: ContainerConfigurationStep {
         try FileManager.default.createDirectory(atPath: parent, withIntermediateDirectories: true)
         mount.hostPath = "\(parent)/\(index)"
         // The volume's file system may hang.
-        try await OwnThread.value { [target = mount.hostPath] in
-          try SubPath.bind(part, in: volume.path, to: target)
+        do {
+          try await OwnThread.value { [target = mount.hostPath] in
+            try SubPath.bind(part, in: volume.path, to: target)
+          }
+        } catch {
+          throw PodError(
+            "CreateContainerConfigError",
+            "failed to prepare subPath for volumeMount \"\(item.name)\" of container "
+              + "\"\(container.name)\": \(PodError.message(of: error))")
         }
       }
       if mount.propagation != .propagationPrivate { MountTable.share() }
