@@ -49,6 +49,9 @@ import Testing
     #expect(first.count == 25)
     #expect(aggregator.next(event("a"), nanoseconds: 301_000_000_000)?.count == 41)
     #expect(aggregator.next(event("a"), nanoseconds: 302_000_000_000) == nil)
+    var other = event("b")
+    other.kind = other.kind == .normal ? .warning : .normal
+    #expect(aggregator.next(other, nanoseconds: 302_000_000_000) != nil, "each type has a budget")
   }
 
   @Test func onlyRecentOnesAreRemembered() {

@@ -43,7 +43,7 @@ struct EventAggregator: Sendable {
   /// So many different messages for one reason, within so many seconds, are drawn together.
   static let maximumSimilar = 10
   static let similarSeconds: UInt64 = 600
-  /// So many events of one object are written in a row, then one in so many seconds.
+  /// So many events of one object and type are written in a row, then one in so many seconds.
   static let burst = 25.0
   static let refillSeconds = 300.0
 
@@ -98,7 +98,7 @@ struct EventAggregator: Sendable {
   }
 
   private mutating func isAllowed(_ event: RecordedEvent, _ now: UInt64) -> Bool {
-    var key = RecordedEvent(about: event.about, kind: .normal, reason: "", message: "")
+    var key = RecordedEvent(about: event.about, kind: event.kind, reason: "", message: "")
     (key.about.resourceVersion, key.about.fieldPath) = ("", "")
     var allowance = allowances[key] ?? Allowance(left: Self.burst, last: now)
     let seconds = Double(now &- allowance.last) / 1e9
