@@ -617,7 +617,8 @@ let testTargets: [Target] = [
       "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
     ], exclude: ["Clients", "Corpus", "KubectlTour", "Monitoring", "Releases", "TimelinePage"]),
   tests(
-    "EndToEnd", ["ChildProcesses"], exclude: ["Clients", "Guest", "Host", "Plugins", "Registry"]),
+    "EndToEnd", ["ChildProcesses"],
+    exclude: ["Clients", "Guest", "Host", "Plugins", "Registry", "Twin"]),
 ]
 
 let package = Package(

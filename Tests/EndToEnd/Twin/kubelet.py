@@ -1,0 +1,150 @@
+"""Runs the same pods under upstream's kubelet and under Taffrail's, and compares a user's view of them.
+
+Needs root, upstream's programs in PATH, and the executable in TAFFRAIL_BINARY (default: .build/release/taffrail).
+Without arguments it runs the quick part of the table.
+"""
+import argparse
+import concurrent.futures
+import json
+import os
+import sys
+import threading
+import time
+
+import differences
+from cases import SHARED
+from generator import generate
+from observation import Observer, is_terminal
+from side import APIError, Side
+from table import TABLE
+
+# Seconds for which both sides must show the same, or a difference must last.
+AGREEMENT_SECONDS, DISAGREEMENT_SECONDS = 2, 20
+# Seconds for a pod to settle on both sides, and without any change once it has settled on one.
+SETTLING_SECONDS, STALL_SECONDS = 180, 60
+# Upstream has races of its own, so only a difference that occurs in each of this many runs counts.
+RUNS = 3
+interrupted = threading.Event()
+
+
+def converge(observers, is_due, has_logs=True):
+    """Waits until both sides have settled and stopped changing. Returns their differences."""
+    deadline = time.monotonic() + SETTLING_SECONDS
+    last, since = None, 0
+    while not interrupted.wait(1):
+        pods, settled, views = zip(*(observer.observe(has_logs) for observer in observers))
+        settled = [bool(pod) and is_settled and is_due(pod) for pod, is_settled in zip(pods, settled)]
+        found, now = differences.compare(*views), time.monotonic()
+        if (views, settled) != last:
+            last, since = (views, settled), now
+        if all(settled) and now - since >= (DISAGREEMENT_SECONDS if found else AGREEMENT_SECONDS):
+            return found
+        if now > deadline or any(settled) and now - since >= STALL_SECONDS:
+            return found if all(settled) else {"settled": tuple(settled), **found}
+    raise KeyboardInterrupt
+
+
+def run_once(sides, case, name):
+    """Creates, edits and deletes a pod on both sides. Returns the differences of the first stage that has any."""
+    objects, edits = case.named(name)
+    observers = [Observer(side, name) for side in sides]
+
+    def on_both(*request):
+        for side in sides:
+            side.request(*request)
+
+    def stages():
+        yield "created", converge(observers, is_terminal if case.ends else bool)
+        for number, requests in enumerate(edits, 1):
+            for request in requests:
+                on_both(*request)
+            yield f"edit {number}", converge(observers, lambda pod: pod["status"].get("observedGeneration") == pod["metadata"]["generation"])
+        # Upstream updates a pod that has ended only if its worker happens to exist still.
+        if is_terminal(sides[0].pods[name]):
+            return
+        # The finalizer keeps the final status. The logs go with the containers.
+        on_both("DELETE", f"pods/{name}")
+        yield "deleted", converge(observers, is_terminal, has_logs=False)
+
+    interrupted.wait(max(side.ready_at for side in sides) + case.uptime - time.monotonic())
+    for item in objects:
+        for side in sides:
+            side.create(item)
+    try:
+        stage, found = next(((stage, found) for stage, found in stages() if found), ("", {}))
+    finally:
+        on_both("DELETE", f"pods/{name}")
+        on_both("PATCH", f"pods/{name}", {"metadata": {"finalizers": None}})
+
+    def general(value):
+        return value.replace(name, case.name) if isinstance(value, str) else value
+
+    return {f"{stage}: {general(key)}": tuple(map(general, values)) for key, values in found.items()}
+
+
+def run_case(sides, case, runs):
+    """Returns whether the sides agree. A run that differs is repeated."""
+    found = {}
+    for number in range(runs):
+        if interrupted.is_set():
+            return False
+        try:
+            latest = run_once(sides, case, f"{case.name}-{number}")
+        except APIError as error:
+            latest = {"request": (str(error), "")}
+        if not latest:
+            print(f"ok    {case.name}" + (f" (run {number + 1}; before: {list(found)[:3]})" if found else "") + "\n", end="", flush=True)
+            return True
+        found = latest
+    lines = [f"  {key!r:.400}\n    upstream: {values[0]!r:.900}\n    taffrail: {values[1]!r:.900}" for key, values in found.items()]
+    print("\n".join([f"DIFFERS {case.name}"] + lines[:20]) + "\n", end="", flush=True)
+    return False
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="a pod of the table, or seed-N for a generated one")
+    parser.add_argument("--table", action="store_true", help="run the whole table")
+    parser.add_argument("--seeds", type=int, default=0, help="number of generated pods")
+    parser.add_argument("--from", type=int, default=0, dest="first", help="first seed (default: 0)")
+    parser.add_argument("--parallel", type=int, default=30, help="pods per side at a time (default: 30)")
+    parser.add_argument("--runs", type=int, default=RUNS, help=f"runs of a pod that differs (default: {RUNS})")
+    parser.add_argument("--control", action="store_true", help="run upstream on both sides, to find nondeterministic pods")
+    parser.add_argument("--show", action="store_true", help="print the selected pods as JSON, and run nothing")
+    options = parser.parse_args()
+    known = {case.name: case for case in TABLE}
+    cases = list(TABLE) if options.table else []
+    for name in options.names:
+        is_seed = name.startswith("seed-") and name[5:].isdigit()
+        if not is_seed and name not in known:
+            parser.error(f"there is no pod {name}; use seed-N or one of {', '.join(known)}")
+        cases.append(generate(int(name[5:])) if is_seed else known[name])
+    cases += map(generate, range(options.first, options.first + options.seeds))
+    cases = list({case.name: case for case in cases}.values()) or [case for case in TABLE if case.is_quick]
+    if options.show:
+        return print(json.dumps([case.named(case.name) for case in cases], indent=1))
+    if missing := differences.undocumented():
+        sys.exit(f"{differences.MANUAL} lacks the lines of these accepted differences: {missing}")
+    os.environ.setdefault("HOSTS_LIFETIME", str(3600 + 30 * len(cases)))
+    sides = [Side("upstream"), Side("upstream" if options.control else "taffrail")]
+    pool = concurrent.futures.ThreadPoolExecutor(options.parallel)
+    try:
+        for side in sides:
+            side.wait_until_ready()
+            for item in SHARED:
+                side.create(item)
+        results = list(pool.map(lambda case: run_case(sides, case, max(options.runs, 1)), cases))
+    finally:
+        interrupted.set()
+        pool.shutdown(cancel_futures=True)
+        for side in sides:
+            side.stop()
+        for side in sides:
+            side.process.wait()
+    if not all(results):
+        sys.exit(f"{results.count(False)} of {len(cases)} pods differ. To run one again, pass its name.")
+    print(f"All {len(cases)} pods agree.")
+
+
+if __name__ == "__main__":
+    main()
