@@ -295,6 +295,13 @@ import Testing
     #expect(slice.meta.label(ServiceEndpoints.headlessLabel) == label)
   }
 
+  @Test func aHeadlessServiceWithPortsOmitsPodsThatHaveNone() throws {
+    let headless = service { $0.set("None", at: "spec", "clusterIP") }
+    let pods = [pod("a", ip: "10.0.0.1", port: nil)]
+    let object = try #require(EndpointsPlanner.plan(service: headless, pods: pods, found: nil))
+    #expect(object["subsets"] == nil)
+  }
+
   @Test func headlessServicesNeedNoPorts() throws {
     let headless = service {
       $0.set("None", at: "spec", "clusterIP")

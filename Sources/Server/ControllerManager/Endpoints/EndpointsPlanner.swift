@@ -30,8 +30,9 @@ enum EndpointsPlanner {
         (endpoints.filter(\.isReady) + endpoints.filter { !$0.isReady }).prefix(maximumAddresses))
     }
     var groups: [[ServiceEndpoint.Port]: [ServiceEndpoint]] = [:]
-    for endpoint in endpoints where !endpoint.ports.isEmpty || ServiceEndpoints.isHeadless(service)
-    {
+    let needsNoPort =
+      ServiceEndpoints.isHeadless(service) && CoreV1.Service(service).spec.ports.isEmpty
+    for endpoint in endpoints where !endpoint.ports.isEmpty || needsNoPort {
       groups[endpoint.ports, default: []].append(endpoint)
     }
     let subsets = groups.sorted { text($0.key) < text($1.key) }.map { ports, members in
