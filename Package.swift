@@ -615,7 +615,7 @@ let testTargets: [Target] = [
       "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesSchema", "LogTools", "S3Client",
       "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
-    ], exclude: ["Clients", "Corpus", "KubectlTour", "Monitoring", "Releases", "TimelinePage"]),
+    ], exclude: ["Clients", "Corpus", "KubectlTour", "Monitoring", "Releases", "TimelinePage", "Twin"]),
   tests(
     "EndToEnd", ["ChildProcesses"],
     exclude: ["Clients", "Guest", "Host", "Plugins", "Registry", "Twin"]),

@@ -77,9 +77,9 @@ def definition(plural, kind, group, properties=None, **metadata):
 
 
 class Cluster:
-    """A standalone server or upstream's control plane with two hollow nodes, or the cluster of a kubeconfig."""
+    """A standalone server or upstream's control plane with hollow nodes, or the cluster of a kubeconfig."""
 
-    def __init__(self, kubeconfig=None, is_upstream=False):
+    def __init__(self, kubeconfig=None, is_upstream=False, nodes=2, feature_gates=()):
         self.is_upstream = is_upstream
         self.temporary = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
         self.directory = self.temporary.name
@@ -90,7 +90,7 @@ class Cluster:
         os.symlink(BINARY, f"{self.directory}/taffrail")
         try:
             if is_upstream:
-                self.server = self.start("python3", "-B", UPSTREAM, f"{self.directory}/server",
+                self.server = self.start("python3", "-B", UPSTREAM, f"{self.directory}/server", *feature_gates,
                                          stdout=subprocess.PIPE, stderr=None)
                 assert self.server.stdout.readline() == "ready\n", "the control plane did not start"
             elif not kubeconfig:
@@ -99,10 +99,10 @@ class Cluster:
                 until("the server", lambda: self.run("kubectl get sa default").returncode == 0)
             if not kubeconfig:
                 self.kubelet = self.start(
-                    "taffrail", "kubelet", "--hollow", "2", "--kubeconfig", self.environment["KUBECONFIG"])
+                    "taffrail", "kubelet", "--hollow", str(nodes), "--kubeconfig", self.environment["KUBECONFIG"])
             proxy = self.start("kubectl", "proxy", "--port", "0", stdout=subprocess.PIPE)
             self.url = "http://" + proxy.stdout.readline().split()[-1]
-            until("two nodes", lambda: len(self.nodes()) == 2)
+            until("the nodes", lambda: len(self.nodes()) == nodes)
         except BaseException:
             self.stop()
             raise

@@ -1,6 +1,6 @@
 """Upstream's control plane from PATH, on loopback, with a stand-in for k3s's volume provisioner.
 
-upstream.py DIRECTORY
+upstream.py DIRECTORY [FEATURE_GATE...]
 
 Writes DIRECTORY/kubeconfig, prints `ready`, and runs until it is killed. Its processes end with it.
 DIRECTORY/audit.log has the requests of all users but the administrator.
@@ -18,6 +18,7 @@ import urllib.request
 
 DIRECTORY = os.path.abspath(sys.argv[1])
 PROVISIONER = "rancher.io/local-path"
+GATES = ",".join(f"{gate}=true" for gate in sys.argv[2:])
 TOKEN = secrets.token_hex(16)
 
 
@@ -108,10 +109,11 @@ processes = [
           authorization_mode="RBAC", allow_privileged="true", service_cluster_ip_range="10.43.0.0/16",
           service_account_key_file="accounts.key", service_account_signing_key_file="accounts.key",
           service_account_issuer="https://kubernetes.default.svc.cluster.local",
-          enable_aggregator_routing="true", audit_policy_file="audit.json", audit_log_path="audit.log")]
+          enable_aggregator_routing="true", audit_policy_file="audit.json", audit_log_path="audit.log",
+          feature_gates=GATES)]
 wait_for("/readyz")
 common = {"kubeconfig": "kubeconfig", "leader_elect": "false", "secure_port": 0,
-          "kube_api_qps": 1000, "kube_api_burst": 1000}
+          "kube_api_qps": 1000, "kube_api_burst": 1000, "feature_gates": GATES}
 processes += [start("kube-controller-manager", root_ca_file=CERTIFICATE, **common), start("kube-scheduler", **common)]
 request("/apis/storage.k8s.io/v1/storageclasses", "POST", {
     "metadata": {"name": "local-path", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
