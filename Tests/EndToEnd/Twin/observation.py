@@ -137,5 +137,9 @@ class Observer:
             racy = ["ontainerStatuses[", "log "]
         if "deletionTimestamp" in pod["metadata"]:
             racy.append(" Warning Unhealthy: ")
+            # 1.34 resets this condition when a sidecar stops before any container has run, and 1.36 does not.
+            has_sidecar = any("restartPolicy" in each for each in pod["spec"].get("initContainers", []))
+            if has_sidecar and not any("containerID" in status for status in pod["status"].get("containerStatuses", [])):
+                racy.append("[Initialized]")
         view = {stable(key): stable(value) for key, value in view.items() if not any(part in key for part in racy)}
         return pod, self.is_settled(pod, events, logs), view

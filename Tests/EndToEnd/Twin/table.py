@@ -120,6 +120,8 @@ SLOW = [
             container(program(IDLE, on_term="cat /state/order >/dev/termination-log; exit"), "first", restartPolicy="Always"),
             container(program(IDLE, on_term="sleep 1; echo second >>/state/order; exit"), "second", restartPolicy="Always")])),
     Case("sidecar-is-blocked", pod(container(), init=[container(name="sidecar", restartPolicy="Always", envFrom=[{"secretRef": {"name": "absent"}}])])),
+    Case("blocked-behind-sidecar", pod(
+        container(securityContext={"runAsNonRoot": True}), init=[container(name="sidecar", restartPolicy="Always")])),
     Case("deleted-during-init", pod(container(), init=[container("true", "first"), container(name="second"), container("true", "third")])),
     # The program ends by itself five seconds after SIGTERM, so its exit code shows which grace period applied.
     *(

@@ -173,6 +173,19 @@ private func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds
     #expect(reason(late, "containerStatuses") == "ContainerStatusUnknown")
   }
 
+  @Test func aStoppedSidecarLeavesThePodInitialized() {
+    var builder = builder([Sample.exited("side", 0)])
+    builder.pod = Sample.pod(
+      [
+        "initContainers": [["name": "side", "restartPolicy": "Always"]],
+        "containers": [["name": "main"]],
+      ], status: ["conditions": [["type": "Initialized", "status": "True"]]],
+      deletedAt: "2026-01-01T00:00:00Z")
+    let status = builder.status()
+    #expect(condition(status, "Initialized")?["status"] == "True")
+    #expect(status["containerStatuses"]?[0]?.at("state", "terminated", "exitCode") == 137)
+  }
+
   @Test func whatCouldNotStartSaysSo() {
     var last = container(.exited, exit: 128)
     last.startedAt = nil

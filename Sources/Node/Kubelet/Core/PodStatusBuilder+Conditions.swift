@@ -110,7 +110,11 @@ extension PodStatusBuilder {
     let hasMain = pod.containers.contains {
       !observed.instances(of: $0.name).isEmpty || pod.hasRun($0.name)
     }
-    if hasMain { return [] }
+    // A sidecar that stops later does not undo the initialization.
+    let wasInitialized = pod.view.status.conditions.contains {
+      $0.type == "Initialized" && $0.status == "True"
+    }
+    if hasMain || wasInitialized { return [] }
     return pod.initContainers.filter { container in
       guard let last = observed.instances(of: container.name).first else {
         return pod.status(of: container.name)?.at("state", "terminated", "exitCode") != 0
