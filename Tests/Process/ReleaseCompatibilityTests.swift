@@ -11,7 +11,9 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   static let hosts: ReleaseFixture = ReleaseFixture(testDescription: "bde7c59b", projection: 5)
   /// The first release with continuous backup and recorded outputs.
   static let streams: ReleaseFixture = ReleaseFixture(testDescription: "9d723a97", projection: 5)
-  static let all: [ReleaseFixture] = [first, hosts, streams]
+  /// The first release with imports, manifest records and upstream's volume paths.
+  static let imports: ReleaseFixture = ReleaseFixture(testDescription: "8cf28757", projection: 5)
+  static let all: [ReleaseFixture] = [first, hosts, streams, imports]
   /// The value of Secret `demo/kept`, in base64.
   static let secretValue: String = "ZXhhbXBsZS12YWx1ZQ=="
 
@@ -129,7 +131,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
 
   @Test(
     .needsEtcd, .enabled(if: Command.exists("etcdctl"), "needs etcdctl; run tools/test"),
-    arguments: [ReleaseFixture.hosts, .streams])
+    arguments: [ReleaseFixture.hosts, .streams, .imports])
   func anEtcdSnapshotOpens(release: ReleaseFixture) async throws {
     let folder = try TemporaryDirectory()
     defer { withExtendedLifetime(folder) {} }
@@ -152,8 +154,8 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
     try await server.process.stop().expect(status: 0)
   }
 
-  /// The earlier directory has neither spare copies nor a cluster identity in its cache.
-  @Test(arguments: [ReleaseFixture.hosts, .streams])
+  /// The oldest directory has neither spare copies nor a cluster identity in its cache.
+  @Test(arguments: [ReleaseFixture.hosts, .streams, .imports])
   func aHostDirectoryOpensMovesAndRecovers(release: ReleaseFixture) async throws {
     try await withHosts { folder, running in
       let host = try LoopbackHost("one", 91, in: folder)

@@ -8,8 +8,6 @@ import Testing
 
 /// The bucket, the JSON fields and the metric names of a released build.
 @Suite struct ReleaseOutputTests {
-  private let release: ReleaseFixture = .streams
-
   /// Returns the dotted paths of all members; lists add no component.
   private static func fields(of value: JSONValue, prefix: String = "") -> [String] {
     (value.arrayValue ?? []).flatMap { fields(of: $0, prefix: prefix) }
@@ -18,7 +16,8 @@ import Testing
       }
   }
 
-  @Test(.needsS3Server) func theBucketRestores() async throws {
+  @Test(.needsS3Server, arguments: [(ReleaseFixture.streams, 202), (.imports, 176)])
+  func theBucketRestores(release: ReleaseFixture, revision: Int) async throws {
     let (s3, home) = (try await S3Server(), try ServerHome(ids: [1]))
     let objects = home.folder.path + "/bucket"
     try FileManager.default.createDirectory(atPath: objects, withIntermediateDirectories: true)
@@ -35,7 +34,7 @@ import Testing
     try await home.run(
       "cluster", "restore", "--from", "s3://backups/cluster", "--s3-endpoint", s3.endpoint,
       "--s3-credentials-file", s3.credentialsFile, "--passphrase-file", release.path("passphrase")
-    ).expect("restored revision 202", status: 0)
+    ).expect("restored revision \(revision)", status: 0)
     try await home.whileRunning {
       try await release.expectObjects(listedIn: "bucket-objects.tsv", get: $0.get)
     }
@@ -43,8 +42,8 @@ import Testing
   }
 
   /// The membership in the data names fixed peer ports, so the servers get a private network.
-  @Test(.enabled(if: PrivateNetwork.isAvailable))
-  func everyFieldAndMetricIsStillThere() async throws {
+  @Test(.enabled(if: PrivateNetwork.isAvailable), arguments: [ReleaseFixture.streams, .imports])
+  func everyFieldAndMetricIsStillThere(release: ReleaseFixture) async throws {
     var home = try ServerHome(ids: [1, 2, 3])
     for index in home.servers.indices { home.servers[index].peerPort = 7101 + index }
     try ServerHome.text(home.servers, endpointPort: try FreePorts.find(1)[0])
