@@ -95,7 +95,10 @@ public struct ClusterStart: Sendable {
     try await progress.step("Waiting for the API at https://\(configuration.endpointAddress)") {
       try await waitForAPI(client)
     }
-    if runsContainers { try await reportHostWarnings() }
+    if runsContainers {
+      try await reportHostWarnings()
+      try await waitForImages(isNewSupervisor: started != nil)
+    }
     let expected = configuration.nodes.count + configuration.hollowNodes
     if expected > 0 {
       let ready = try await progress.step("Waiting for the nodes") {
@@ -227,6 +230,19 @@ public struct ClusterStart: Sendable {
       guard elapsed >= .seconds(Self.readySeconds) else { return nil }
       return "the API did not become ready in \(Self.readySeconds) s (\(reason)); "
         + "run `taffrail cluster status` to check the replicas"
+    }
+  }
+
+  /// Precedes the wait for the nodes, whose time limit does not allow for large archives.
+  private func waitForImages(isNewSupervisor: Bool) async throws {
+    guard let supervisor = ProcessIdentity.running(pidFile: home.pidFile("supervisor")) else {
+      return
+    }
+    let wait = ImageImportWait(
+      runtimes: configuration.nodes.map { ClusterPlan.runtime(of: $0, home: home) },
+      supervisor: supervisor, home: home, progress: progress)
+    for warning in try await wait.run(isNewSupervisor: isNewSupervisor) {
+      progress.note("warning: \(warning)")
     }
   }
 

@@ -8,6 +8,9 @@ import PodNetwork
 /// `taffrail/pause:1` holds a pod's namespaces; its program is part of this executable.
 /// `taffrail/busybox:1` and `:2` serve the examples and are made from the host's busybox.
 public enum BuiltInImages {
+  /// The names of the archives in the order of their import. No pod starts without the first.
+  static let archiveNames: [String] = ["pause.tar", "busybox.tar"]
+
   /// Writes `pause.tar` and `busybox.tar` to `directory`, unless they exist.
   ///
   /// - Returns: A warning if the busybox image cannot be made; pods do not depend on it.

@@ -1,9 +1,11 @@
+import ClusterConfiguration
 import ContainerRuntime
 import Foundation
 import KubernetesClient
 import PodNetwork
 
-/// Imports image archives into a node's containerd. No failure keeps the kubelet from starting.
+/// Imports image archives into a node's containerd, the built-in ones first. No failure keeps the
+/// kubelet from starting.
 public struct ImageImport: Sendable {
   /// The longest wait for containerd before the kubelet starts without it.
   private static let runtimeWaitSeconds: Int = 10
@@ -38,6 +40,7 @@ public struct ImageImport: Sendable {
   /// - Parameter startKubelet: Called once: after the first attempt, so that pods normally find
   ///   their images, or when that takes too long.
   public func run(startKubelet: () -> Void) async {
+    record(pending: Self.archives(in: directory))
     let first = Task { await attempt(skipping: []) }
     var (imported, isComplete) = await withTaskCancellationHandler {
       await Task { _ = await first.value }.ended(withinMilliseconds: Self.importWaitMilliseconds)
@@ -61,6 +64,7 @@ public struct ImageImport: Sendable {
       try await runtime.waitUntilServing(seconds: Self.runtimeWaitSeconds)
     } catch {
       report("containerd is not responding; see its log, and \(runtime.stateRemedy)")
+      record(pending: [])
       return (done, false)
     }
     var (imported, isComplete) = (done, true)
@@ -78,8 +82,10 @@ public struct ImageImport: Sendable {
         isComplete = false
       }
     }
-    for archive in [builtIn, directory].flatMap(Self.archives) where !done.contains(archive) {
+    let archives = [builtIn, directory].flatMap(Self.archives).filter { !done.contains($0) }
+    for (index, archive) in archives.enumerated() {
       guard !Task.isCancelled else { return (imported, false) }
+      record(pending: Array(archives[index...]))
       do {
         try await runtime.importImages([archive])
         imported.insert(archive)
@@ -92,15 +98,24 @@ public struct ImageImport: Sendable {
         isComplete = false
       }
     }
+    record(pending: [], failed: archives.filter { !imported.contains($0) })
     return (imported, isComplete)
+  }
+
+  /// Publishes the progress for `ImageImportWait`. A full disk must not keep images from loading.
+  private func record(pending: [String], failed: [String] = []) {
+    guard let importer = ProcessIdentity.running(pid: getpid()) else { return }
+    try? ImageImportProgress(pending: pending, failed: failed).write(for: runtime, by: importer)
   }
 
   private func report(_ line: String) {
     if !Task.isCancelled { log(line) }
   }
 
-  private static func archives(in directory: String) -> [String] {
+  static func archives(in directory: String) -> [String] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    return names.filter { $0.hasSuffix(".tar") }.sorted().map { "\(directory)/\($0)" }
+    let builtIn = BuiltInImages.archiveNames
+    let others = names.filter { $0.hasSuffix(".tar") && !builtIn.contains($0) }.sorted()
+    return (builtIn.filter(names.contains) + others).map { "\(directory)/\($0)" }
   }
 }
