@@ -482,9 +482,9 @@ let testTargets: [Target] = [
   tests(
     "Server/ControlPlaneTests",
     [
-      "APIServer", "ClusterConfiguration", "ControlPlane", "ControllerFixtures",
+      "APIServer", "ChildProcesses", "ClusterConfiguration", "ControlPlane", "ControllerFixtures",
       "ControllerManager", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
-      "Scheduler", "TestSupport", crypto, logging, nioLocks, x509,
+      "Scheduler", "TestSupport", "YAMLDocument", crypto, logging, nioLocks, x509,
     ]),
   tests(
     "Server/ControllerManagerTests",

@@ -55,7 +55,8 @@ extension ClusterConfiguration {
     }
     let nodes = readNodes(top, ranges: ranges, reader: &reader)
     let hollow = reader.value(
-      top, "hollowNodes", expected: "a number from 0 to \(maximumHollowNodes)", required: false
+      top, "hollowNodes", expected: "a number from 0 to \(maximumHollowNodes)", required: false,
+      isNumeric: true
     ) { text in
       Int(text).flatMap { (0...maximumHollowNodes).contains($0) ? $0 : nil }
     }
@@ -92,7 +93,8 @@ extension ClusterConfiguration {
           element.value, path: element.key, line: element.line,
           allowed: ["id", "peerAddress", "apiAddress"])
       else { continue }
-      let id = reader.value(section, "id", expected: "a number from 1 to 255") { text in
+      let id = reader.value(section, "id", expected: "a number from 1 to 255", isNumeric: true) {
+        text in
         Int(text).flatMap { (1...255).contains($0) ? $0 : nil }
       }
       let peer = reader.value(section, "peerAddress", expected: expectedAddress) { HostPort($0) }

@@ -18,15 +18,16 @@ extension ConfigurationReader {
       let errors = InvisibleCharacters(in: yaml).errors(syntaxErrorLine: syntaxErrorLine)
       if !errors.isEmpty { throw ConfigurationError(path: path, problems: errors) }
     }
-    let root: YAMLNode?
+    let tree: YAMLReader.Tree
     do throws(YAMLReader.Failure) {
-      root = try YAMLReader.readNodes(yaml)
+      tree = try YAMLReader.readNodes(yaml, isStrict: true, checksSpacing: false)
     } catch {
       try rejectInvisibleCharacters(syntaxErrorLine: error.line)
       throw failure(error.line, error.cause)
     }
     var reader = ConfigurationReader()
-    if let value = body(root, &reader), reader.problems.isEmpty { return value }
+    for warning in tree.warnings { reader.warn(warning.line, "", warning.cause) }
+    if let value = body(tree.root, &reader), reader.problems.isEmpty { return value }
     try rejectInvisibleCharacters()
     let problems = reader.problems.enumerated().sorted {
       ($0.element.line, $0.offset) < ($1.element.line, $1.offset)

@@ -82,16 +82,28 @@ struct ConfigurationReader {
   }
 
   /// The text under `name` as `convert` reads it; what it can't read is a mistake.
+  ///
+  /// - Parameter isNumeric: Whether the value may be an integer in any of YAML's notations, such as
+  ///   `0x1F` or `1e3`.
   mutating func value<Value>(
     _ section: Section, _ name: String, expected: String, required: Bool = true,
+    isNumeric: Bool = false,
     convert: (String) -> Value?
   ) -> Found<Value>? {
     guard let text = text(section, name, expected: expected, required: required) else {
       return nil
     }
-    guard let value = convert(text.value) else {
+    let node = isNumeric ? section.entries[name]?.value : nil
+    let canonical = node?.integer.map { String($0) }
+    guard let value = convert(text.value) ?? canonical.flatMap(convert) else {
       report(text, "\"\(Self.shortened(text.value))\" is not allowed; expected \(expected)")
       return nil
+    }
+    // Earlier releases read such a number as decimal, so it stays that.
+    if let decimal = Int64(text.value), let octal = node?.integer, decimal != octal {
+      warn(
+        text.line, text.key,
+        "\(text.value) is read as \(decimal), but is \(octal) in YAML; remove the leading zero")
     }
     return Found(value: value, line: text.line, key: text.key)
   }

@@ -74,7 +74,9 @@ extension Kubeconfig {
     private var text: String
 
     init?(_ text: String) {
-      guard let root = try? YAMLReader.readVerbatim(text.utf8).value else { return nil }
+      guard let root = try? YAMLReader.read(text.utf8, checksSpacing: false).value else {
+        return nil
+      }
       self.root = root
       self.text = text
     }
@@ -105,7 +107,7 @@ extension Kubeconfig {
 
     /// Prefers the edited text, which keeps comments and layout, if it parses to the edited tree.
     func serialized() -> String {
-      if (try? YAMLReader.readVerbatim(text.utf8).value) == root { return text }
+      if (try? YAMLReader.read(text.utf8, checksSpacing: false).value) == root { return text }
       return String(decoding: YAMLWriter.bytes(of: root), as: UTF8.self)
     }
   }

@@ -17,8 +17,7 @@ public struct KubeconfigFiles {
       // Reading a pipe would take its content from the command.
       guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
         status.st_size <= Self.maximumBytes, let text = try? UserText.read(path),
-        let document = (try? JSONValue(parsing: text))
-          ?? (try? YAMLReader.readVerbatim(text.utf8).value)
+        let document = try? YAMLReader.read(text.utf8, checksSpacing: false).value
       else { continue }
       paths.append(path)
       documents.append(document)

@@ -88,7 +88,7 @@ struct ServerSettingsTests {
     ("nodePortRange: 80-32767\nnetworkEncryption: wireguard", "c:7: nodePortRange: includes 6443"),
     ("serviceAccountIssuer: []", "1 to 16"), ("serviceAccountIssuer: [a, a]", "different"),
     ("serviceAccountIssuer: a b", "URLs or names"),
-    ("drills: yes", "true or false"), ("controllers: []", "all, none or a list"),
+    ("drills: 1", "true or false"), ("controllers: []", "all, none or a list"),
     ("disableAdmissionPlugins: [[a]]", "a list of admission plugin names"),
   ])
   func rejectsInvalidValues(yaml: String, message: String) {

@@ -34,6 +34,15 @@ import Testing
     #expect(configuration.clientKey == Array("GHI".utf8))
   }
 
+  @Test(arguments: [
+    (#"{token: "it\'s"}"#, "it's"), ("{token: !!str 010}", "010"), ("{token: a, token: b}", "b"),
+    ("{<<: {token: a}}\n---\n", "a"), ("{token: 2001-01-01}\n...\n", "2001-01-01"),
+    ("{token: a}\n---\nusers: [", "a"),
+  ])
+  func yamlIsReadAsByKubectl(user: String, token: String) throws {
+    #expect(try KubeConfiguration.parse("---\n" + text(user: user), path: "k").token == token)
+  }
+
   @Test func filesAreRelativeToTheKubeconfig() throws {
     let folder = NSTemporaryDirectory() + "kubeconfig-\(UUID().uuidString)"
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)

@@ -88,6 +88,8 @@ final class KubeletConfigurationFileTests {
     ("clusterDomain: a", "cluster setting"),
     ("evictionHard: {pid.available: 5%}", "evictionHard.pid.available is not"),
     ("kubeReserved: {pid: 5}", "kubeReserved.pid is not"), ("maxPods: 1\nmaxPods: 2", "maxPods"),
+    ("maxPods: 1\n---\nmaxPods: 2", "after the first YAML document"),
+    ("providerID: !a b", "tag is ignored"),
   ])
   func anIgnoredSettingIsAWarning(yaml: String, expected: String) throws {
     #expect(try configured(yaml).file?.warnings.map { $0.contains(expected) } == [true])

@@ -31,6 +31,18 @@ final class StaticPodSourceTests {
     try yaml.write(toFile: "\(directory)/\(file)", atomically: false, encoding: .utf8)
   }
 
+  @Test(arguments: [
+    ("hostname: a\n---\n", ""), ("<<: {hostname: b}\n  hostname: a", ""),
+    ("hostname: b\n  hostname: a", "duplicate key"), ("hostname: !b a", "tag is ignored"),
+    ("hostname: a\n---\nkind: Pod", "after the first YAML document"),
+  ])
+  func ignoredYAMLIsReportedAndThePodRuns(spec: String, warning: String) throws {
+    try write(spec: spec)
+    let (pods, errors) = source.read()
+    #expect(pods[key]?.spec.hostname == "a")
+    #expect(errors.map { $0.contains(warning) } == (warning.isEmpty ? [] : [true]))
+  }
+
   @Test func bindsAndDefaultsAPod() throws {
     try write()
     try write(".web.yaml.swp")

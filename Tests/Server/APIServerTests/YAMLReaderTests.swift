@@ -101,6 +101,40 @@ import YAMLDocument
     #expect(try YAMLReader.read(yaml.utf8).value == ["a": .string(text)])
   }
 
+  private static let warnings: [(String, [YAMLWarning])] = [
+    ("---\n---\na: 1\n---\n# end\n", []), ("a: 1\n...\n", []), ("<<: {a: 1}\na: 2", []),
+    ("a: !!str 1\nb: !!float 1\n1: c\ntrue: d", []),
+    ("a: 1\na: 2", [.init(kind: .repeatedKey("a", earlierLine: 1), line: 2)]),
+    ("a: 1\n<<: {a: 2}", [.init(kind: .repeatedKey("a", earlierLine: 1), line: 2)]),
+    ("a: 1\n---\nb: 2", [.init(kind: .furtherDocument, line: 3)]),
+    ("a: 1\n---\nb: [\n\n", [.init(kind: .furtherDocument, line: 2)]),
+    ("  a: 1\nb: 2", [.init(kind: .furtherDocument, line: 2)]),
+    ("a: !b", [.init(kind: .ignoredTag, line: 1)]), ("a: !!int b", [.init(kind: .ignoredTag, line: 1)]),
+    ("a: &b", [.init(kind: .emptyAnchor, line: 1)]),
+    ("on: 1", [.init(kind: .changedKey(to: "true"), line: 1)]),
+    ("1.10: a", [.init(kind: .changedKey(to: "1.1"), line: 1)]),
+    (#"{"a": "\ud83d\ude00", "a": 1}"#, [.init(kind: .repeatedMember("a"), line: 1)]),
+  ]
+
+  @Test(arguments: warnings)
+  func whatAFileLosesIsAWarning(yaml: String, expected: [YAMLWarning]) throws {
+    #expect(try YAMLReader.read(yaml.utf8).warnings == expected)
+  }
+
+  @Test func aRequestBodyMayHaveAByteOrderMark() throws {
+    let text = "\u{FEFF}a: 1\nb: é"
+    let littleEndian = text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
+    let bigEndian = text.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
+    for bytes in [Array(text.utf8), littleEndian, bigEndian] {
+      #expect(try YAMLReader.readVerbatim(bytes).value == ["a": 1, "b": "é"])
+    }
+  }
+
+  @Test(arguments: [#""\U0010FFFC""#, "\u{10FFFD}"])
+  func aPlaceholderInTheTextIsNeverReplaced(value: String) {
+    #expect(throws: YAMLReader.Failure.self) { try YAMLReader.read(#"["\'", \#(value)]"#.utf8) }
+  }
+
   @Test func aRequestBodyKeepsItsInvisibleCharacters() throws {
     #expect(try YAMLReader.readVerbatim("\u{A0}a: b".utf8).value == ["\u{A0}a": "b"])
   }

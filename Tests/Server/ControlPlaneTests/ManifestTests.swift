@@ -124,6 +124,18 @@ import Testing
     try? await client.get(.configMaps, namespace: namespace, name: name).at("data", "key")
   }
 
+  @Test func aRepeatedKeyOrObjectIsReported() async throws {
+    try await withAPI { client, _ in
+      let server = try Server(client: client)
+      let object = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
+      try server.write("a.yaml", "\(object)---\n\(object)data: {key: a, key: b}")
+      let message = await server.resync().first { $0.reason == "ManifestTextIgnored" }?.message
+      #expect(message?.contains(#"line 8: duplicate key "key""#) == true)
+      #expect(message?.contains("a later document replaces") == true)
+      #expect(await value(of: "a", client) == "b")
+    }
+  }
+
   @Test func filesAreAppliedAndRepairedAndADeletedFileLeavesItsObjects() async throws {
     try await withAPI { client, _ in
       let server = try Server(client: client)

@@ -35,6 +35,16 @@ struct OptionsFileTests {
     ("token: a", "init --token-file b", ""), ("token-file: a", "init --token b", ""),
     ("url: https://a\nserver: true\npod-range: b", "join --name n", "https://a --server"),
     ("url: https://a", "join -y https://b", ""), ("url: https://a\nserver: true", "init", ""),
+    ("---\n---\nname: a\n---\n", "init", "--name=a"), ("name: a\n...\n", "init", "--name=a"),
+    ("name: 010\ntoken: 1e3", "init", "--name=010 --token=1e3"),
+    ("set: {backups.interval: off}", "init", "--set=backups.interval=off"),
+    (
+      "node-label: {on: 1.10, d: 2001-01-01}", "init",
+      "--node-label=on=1.10 --node-label=d=2001-01-01"
+    ),
+    ("name: !!str ~\nno-node: !!bool 'on'", "init", "--name=~ --no-node"),
+    ("<<: {name: a, san: &s [b]}\nname: c", "init", "--name=c --san=b"),
+    (#"name: "a\'b""#, "init", "--name=a'b"), ("san: [fd00::]", "init", "--san=fd00::"),
   ])
   func keysBecomeArgumentsThatTheCommandLineOverrides(yaml: String, line: String, expected: String)
     throws
@@ -47,14 +57,22 @@ struct OptionsFileTests {
     ("tls-san: [a]", "`taffrail init --san NAME` (here, the key san)"),
     ("server: https://a", "f:1: server: must be true or false; the key of the server's URL is url"),
     ("nodePortRange: 1-2", "under the key set"), ("name: [a]", "not a list"),
-    ("name:", "has no value"), ("name: 010", "in quotes"), ("url: --yes", "a dash"),
-    ("set: {backups.interval: off}", "in quotes"), ("name: a\nname: b", "line 2"),
+    ("name:", "has no value"), ("url: --yes", "a dash"),
+    ("name: a\nname: b", "line 2"),
     ("- a", "one mapping"), ("name: a\n---\nname: b", "one mapping"), ("name: [", "invalid YAML"),
     ("options-file: a", "unknown key"),
   ])
   func errorsNameTheirLineAndRemedy(yaml: String, expected: String) {
     let error = #expect(throws: (any Error).self) { try added(yaml, to: "init") }
     #expect(error.map { "\($0)" }?.contains(expected) == true, "\(error.map { "\($0)" } ?? "")")
+  }
+
+  @Test func anIgnoredTagIsAWarningWithoutTheValue() throws {
+    var notes: [String] = []
+    _ = try withFile("name: a\ntoken: !hunter2") {
+      try OptionsFile.expand(["init", "--options-file", $0]) { notes.append($0) }
+    }
+    #expect(notes.map { $0.contains("line 2: a YAML tag") && !$0.contains("hunter") } == [true])
   }
 
   @Test func theParserAcceptsAnExpandedFile() throws {

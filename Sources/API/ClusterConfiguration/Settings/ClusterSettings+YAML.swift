@@ -4,9 +4,13 @@ import YAMLDocument
 extension ClusterSettings {
   /// Parses the settings of a cluster of hosts: the cluster-wide keys of `cluster.conf`, all optional.
   ///
-  /// - Parameter path: Names the source in error messages.
+  /// - Parameters:
+  ///   - path: Names the source in messages.
+  ///   - warn: Takes a message for each part of a valid text that is ignored or ambiguous.
   /// - Throws: `ConfigurationError` with every error found.
-  public static func parse(settings text: String, path: String) throws -> ClusterSettings {
+  public static func parse(settings text: String, path: String, warn: (String) -> Void = { _ in })
+    throws -> ClusterSettings
+  {
     let defaults = ClusterSettings(settings: .hostDefaults)
     return try ConfigurationReader.read(yaml: text, path: path) { root, reader in
       guard let root else { return defaults }
@@ -24,13 +28,17 @@ extension ClusterSettings {
       for (key, text) in implied where top.entries[key] == nil {
         top.entries[key] = .init(value: YAMLNode(text), line: 0, key: key)
       }
-      return read(top, over: defaults.settings, hasNodeNetwork: false, reader: &reader).cluster
+      let result = read(top, over: defaults.settings, hasNodeNetwork: false, reader: &reader)
+      for warning in reader.warnings { warn(warning.text(path: path)) }
+      return result.cluster
     }
   }
 
   /// Reads a file of cluster settings.
-  public static func load(settingsFile path: String) throws -> ClusterSettings {
-    try parse(settings: try ClusterConfiguration.text(ofFile: path), path: path)
+  public static func load(settingsFile path: String, warn: (String) -> Void = { _ in }) throws
+    -> ClusterSettings
+  {
+    try parse(settings: try ClusterConfiguration.text(ofFile: path), path: path, warn: warn)
   }
 
   /// Reads the cluster-wide keys. The parts that are valid are returned even if others are not, so

@@ -1,4 +1,5 @@
 import Foundation
+import YAMLDocument
 
 /// One key of `ServerSettings`. The file parser, the file writer, `--set` and the reference page
 /// share this table.
@@ -305,7 +306,8 @@ struct ServerSetting: Sendable {
     -> ServerSetting
   {
     scalar(
-      key, field, summary, expected: "true or false", parse: { Bool($0) }, format: { String($0) })
+      key, field, summary, expected: "true or false", parse: { YAMLNode($0).bool },
+      format: { String($0) })
   }
 
   private static func tunnelPort(_ key: String, _ field: any Field<Int>, _ tunnel: String)

@@ -70,6 +70,11 @@ extension ServerSettings {
     var section = section
     if setting.form == .list, let elements = section.entries[setting.name]?.value.sequence {
       let names = elements.compactMap { $0.text }
+      if names.contains(where: { $0.contains(",") }) {
+        reader.warn(
+          elements[0].line ?? section.line, section.key(setting.name),
+          "an item with a comma is read as several items; list them separately")
+      }
       if names.count == elements.count {
         section.entries[setting.name]?.value = YAMLNode(names.joined(separator: ","))
       }
@@ -82,7 +87,10 @@ extension ServerSettings {
       }
       section.entries[setting.name]?.value = YAMLNode(pairs.joined(separator: ","))
     }
-    _ = reader.value(section, setting.name, expected: setting.expected, required: false) {
+    _ = reader.value(
+      section, setting.name, expected: setting.expected, required: false,
+      isNumeric: setting.form == .plain
+    ) {
       setting.assign(&self, $0) ? $0 : nil
     }
   }

@@ -75,11 +75,13 @@ struct KubeconfigEntry {
 }
 
 extension KubeconfigEntry {
-  /// Parses a whole file, in YAML or JSON. The value of an empty file is null.
+  /// Parses a whole file, in YAML or JSON. The value of an empty file is null. The parts that
+  /// it ignores, as kubectl does, are reported on standard error.
   init(parsing text: String, path: String) throws {
     do {
-      let root = try (try? JSONValue(parsing: text)) ?? YAMLReader.read(text.utf8).value
-      self.init(path: path, location: path, value: root)
+      let document = try YAMLReader.read(text.utf8)
+      self.init(path: path, location: path, value: document.value)
+      KubeconfigWarnings.show(document.warnings, of: path)
     } catch {
       throw KubeConfigurationError("\(path) is not YAML: \(error)")
     }

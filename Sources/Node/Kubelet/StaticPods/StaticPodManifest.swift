@@ -15,7 +15,7 @@ struct StaticPodManifest: Sendable {
   private static let metadataKeys: [String] = ["name", "namespace", "labels", "annotations"]
 
   let pod: CoreV1.Pod
-  /// Unknown and repeated fields.
+  /// Unknown fields, and the parts of the YAML text that are ignored.
   let warnings: [String]
 
   init(_ bytes: Data, path: String, nodeName: String) throws(KubeletSettingError) {
@@ -43,8 +43,9 @@ struct StaticPodManifest: Sendable {
     pod.status.phase = "Pending"
     pod.status.qosClass = QualityOfService.of(pod: pod.json)
     self.pod = pod
-    warnings = (document.repeated + findings.messages).prefix(Self.maximumMessages)
-      .map { "\($0) (ignored)" }
+    let messages =
+      document.warnings.map(\.description) + findings.messages.map { "\($0) (ignored)" }
+    warnings = Array(messages.prefix(Self.maximumMessages))
   }
 
   /// Returns the pod with the name, UID, annotations and toleration of a static pod on a node.

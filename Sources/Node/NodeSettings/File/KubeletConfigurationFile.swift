@@ -38,7 +38,7 @@ public struct KubeletConfigurationFile: Sendable {
       let document = try DocumentFile.document(
         DocumentFile.bytes(at: path), apiVersion: "kubelet.config.k8s.io/v1beta1",
         kind: "KubeletConfiguration")
-      for repetition in document.repeated { warn("\(repetition); the last value applies") }
+      for warning in document.warnings { warn(warning.description) }
       let root = ConfigurationField(name: "", value: document.value)
       for key in try root.keys() where key != "apiVersion" && key != "kind" {
         if let read = Self.fields[key] {

@@ -70,9 +70,10 @@ struct AuditPolicy: Sendable {
 
 extension AuditPolicy {
   /// Unlike upstream, rejects unknown fields: a misspelled condition would match every request.
-  init(parsing text: String) throws(ConfigurationFileError) {
-    rules = try ConfigurationNode.decode(text, kind: "Policy", apiVersions: ["audit.k8s.io/v1"]) {
-      root in
+  init(parsing text: String, warn: (String) -> Void = { _ in }) throws(ConfigurationFileError) {
+    rules = try ConfigurationNode.decode(
+      text, kind: "Policy", apiVersions: ["audit.k8s.io/v1"], rejectsRepeatedKeys: false, warn: warn
+    ) { root in
       root.fields("apiVersion", "kind", "metadata", "rules", "omitStages", "omitManagedFields")
       let defaults = Decision(
         level: .off, omittedStages: Self.stages(root),

@@ -30,7 +30,7 @@ final class Auditor: Sendable {
       : try ConfigurationFile(
         setting: Self.policySetting, path: configuration.policyPath,
         fallback: isRequired ? nil : fallback, logger: logger
-      ) { text, _ in try AuditPolicy(parsing: text) }
+      ) { text, _, warn in try AuditPolicy(parsing: text, warn: warn) }
     var sinks: [any AuditSink] = []
     if let log = configuration.log { sinks.append(AuditFileSink(log)) }
     if let webhook = configuration.webhook {

@@ -23,15 +23,16 @@ final class ConfigurationFile<Value: Sendable>: Sendable {
   /// - Parameters:
   ///   - setting: Names the file in messages.
   ///   - fallback: Nil if the server must not start without a valid file.
-  ///   - parse: Receives the text and the value in effect.
+  ///   - parse: Receives the text, the value in effect, and a function that logs a warning.
   init(
     setting: String, path: String, fallback: Fallback?, logger: Logger,
-    parse: @escaping @Sendable (String, Value?) throws -> Value
+    parse: @escaping @Sendable (String, Value?, (String) -> Void) throws -> Value
   ) throws(APIServerError) {
+    let warn: @Sendable (String) -> Void = { logger.warning("\(setting) \(path): \($0)") }
     let initial: Loaded
     do {
       let text = try ConfigurationText.read(path)
-      initial = Loaded(value: try parse(text, nil), text: text)
+      initial = Loaded(value: try parse(text, nil, warn), text: text)
     } catch {
       let message = AccessFiles.message(setting: setting, path: path, error)
       guard let fallback else { throw .configuration(message) }
@@ -42,7 +43,7 @@ final class ConfigurationFile<Value: Sendable>: Sendable {
       do {
         let text = try ConfigurationText.read(path)
         guard text != previous.text else { return Loaded(value: previous.value, text: text) }
-        let value = try parse(text, previous.value)
+        let value = try parse(text, previous.value, warn)
         logger.notice("loaded \(setting) from \(path)")
         return Loaded(value: value, text: text)
       } catch {

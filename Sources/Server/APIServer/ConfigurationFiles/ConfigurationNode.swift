@@ -49,9 +49,13 @@ struct ConfigurationNode {
 
   /// Decodes a YAML or JSON document of one kind.
   ///
+  /// - Parameters:
+  ///   - rejectsRepeatedKeys: Whether a repeated key is an error instead of a warning.
+  ///   - warn: Takes a message for each part of a valid text that is ignored.
   /// - Throws: All errors that `build` has recorded.
   static func decode<Value>(
-    _ text: String, kind: String, apiVersions: [String], _ build: (ConfigurationNode) -> Value
+    _ text: String, kind: String, apiVersions: [String], rejectsRepeatedKeys: Bool,
+    warn: (String) -> Void, _ build: (ConfigurationNode) -> Value
   ) throws(ConfigurationFileError) -> Value {
     let document: YAMLReader.Document
     do throws(YAMLReader.Failure) {
@@ -66,12 +70,14 @@ struct ConfigurationNode {
         "expected kind: \(kind) with apiVersion: \(apiVersions.joined(separator: " or "))")
     }
     let errors = Errors()
-    errors.messages = document.repeated
+    errors.messages = document.warnings.filter { rejectsRepeatedKeys && $0.isRepeatedKey }
+      .map(\.description)
     let result = build(ConfigurationNode(value: document.value, path: "", errors: errors))
     guard errors.messages.isEmpty else {
       throw ConfigurationFileError(
         errors.messages.prefix(maximumShownErrors).joined(separator: "; "))
     }
+    for warning in document.warnings { warn(warning.description) }
     return result
   }
 

@@ -23,10 +23,13 @@ struct AuthenticationConfiguration: Sendable {
 
 extension AuthenticationConfiguration {
   /// - Throws: Every violation of upstream's rules, by field path.
-  init(parsing text: String, serviceAccountIssuers: [String]) throws(ConfigurationFileError) {
+  init(parsing text: String, serviceAccountIssuers: [String], warn: (String) -> Void = { _ in })
+    throws(ConfigurationFileError)
+  {
     self = try ConfigurationNode.decode(
       text, kind: "AuthenticationConfiguration",
-      apiVersions: ["apiserver.config.k8s.io/v1", "apiserver.config.k8s.io/v1beta1"]
+      apiVersions: ["apiserver.config.k8s.io/v1", "apiserver.config.k8s.io/v1beta1"],
+      rejectsRepeatedKeys: true, warn: warn
     ) { root in
       root.fields("apiVersion", "kind", "jwt", "anonymous")
       let entries = root["jwt"].items

@@ -26,9 +26,9 @@ final class JWTAuthentication: Sendable {
       effect: "this server rejects OIDC tokens; other credentials work")
     file = try ConfigurationFile(
       setting: Self.setting, path: path, fallback: isRequired ? nil : fallback, logger: logger
-    ) { text, previous in
+    ) { text, previous, warn in
       let configuration = try AuthenticationConfiguration(
-        parsing: text, serviceAccountIssuers: serviceAccountIssuers)
+        parsing: text, serviceAccountIssuers: serviceAccountIssuers, warn: warn)
       var issuers = Issuers(anonymous: configuration.anonymous)
       for authenticator in configuration.authenticators {
         let issuer = authenticator.issuer

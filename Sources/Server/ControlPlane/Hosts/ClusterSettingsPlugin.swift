@@ -28,7 +28,7 @@ final class ClusterSettingsPlugin: ValidatingAdmission {
     var failure = FieldError(.required, field, "a restore reads the cluster's settings from it")
     if let edited = text(object) {
       do {
-        _ = try running.edited(to: edited, source: ClusterSettingsObject.key)
+        _ = try running.edited(to: edited, source: ClusterSettingsObject.key, warn: request.warn)
         return
       } catch { failure = FieldError(.forbidden, field, "\(error)") }
     }
@@ -44,8 +44,10 @@ extension ClusterSettings {
   /// Parses edited settings.
   ///
   /// - Throws: If they are invalid, or change what a running cluster cannot.
-  func edited(to text: String, source: String) throws -> ClusterSettings {
-    let edited = try ClusterSettings.parse(settings: text, path: source)
+  func edited(to text: String, source: String, warn: (String) -> Void = { _ in }) throws
+    -> ClusterSettings
+  {
+    let edited = try ClusterSettings.parse(settings: text, path: source, warn: warn)
     let (etcd, original) = (edited.settings.etcd, settings.etcd)
     if etcd.isEnabled != original.isEnabled || etcd.isEnabled && etcd.prefix != original.prefix {
       throw InvalidEdit(description: "\(source): only a restore can change the store or its prefix")

@@ -1,6 +1,7 @@
 import JSONDocument
 import KubernetesCore
 import UserText
+import YAMLDocument
 
 /// A manifest file that cannot be read, parsed or applied.
 package struct ManifestError: Error, Hashable, CustomStringConvertible {
@@ -25,15 +26,20 @@ package struct Manifest: Sendable, Hashable, CustomStringConvertible {
   }
 
   /// Parses a stream of YAML or JSON documents. Lists are flattened and empty documents skipped.
-  package static func parse(_ bytes: [UInt8]) throws(ManifestError) -> [Manifest] {
+  ///
+  /// - Parameter warn: Takes a message for each part of the text that is ignored, as by kubectl.
+  package static func parse(_ bytes: [UInt8], warn: (String) -> Void = { _ in })
+    throws(ManifestError) -> [Manifest]
+  {
     let text: String
     do { text = try UserText.decode(bytes, name: "the file") } catch {
       throw ManifestError((error as? UserText.ReadError)?.reason ?? "\(error)")
     }
     var manifests: [Manifest] = []
     for (index, document) in try ManifestStream.documents(in: text).enumerated()
-    where !document.isNull {
-      manifests += try objects(in: document, position: "document \(index + 1)")
+    where !document.value.isNull {
+      for warning in document.warnings { warn(warning.description) }
+      manifests += try objects(in: document.value, position: "document \(index + 1)")
     }
     return manifests
   }

@@ -29,6 +29,8 @@ struct ManifestEntry {
   /// The objects to apply. Of two with the same key, the later one counts.
   let manifests: [Manifest]
   let hooks: [ManifestKey]
+  /// The parts of the file that have no effect.
+  private let ignored: [String]
   var notices: ManifestNotices = ManifestNotices()
   /// Whether the next scan must process the file.
   var isPending: Bool = true
@@ -46,8 +48,14 @@ struct ManifestEntry {
     digest = content?.digest ?? ""
     let all = content?.manifests ?? []
     var seen: Set<ManifestKey> = []
-    manifests = all.reversed().filter { !ManifestRules.isHook($0) && seen.insert($0.key).inserted }
-      .reversed()
+    var replaced: [String] = []
+    manifests = all.reversed().filter { manifest in
+      guard !ManifestRules.isHook(manifest) else { return false }
+      if seen.insert(manifest.key).inserted { return true }
+      replaced.append("a later document replaces \(manifest.key); keep only one")
+      return false
+    }.reversed()
+    ignored = (content?.warnings ?? []) + replaced
     hooks = all.filter(ManifestRules.isHook).map(\.key)
   }
 
@@ -95,6 +103,9 @@ struct ManifestEntry {
         "Objects of \(quotedName) keep being changed or deleted, and are restored less often: "
         + "\(ManifestNotices.list(contested)); remove the fields that a controller or webhook sets "
         + "from the file"
+    }
+    if !ignored.isEmpty {
+      report.warnings[.textIgnored] = "In \(quotedName): \(ManifestNotices.list(ignored))"
     }
     if !hooks.isEmpty {
       report.warnings[.hookSkipped] =

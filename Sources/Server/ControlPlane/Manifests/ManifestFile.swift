@@ -16,6 +16,8 @@ struct ManifestFile: Sendable, Hashable {
     var manifests: [Manifest]
     /// The SHA-256 of the file's bytes.
     var digest: String
+    /// The parts of the text that are ignored.
+    var warnings: [String] = []
   }
 
   static func digest(of bytes: [UInt8]) -> String {
@@ -69,6 +71,8 @@ struct ManifestFile: Sendable, Hashable {
       throw ManifestError("cannot read the file: \(error.localizedDescription)")
     }
     let bytes = Array(data)
-    return Content(manifests: try Manifest.parse(bytes), digest: Self.digest(of: bytes))
+    var warnings: [String] = []
+    let manifests = try Manifest.parse(bytes) { warnings.append($0) }
+    return Content(manifests: manifests, digest: Self.digest(of: bytes), warnings: warnings)
   }
 }

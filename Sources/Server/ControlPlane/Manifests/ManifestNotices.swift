@@ -10,6 +10,7 @@ struct ManifestNotices: Sendable {
     case superseded = "ManifestSuperseded"
     case conflict = "ManifestConflict"
     case hookSkipped = "ManifestHookSkipped"
+    case textIgnored = "ManifestTextIgnored"
     case objectKept = "ManifestObjectKept"
   }
 

@@ -1,24 +1,28 @@
-import JSONDocument
 import YAMLDocument
 
 /// Splits the text of a manifest file into documents, as kubectl does. Pure.
 enum ManifestStream {
   /// Returns the JSON objects at the start of `text`, and then the YAML documents that follow.
-  static func documents(in text: String) throws(ManifestError) -> [JSONValue] {
+  static func documents(in text: String) throws(ManifestError) -> [YAMLReader.Document] {
     var rest = Array(text.utf8)[...]
-    var documents: [JSONValue] = []
-    var lines = 0
+    var documents: [YAMLReader.Document] = []
+    var line = 1
     while let end = endOfJSON(in: rest, allowsNull: !documents.isEmpty),
-      let value = try? JSONValue(parsing: Array(rest[..<end]))
+      let document = YAMLReader.readJSON(
+        rest[..<end], firstLine: line + rest.prefix(while: isSpace).count { $0 == lineFeed })
     {
-      documents.append(value)
-      lines += rest[..<end].count { $0 == lineFeed }
+      documents.append(document)
+      line += rest[..<end].count { $0 == lineFeed }
       rest = rest[end...]
     }
     guard !rest.allSatisfy(isSpace) else { return documents }
-    // Blank lines stand in for the JSON, so that errors have the file's line numbers.
-    let yaml = [UInt8](repeating: lineFeed, count: lines) + rest
-    do { return documents + (try YAMLReader.read(yaml, limit: .max)).map(\.value) } catch {
+    // kubectl ends the last line, which a block scalar keeps. It also splits a file at `---#`.
+    if rest.last != lineFeed { rest.append(lineFeed) }
+    let lines = rest.split(separator: lineFeed, omittingEmptySubsequences: false).map {
+      $0.starts(with: "---#".utf8) ? $0.prefix(3) : $0
+    }
+    let yaml = Array(lines.joined(separator: [lineFeed]))
+    do { return documents + (try YAMLReader.readStream(yaml, firstLine: line)) } catch {
       throw ManifestError(error.description)
     }
   }

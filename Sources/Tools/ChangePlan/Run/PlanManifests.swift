@@ -22,14 +22,19 @@ public struct PlanManifests: Sendable {
   ]
 
   private var manifests: [Manifest] = []
+  /// One message for each part of a file that is ignored, as by kubectl.
+  public private(set) var warnings: [String] = []
 
   /// - Parameter paths: Files, directories, or `-` for standard input.
   public init(paths: [String], isRecursive: Bool) throws {
     for path in try paths.flatMap({ try Self.files(at: $0, isRecursive: isRecursive) }) {
+      let name = path == "-" ? "standard input" : path
       do {
-        manifests += try Manifest.parse(UserText.bytes(at: path == "-" ? "/dev/stdin" : path))
+        let bytes = try UserText.bytes(at: path == "-" ? "/dev/stdin" : path)
+        let objects = try Manifest.parse(bytes) { warnings.append("\(name): \($0)") }
+        manifests += objects
       } catch let error as ManifestError {
-        throw Self.failure("\(path == "-" ? "standard input" : path): \(error)")
+        throw Self.failure("\(name): \(error)")
       }
     }
     guard paths.isEmpty || !manifests.isEmpty else {

@@ -28,7 +28,7 @@ struct NewClusterOptions: ParsableArguments {
 
   /// The bucket settings that the flags give, with absolute paths.
   func bucket() throws -> S3Settings {
-    let configured = try config.map(ClusterSettings.load(settingsFile:))
+    let configured = try config.map { try ClusterSettings.load(settingsFile: $0) }
     return try overrides.applied(to: configured?.settings ?? ServerSettings()).backups.s3
       .resolved(in: .host())
   }
@@ -47,7 +47,7 @@ struct NewClusterOptions: ParsableArguments {
     prepare: (inout ServerSettings) -> Void = { _ in }
   ) throws -> ClusterSettings {
     var result =
-      try config.map(ClusterSettings.load(settingsFile:)) ?? base()
+      try config.map { try ClusterSettings.load(settingsFile: $0, warn: LogOutput.note) } ?? base()
       ?? ClusterSettings.parse(settings: "", path: "")
     prepare(&result.settings)
     result.settings = try overrides.applied(to: network.applied(to: result.settings))

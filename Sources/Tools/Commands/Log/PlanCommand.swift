@@ -89,6 +89,9 @@ struct PlanCommand: AsyncParsableCommand {
       throw ValidationError(TerminalText.escaped(error.description))
     }
     let manifests = try PlanManifests(paths: files, isRecursive: recursive)
+    for warning in manifests.warnings {
+      LogOutput.note(TerminalText.escaped("warning: \(warning)"))
+    }
     // Helm keeps its releases in Secrets. Values that the caller may not read stay redacted.
     let (past, contextNamespace) = try await state.load(
       namespace: nil, showsSecrets: true, scope: namespace)

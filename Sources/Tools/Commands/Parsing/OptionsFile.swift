@@ -1,14 +1,13 @@
 import ArgumentParser
 import ClusterConfiguration
 import Foundation
-import JSONDocument
 import UserText
 import YAMLDocument
 
 /// The file of `--options-file`, which becomes arguments of `init` or `join`.
 ///
-/// The keys come from the commands' declarations, so every option is one. No error quotes a value,
-/// which may be a token.
+/// The keys come from the commands' declarations, so every option is one. A value is passed on as
+/// it was written, so that `010` and `off` stay that. No error quotes a value, which may be a token.
 struct OptionsFile {
   private struct InvalidValue: Error { let message: String }
 
@@ -18,8 +17,8 @@ struct OptionsFile {
   static var commands: [any ParsableCommand.Type] { [InitCommand.self, JoinCommand.self] }
 
   private let path: String
-  private let lines: [Substring]
-  private let entries: [(key: String, value: JSONValue)]
+  private let entries: [YAMLNode.Pair]
+  private let warnings: [YAMLWarning]
 
   /// Returns a command line with the options of its file added, and passes remarks to `note`.
   ///
@@ -34,6 +33,7 @@ struct OptionsFile {
       throw ValidationError("--\(flag) is given twice; merge the files")
     }
     let file = try OptionsFile(text: UserText.read(paths[0]), path: paths[0])
+    for warning in file.warnings { note("warning: \(file.path): \(warning)") }
     let added = try file.arguments(of: command, besides: given, note: note)
     return [arguments[0]] + added + arguments.dropFirst()
   }
@@ -50,20 +50,19 @@ struct OptionsFile {
     guard text.utf8.count <= Self.maximumBytes else {
       throw failure("the file is larger than 1 MiB; check the path")
     }
-    let documents: [YAMLReader.Document]
-    do { documents = try YAMLReader.read(Array(text.utf8), limit: .max) } catch {
+    let tree: YAMLReader.Tree
+    do { tree = try YAMLReader.readNodes(text, isStrict: false) } catch {
       throw failure("invalid YAML: \(error.message)")
     }
-    if let repeated = documents.flatMap(\.repeated).first {
-      throw failure("\(repeated); keep only one")
+    if let repeated = tree.warnings.first(where: \.isRepeatedKey) { throw failure("\(repeated)") }
+    let expected = "expected one mapping of flag names to values, such as `name: one`"
+    if let rest = tree.warnings.first(where: { $0.kind == .furtherDocument }) {
+      throw failure("line \(rest.line): the text continues after the first document; \(expected)")
     }
-    let roots = documents.map(\.value).filter { $0 != .null }
-    guard roots.count <= 1, let mapping = (roots.first ?? [:]).objectValue else {
-      throw failure("expected one mapping of flag names to values, such as `name: one`")
-    }
+    guard let mapping = tree.root == nil ? [] : tree.root?.mapping else { throw failure(expected) }
     self.path = path
-    lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-    entries = mapping.map { ($0.key, $0.value) }
+    entries = mapping
+    warnings = tree.warnings
   }
 
   private func arguments(
@@ -72,7 +71,8 @@ struct OptionsFile {
     let (own, all) = (Self.keys(of: command), Self.commands.flatMap { Self.keys(of: $0) })
     var (arguments, ignored): ([String], [String]) = ([], [])
     var errors: [ConfigurationError.Problem] = []
-    for (key, value) in entries {
+    for (node, value) in entries {
+      let key = node.text ?? ""
       do throws(InvalidValue) {
         guard let declared = (own + all).first(where: { $0.key == key }) else {
           throw InvalidValue(message: "unknown key; \(Self.hint(key, among: all.map(\.key)))")
@@ -93,7 +93,7 @@ struct OptionsFile {
         // The key may be a misplaced token, or hold control characters.
         let shown = key.count < 32 ? key : "\(key.prefix(12))..."
         let escaped = String(shown.debugDescription.dropFirst().dropLast())
-        errors.append(.init(line: line(of: key), key: escaped, message: error.message))
+        errors.append(.init(line: node.line ?? 0, key: escaped, message: error.message))
       }
       guard errors.count < 50 else { break }
     }
@@ -123,23 +123,23 @@ struct OptionsFile {
   }
 
   /// Returns one text for each use of the option.
-  private func values(of value: JSONValue, for declared: ArgumentDeclaration) throws(InvalidValue)
+  private func values(of value: YAMLNode, for declared: ArgumentDeclaration) throws(InvalidValue)
     -> [String]
   {
     if declared.kind == .flag {
-      if let isSet = value.boolValue { return isSet ? [""] : [] }
+      if let isSet = value.bool { return isSet ? [""] : [] }
       let hint = declared.key == "server" ? "; the key of the server's URL is url" : ""
       throw InvalidValue(message: "must be true or false\(hint)")
     }
-    if declared.takesPairs, value.objectValue != nil {
-      return try pairs(value, prefix: "", of: declared.key)
+    if declared.takesPairs, value.mapping != nil {
+      return try pairs(value, prefix: "")
     }
     let takesList =
       declared.valueName.contains(",") || declared.valueName.lowercased().hasSuffix("list")
-    guard declared.isRepeating || takesList || value.arrayValue == nil else {
+    guard declared.isRepeating || takesList || value.sequence == nil else {
       throw InvalidValue(message: "takes one value, not a list")
     }
-    let texts = try texts(value, of: declared.key)
+    let texts = try texts(value)
     if declared.kind == .positional, texts.contains(where: { $0.hasPrefix("-") }) {
       throw InvalidValue(message: "must not begin with a dash")
     }
@@ -147,55 +147,29 @@ struct OptionsFile {
   }
 
   /// Flattens a mapping into `KEY=VALUE`, with dots between nested keys.
-  private func pairs(_ value: JSONValue, prefix: String, of key: String) throws(InvalidValue)
-    -> [String]
-  {
-    guard let mapping = value.objectValue else {
-      return ["\(prefix.dropLast())=" + (try texts(value, of: key).joined(separator: ","))]
+  private func pairs(_ value: YAMLNode, prefix: String) throws(InvalidValue) -> [String] {
+    guard let mapping = value.mapping else {
+      return ["\(prefix.dropLast())=" + (try texts(value).joined(separator: ","))]
     }
     var result: [String] = []
     for entry in mapping {
-      result += try pairs(entry.value, prefix: "\(prefix)\(entry.key).", of: key)
+      guard let name = entry.key.text else { throw InvalidValue(message: "a key must be a string") }
+      result += try pairs(entry.value, prefix: "\(prefix)\(name).")
     }
     return result
   }
 
   /// Returns the text of a scalar, or of each scalar in a list.
-  private func texts(_ value: JSONValue, of key: String) throws(InvalidValue) -> [String] {
+  private func texts(_ value: YAMLNode) throws(InvalidValue) -> [String] {
     var result: [String] = []
-    for item in value.arrayValue ?? [value] {
-      guard item != .null else {
-        throw InvalidValue(message: "has no value; give one or remove it")
-      }
-      guard item.objectValue == nil, item.arrayValue == nil else {
+    for item in value.sequence ?? [value] {
+      guard !item.isNull else { throw InvalidValue(message: "has no value; give one or remove it") }
+      guard let text = item.text else {
         throw InvalidValue(message: "expected a value or a list of values")
-      }
-      let text = item.stringValue ?? String(decoding: item.serialized(), as: UTF8.self)
-      // YAML 1.1 turns `off` into false, `010` into 8 and `1.10` into 1.1.
-      guard item.stringValue != nil || words(under: key).contains(text[...]) else {
-        throw InvalidValue(message: "YAML reads a value as a number or a boolean; put it in quotes")
       }
       result.append(text)
     }
     return result
-  }
-
-  /// The words from the line of `key` up to that of the next key, without comments.
-  private func words(under key: String) -> [Substring] {
-    let first = max(1, line(of: key))
-    let next = entries.drop { $0.key != key }.dropFirst().first.map { line(of: $0.key) } ?? 0
-    return lines[(first - 1)..<(next > first ? next - 1 : lines.count)].flatMap {
-      $0.split(whereSeparator: { " \t,:[]{}".contains($0) }).prefix { !$0.hasPrefix("#") }
-    }
-  }
-
-  /// The line of a top-level key, from 1; 0 if it is not found. The YAML reader keeps no positions.
-  private func line(of key: String) -> Int {
-    let forms = ["\(key):", "\(key) :", "\"\(key)\"", "'\(key)'"]
-    let index =
-      lines.firstIndex { line in forms.contains { line.hasPrefix($0) } }
-      ?? lines.firstIndex { line in forms.contains { line.contains($0) } }
-    return index.map { $0 + 1 } ?? 0
   }
 
   private static func hint(_ key: String, among keys: [String]) -> String {
