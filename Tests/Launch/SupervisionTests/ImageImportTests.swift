@@ -1,4 +1,3 @@
-import ChildProcesses
 import ClusterConfiguration
 import ContainerRuntime
 import Foundation
@@ -38,7 +37,7 @@ final class ImageImportTests {
   @Test func anImportThatDoesNotEndIsNamed() async throws {
     try ImageImportProgress(pending: ["/app.tar", "/b.tar"], failed: []).write(
       for: runtime, by: own)
-    var wait = wait
+    var wait = self.wait
     wait.archiveLimit = .zero
     let error = await #expect(throws: OperationError.self) {
       try await wait.run(isNewSupervisor: true)
