@@ -131,6 +131,12 @@ let cTargets: [Target] = [
     cSettings: [
       .define("TAFFRAIL_COMMIT", to: "\"\(Context.environment["TAFFRAIL_COMMIT"] ?? "unknown")\"")
     ]),
+  .target(
+    name: "CKeyUsage", path: "Sources/Support/CKeyUsage",
+    linkerSettings: [
+      "CNIOBoringSSL_SSL_do_handshake",
+      "_ZN4bssl13CNIOBoringSSL24ssl_cert_check_key_usageEPK6cbs_stNS0_15ssl_key_usage_tE",
+    ].map { .unsafeFlags(["-Xlinker", "--wrap=\($0)"]) }),
   // The program of the pause image.
   .target(name: "CPause", path: "Sources/Support/CPause"),
 ]
@@ -140,7 +146,10 @@ let modules: [Target] = [
   module("Support/ChildProcesses", ["CProcess", "UserText"]),
   module("Support/UserText"),
   module("Support/ConnectionSupport", ["UserText", logging, nio, nioPosix, nioSSL]),
-  module("Support/HTTPRelay", [nio, nioHTTP1, nioPosix, nioSSL, nioTLS]),
+  module(
+    "Support/Outbound",
+    ["CKeyUsage", "UserText", asn1, crypto, cryptoExtras, nio, nioHTTP1, nioPosix, nioSSL, nioTLS]),
+  module("Support/HTTPRelay", ["Outbound", nio, nioHTTP1, nioPosix]),
   module(
     "Support/HTTPServing",
     [
@@ -150,7 +159,7 @@ let modules: [Target] = [
   module("Support/JSONDocument"),
   module("Support/MetricFamilies", ["ChildProcesses"]),
   module(
-    "Support/S3Client", ["ConnectionSupport", "HTTPRelay", crypto, nio, nioHTTP1, nioPosix, nioSSL]),
+    "Support/S3Client", ["HTTPRelay", "Outbound", "UserText", crypto, nio, nioHTTP1, nioPosix]),
 
   module("Store/Keyspace"),
   module("Store/EventLog", ["CChecksum", "CLZ4", "Keyspace"]),
@@ -158,8 +167,8 @@ let modules: [Target] = [
     "Store/EtcdStore",
     [
       "ChildProcesses", "ConnectionSupport", "EventLog", "JSONDocument", "Keyspace",
-      "MetricFamilies", "UserText", grpc, grpcProtobuf, grpcTransport, logging, nio, nioPosix,
-      nioSSL, protobuf,
+      "MetricFamilies", "Outbound", "UserText", grpc, grpcProtobuf, grpcTransport, logging, nio,
+      nioPosix, protobuf,
     ]),
   module("Store/Raft"),
   module(
@@ -186,8 +195,8 @@ let modules: [Target] = [
     "API/KubernetesClient",
     [
       "ChildProcesses", "ConnectionSupport", "HTTPRelay", "JSONDocument", "KubernetesCore",
-      "MetricFamilies", "UserText", "YAMLDocument", heap, logging, nio, nioHPACK, nioHTTP1,
-      nioHTTP2, nioLocks, nioPosix, nioSSL, nioTLS,
+      "MetricFamilies", "Outbound", "UserText", "YAMLDocument", heap, logging, nio, nioHPACK,
+      nioHTTP1, nioHTTP2, nioLocks, nioPosix,
     ]),
   module(
     "API/ClusterMessages",
@@ -222,15 +231,15 @@ let modules: [Target] = [
     [
       "APIRegistry", "Admission", "CEL", "CZlib", "ClusterConfiguration", "ConnectionSupport",
       "HTTPRelay", "HTTPServing", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "LogHistory", "MetricFamilies", "PeerViews",
-      "UserText", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio, nioHTTP1, nioPosix,
+      "KubernetesRules", "KubernetesSchema", "LogHistory", "MetricFamilies", "Outbound",
+      "PeerViews", "UserText", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio, nioHTTP1, nioPosix,
       nioSSL, nioWebSocket, x509,
     ]),
   module(
     "Server/ClusterBackups",
     [
-      "ChildProcesses", "ClusterConfiguration", "EtcdStore", "EventStore", "HTTPRelay", "Keyspace",
-      "KubernetesCore", "S3Client", "SecretEncryption", "UserText", crypto, logging,
+      "ChildProcesses", "ClusterConfiguration", "EtcdStore", "EventStore", "Keyspace",
+      "KubernetesCore", "Outbound", "S3Client", "SecretEncryption", "UserText", crypto, logging,
     ]),
   module(
     "Server/ControllerManager",
@@ -285,8 +294,8 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionSupport",
       "ContainerRuntime", "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "MetricFamilies", "NodeSettings", "PeerViews",
-      "PluginProtocols", "PodNetwork", "ServiceProxy", "YAMLDocument", crypto, logging, nio,
+      "KubernetesRules", "KubernetesSchema", "MetricFamilies", "NodeSettings", "Outbound",
+      "PeerViews", "PluginProtocols", "PodNetwork", "ServiceProxy", "YAMLDocument", crypto, logging, nio,
       nioHTTP1, nioPosix, nioSSL, protobuf, x509,
     ]),
 
@@ -294,8 +303,8 @@ let modules: [Target] = [
     "Launch/Supervision",
     [
       "CPause", "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "ContainerRuntime",
-      "HTTPRelay", "JSONDocument", "KubernetesClient", "PodNetwork", crypto, nio, nioHTTP1,
-      nioLocks, nioPosix, nioSSL,
+      "HTTPRelay", "JSONDocument", "KubernetesClient", "Outbound", "PodNetwork", crypto, nio,
+      nioHTTP1, nioLocks, nioPosix,
     ]),
   module(
     "Launch/HostAgent",
@@ -322,8 +331,8 @@ let modules: [Target] = [
   module(
     "Tools/CommandSandbox",
     [
-      "CSeccomp", "ChildProcesses", "JSONDocument", "UserText", "YAMLDocument", nio, nioPosix,
-      nioSSL,
+      "CSeccomp", "ChildProcesses", "HTTPRelay", "JSONDocument", "Outbound", "UserText",
+      "YAMLDocument", nio, nioHTTP1, nioPosix,
     ]),
   module(
     "Tools/ClusterChecks",
@@ -424,7 +433,10 @@ let testTargets: [Target] = [
 
   tests("Support/ChildProcessesTests", ["ChildProcesses"]),
   tests("Support/ConnectionSupportTests", ["ConnectionSupport"]),
-  tests("Support/HTTPRelayTests", ["HTTPRelay", nio, nioHTTP1, nioPosix, nioSSL]),
+  tests("Support/HTTPRelayTests", ["HTTPRelay", "Outbound", nio, nioHTTP1, nioPosix]),
+  tests(
+    "Support/OutboundTests",
+    ["Outbound", "TestSupport", asn1, crypto, nio, nioHTTP1, x509]),
   tests("Support/UserTextTests", ["TestSupport", "UserText"]),
   tests("Support/JSONDocumentTests", ["JSONDocument"]),
   tests("Support/MetricFamiliesTests", ["MetricFamilies"]),
@@ -463,8 +475,8 @@ let testTargets: [Target] = [
   tests(
     "API/KubernetesClientTests",
     [
-      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "TestSupport", asn1,
-      crypto, nio, nioHTTP1, nioHTTP2, nioLocks, nioPosix, nioSSL, x509,
+      "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "Outbound",
+      "TestSupport", asn1, crypto, nio, nioHTTP1, nioHTTP2, nioLocks, nioPosix, nioSSL, x509,
     ]),
 
   tests(
@@ -478,7 +490,7 @@ let testTargets: [Target] = [
     ]),
   tests(
     "Server/ClusterBackupsTests",
-    ["ClusterBackups", "EventStore", "HTTPRelay", "Keyspace", "S3Client", "TestSupport"]),
+    ["ClusterBackups", "EventStore", "Keyspace", "S3Client", "TestSupport"]),
   tests(
     "Server/ControlPlaneTests",
     [
@@ -615,7 +627,10 @@ let testTargets: [Target] = [
       "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesSchema", "LogTools", "S3Client",
       "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
-    ], exclude: ["Clients", "Corpus", "KubectlTour", "Monitoring", "Releases", "TimelinePage", "Twin"]),
+    ],
+    exclude: [
+      "Clients", "Corpus", "KubectlTour", "Monitoring", "Outbound", "Releases", "TimelinePage", "Twin",
+    ]),
   tests(
     "EndToEnd", ["ChildProcesses"],
     exclude: ["Clients", "Guest", "Host", "Plugins", "Registry", "Twin"]),

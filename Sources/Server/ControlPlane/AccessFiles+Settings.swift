@@ -29,16 +29,16 @@ extension AccessFiles {
 
   private static func endpoint(kubeconfig path: String) throws -> AuditConfiguration.Endpoint {
     let kubeconfig = try KubeConfiguration.parse(ConfigurationText.read(path), path: path)
-    guard !kubeconfig.usesCredentialPlugin, !kubeconfig.usesProxy else {
+    guard !kubeconfig.usesCredentialPlugin else {
       throw KubeConfigurationError(
-        "exec and proxy-url are not supported for the audit webhook; connect directly, with a "
-          + "client certificate, token or tokenFile")
+        "exec is not supported for the audit webhook; use a client certificate, token or tokenFile")
     }
     guard (kubeconfig.clientCertificate == nil) == (kubeconfig.clientKey == nil) else {
       throw KubeConfigurationError("only one of client-certificate and client-key is set; set both")
     }
     var endpoint = AuditConfiguration.Endpoint(url: kubeconfig.server)
     endpoint.serverName = kubeconfig.tlsServerName
+    endpoint.proxy = kubeconfig.proxy
     endpoint.certificateAuthority = kubeconfig.certificateAuthority ?? []
     endpoint.skipsVerification = kubeconfig.skipsVerification
     endpoint.clientCertificate = kubeconfig.clientCertificate ?? []

@@ -1,7 +1,6 @@
 import NIOCore
 import NIOHTTP1
-import NIOPosix
-import NIOSSL
+import Outbound
 import Synchronization
 
 /// One request that was passed on to a backend, and its answer, on a connection of its own.
@@ -39,74 +38,34 @@ public final class BackendExchange: Sendable {
   /// - Parameters:
   ///   - connectTimeout: until there is a connection, and again until TLS is agreed upon.
   ///   - timeout: for the whole exchange; nil: as long as it takes.
-  /// - Throws: the error of the network, `BackendError` or `OutgoingRequest.Invalid`.
+  ///   - keepsConnection: Leaves the connection open after the response, for `next`.
+  /// - Throws: `ConnectionError`, `MalformedResponse`, `BackendError` or `OutgoingRequest.Invalid`.
   public static func begin(
     _ request: HTTPRequestHead, body: Body = .none, to backend: Backend,
     on eventLoop: any EventLoop, connectTimeout: TimeAmount = .seconds(10),
-    timeout: TimeAmount? = nil
+    timeout: TimeAmount? = nil, keepsConnection: Bool = false
   ) async throws -> BackendExchange {
     try OutgoingRequest.validate(request)
     let connectTimeout = timeout.map { min($0, connectTimeout) } ?? connectTimeout
     let deadline = timeout.map { .now() + $0 } as NIODeadline?
     let socket = try await backend.tunnel?.open(to: backend, on: eventLoop, timeout: connectTimeout)
-    let proxy = socket == nil ? backend.proxy : nil
-    let answer = eventLoop.makePromise(of: BackendExchange.self)
+    var connector = Connector(
+      host: backend.host, port: backend.port, tls: backend.tls,
+      proxy: socket == nil ? backend.proxy : nil)
+    connector.connectTimeout = connectTimeout
+    connector.handshakeTimeout = connector.proxy == nil ? connectTimeout : connectTimeout * 2
     let connection = Mutex<(channel: (any Channel)?, isCancelled: Bool)>((nil, false))
     return try await withTaskCancellationHandler {
-      let bootstrap = ClientBootstrap(group: eventLoop)
-        .connectTimeout(connectTimeout)
-        .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-        .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
-        .channelInitializer { channel in
-          channel.eventLoop.makeCompletedFuture {
-            let pipeline = channel.pipeline.syncOperations
-            if let proxy {
-              let handler = ProxyTunnelHandler(
-                proxy: proxy, host: backend.host, port: backend.port, fail: answer.fail)
-              try pipeline.addHandler(handler)
-              let timer = channel.eventLoop.assumeIsolated().scheduleTask(in: connectTimeout * 2) {
-                guard !handler.isEstablished else { return }
-                answer.fail(BackendError.timeout)
-                channel.close(promise: nil)
-              }
-              channel.closeFuture.whenComplete { _ in timer.cancel() }
-            }
-            if let tls = backend.tls {
-              try pipeline.addHandler(tls.makeHandler())
-              try pipeline.addHandler(HandshakeDeadline(connectTimeout))
-              if let check = tls.checkCertificate {
-                try pipeline.addHandler(PeerCertificateGate(check))
-              }
-            }
-            // Whether there is a body is what the request's headers say, whatever its method.
-            var framing = HTTPRequestEncoder.Configuration()
-            framing.automaticallySetFramingHeaders = false
-            try pipeline.addHandler(HTTPRequestEncoder(configuration: framing))
-            try pipeline.addHandler(
-              ByteToMessageHandler(HTTPResponseDecoder(leftOverBytesStrategy: .forwardBytes)))
-            try pipeline.addHandler(
-              BackendHandler(request, body: body, deadline: deadline, answer: answer))
-          }
+      try await begin(
+        request, body: body, through: connector, over: socket, on: eventLoop, deadline: deadline,
+        keepsConnection: keepsConnection
+      ) { channel in
+        let isCancelled = connection.withLock { connection in
+          connection.channel = channel
+          return connection.isCancelled
         }
-      let connected =
-        socket.map { bootstrap.withConnectedSocket($0) }
-        ?? bootstrap.connect(host: proxy?.host ?? backend.host, port: proxy?.port ?? backend.port)
-      connected
-        .whenComplete { result in
-          switch result {
-          case .failure(let error): answer.fail(error)
-          case .success(let channel):
-            let isCancelled = connection.withLock { connection in
-              connection.channel = channel
-              return connection.isCancelled
-            }
-            guard isCancelled else { return }
-            // The handlers of a channel that closes this early see no event.
-            answer.fail(CancellationError())
-            channel.close(promise: nil)
-          }
-        }
-      return try await answer.futureResult.get()
+        if isCancelled { channel.close(promise: nil) }
+      }.get()
     } onCancel: {
       let channel = connection.withLock { connection in
         connection.isCancelled = true
@@ -114,6 +73,68 @@ public final class BackendExchange: Sendable {
       }
       channel?.close(promise: nil)
     }
+  }
+
+  /// Sends a request for a caller outside a task.
+  ///
+  /// - Parameters:
+  ///   - socket: A connected socket to use and own.
+  ///   - connected: Receives the channel before the handshakes.
+  public static func begin(
+    _ request: HTTPRequestHead, body: Body = .none, through connector: Connector,
+    over socket: CInt?, on eventLoop: any EventLoop, deadline: NIODeadline?,
+    keepsConnection: Bool = false, connected: @escaping @Sendable (any Channel) -> Void = { _ in }
+  ) -> EventLoopFuture<BackendExchange> {
+    let answer = eventLoop.makePromise(of: BackendExchange.self)
+    var connector = connector
+    connector.socketOptions = {
+      $0.channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
+    }
+    let established = connector.connect(on: eventLoop, over: socket) { channel in
+      connected(channel)
+      guard let deadline else { return }
+      let timer = eventLoop.scheduleTask(deadline: deadline) {
+        answer.fail(BackendError.timeout)
+        channel.close(promise: nil)
+      }
+      answer.futureResult.whenComplete { _ in timer.cancel() }
+    } configure: { channel, _ in
+      try OutgoingRequest.validate(request)
+      // Whether there is a body is what the request's headers say, whatever its method.
+      var framing = HTTPRequestEncoder.Configuration()
+      framing.automaticallySetFramingHeaders = false
+      try channel.pipeline.syncOperations.addHandlers([
+        HTTPRequestEncoder(configuration: framing), ByteToMessageHandler(ResponseDecoder()),
+        BackendHandler(
+          request, body: body, deadline: deadline, keepsConnection: keepsConnection, answer: answer),
+      ])
+    }
+    established.cascadeFailure(to: answer)
+    return answer.futureResult
+  }
+
+  /// Whether `next` can be used, once the response's body has been taken.
+  public var isConnected: Bool { channel.isActive }
+
+  /// Sends another request without a body on the connection that this exchange has kept.
+  public func next(_ request: HTTPRequestHead, timeout: TimeAmount) async throws -> BackendExchange
+  {
+    try OutgoingRequest.validate(request)
+    return try await eventLoop.flatSubmit { [self] in
+      let answer = eventLoop.makePromise(of: BackendExchange.self)
+      do {
+        guard channel.isActive, handler.value.isOver else { throw ConnectionError(.closed) }
+        let pipeline = channel.pipeline.syncOperations
+        pipeline.removeHandler(handler.value, promise: nil)
+        try pipeline.addHandler(
+          BackendHandler(
+            request, body: .none, deadline: .now() + timeout, keepsConnection: true, answer: answer)
+        )
+      } catch {
+        answer.fail(error)
+      }
+      return answer.futureResult
+    }.get()
   }
 
   // MARK: The answer's body
@@ -140,28 +161,34 @@ public final class BackendExchange: Sendable {
   ///
   /// - Throws: `BackendError` where it is larger than `limit` bytes or incomplete.
   public func collect(limit: Int) async throws -> ByteBuffer {
-    let promise = eventLoop.makePromise(of: ByteBuffer.self)
-    let collected = Mutex<(body: ByteBuffer, isOver: Bool)>((ByteBuffer(), false))
+    let (body, error) = try await prefix(limit: limit).get()
+    if let error { throw error }
+    return body
+  }
+
+  /// Returns at most `limit` bytes of the body, and the reason if that is not all of it.
+  public func prefix(limit: Int) -> EventLoopFuture<(body: ByteBuffer, error: BackendError?)> {
+    let promise = eventLoop.makePromise(of: (body: ByteBuffer, error: BackendError?).self)
+    let collected = Mutex<ByteBuffer?>(ByteBuffer())
     take { [self] part in
-      let result: Result<ByteBuffer, any Error>? = collected.withLock { collected in
-        guard !collected.isOver else { return nil }
+      let result: (body: ByteBuffer, error: BackendError?)? = collected.withLock { collected in
+        guard var body = collected.take() else { return nil }
         switch part {
-        case .bytes(var bytes):
-          guard collected.body.readableBytes + bytes.readableBytes > limit else {
-            collected.body.writeBuffer(&bytes)
-            return nil
-          }
-          collected.isOver = true
-          return .failure(BackendError.tooLarge)
-        case .end: return .success(collected.body)
-        case .broken: return .failure(BackendError.broken)
+        case .bytes(let bytes):
+          let free = limit - body.readableBytes
+          body.writeBytes(bytes.readableBytesView.prefix(free))
+          guard bytes.readableBytes <= free else { return (body, .tooLarge) }
+          collected = body
+          return nil
+        case .end: return (body, nil)
+        case .broken: return (body, handler.value.hasTimedOut ? .timeout : .broken)
         }
       }
       guard let result else { return }
-      promise.completeWith(result)
-      cancel()
+      promise.succeed(result)
+      if result.error != nil { cancel() }
     }
-    return try await promise.futureResult.get()
+    return promise.futureResult
   }
 
   /// Ends the connection.

@@ -1,6 +1,6 @@
 import NIOCore
 import NIOHTTP1
-import NIOSSL
+import Outbound
 
 /// Speaks HTTP with a backend: one request, one answer.
 final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
@@ -11,6 +11,7 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
   private let request: HTTPRequestHead
   private let body: BackendExchange.Body
   private let deadline: NIODeadline?
+  private var keepsConnection: Bool
   private var answer: EventLoopPromise<BackendExchange>?
   private var context: ChannelHandlerContext?
   private var timer: Scheduled<Void>?
@@ -20,16 +21,18 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
   private var taker: ((BodyPart) -> Void)?
   var isHeld = false
   private var isReadPending = false
-  private var isOver = false
+  private(set) var isOver = false
+  private(set) var hasTimedOut = false
   private var isUpgraded = false
 
   init(
     _ request: HTTPRequestHead, body: BackendExchange.Body, deadline: NIODeadline?,
-    answer: EventLoopPromise<BackendExchange>
+    keepsConnection: Bool, answer: EventLoopPromise<BackendExchange>
   ) {
     self.request = request
     self.body = body
     self.deadline = deadline
+    self.keepsConnection = keepsConnection
     self.answer = answer
   }
 
@@ -53,6 +56,7 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
     if let deadline {
       let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
       timer = context.eventLoop.scheduleTask(deadline: deadline) {
+        handler.value.hasTimedOut = true
         handler.value.fail(BackendError.timeout)
       }
     }
@@ -98,6 +102,7 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
     switch unwrapInboundIn(data) {
     case .head(let head):
       isUpgraded = head.status == .switchingProtocols
+      keepsConnection = keepsConnection && head.isKeepAlive
       if isUpgraded { timer?.cancel() }
       let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
       answer?.succeed(BackendExchange(head: head, channel: context.channel, handler: handler))
@@ -121,6 +126,7 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
     deliver(part)
     taker = nil
     if case .incoming(let incoming) = body { incoming.discard() }
+    if keepsConnection, case .end = part { return resume() }
     context?.close(promise: nil)
   }
 
@@ -154,7 +160,7 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
   }
 
   func read(context: ChannelHandlerContext) {
-    if answer == nil, taker == nil || isHeld {
+    if answer == nil, !isOver, taker == nil || isHeld {
       isReadPending = true
     } else {
       context.read()
@@ -162,14 +168,12 @@ final class BackendHandler: ChannelDuplexHandler, RemovableChannelHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    // Many servers close without TLS's close_notify. The decoder reports a truncated body.
-    if answer == nil, case NIOSSLError.uncleanShutdown = error { return }
-    fail(RefusedCertificate(error, on: context.pipeline.syncOperations) ?? error)
+    fail(error)
     context.close(promise: nil)
   }
 
   func channelInactive(context: ChannelHandlerContext) {
-    fail(ChannelError.eof)
+    fail(ConnectionError(.closed))
     context.fireChannelInactive()
   }
 }

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import Outbound
 
 /// A connection that spoke HTTP and now carries bytes.
 enum RawConnection {
@@ -28,7 +29,7 @@ enum RawConnection {
     return .andAllComplete(
       [
         removeDecoder(ByteToMessageHandler<HTTPRequestDecoder>.self, from: channel, relay),
-        removeDecoder(ByteToMessageHandler<HTTPResponseDecoder>.self, from: channel, relay),
+        removeDecoder(ByteToMessageHandler<ResponseDecoder>.self, from: channel, relay),
       ], on: channel.eventLoop)
   }
 

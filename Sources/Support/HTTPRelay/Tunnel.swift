@@ -2,6 +2,7 @@ import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import Outbound
 
 /// A TCP connection to a backend through a gateway that can reach it.
 ///
@@ -20,7 +21,7 @@ public struct Tunnel: Sendable {
 
   private let host: String
   private let port: Int
-  private let tls: Backend.TLS?
+  private let tls: TLSClient?
 
   /// Creates a tunnel through `gateway`.
   public init(through gateway: Backend) {
@@ -84,8 +85,9 @@ public struct Tunnel: Sendable {
     removing handlers: @escaping @Sendable () -> [any RemovableChannelHandler]
   ) async throws {
     let loop = client.eventLoop
-    let server = try await ClientBootstrap(group: loop).connectTimeout(.seconds(10))
-      .channelOption(.autoRead, value: false).connect(host: backend.host, port: backend.port).get()
+    var connector = Connector(host: backend.host, port: backend.port)
+    connector.socketOptions = { $0.channelOption(.autoRead, value: false) }
+    let server = try await connector.connect(on: loop) { channel, _ in channel }.get()
     loop.execute {
       client.closeFuture.whenComplete { _ in
         // The relay closes it after its last write; this covers a client that left before.

@@ -1,11 +1,11 @@
-import ConnectionSupport
 import Crypto
 import Foundation
 import HTTPRelay
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import NIOSSL
+import Outbound
+import UserText
 
 /// Sends signed requests to one S3 endpoint, with timeouts and retries. Follows no redirect.
 public struct S3Connection: Sendable {
@@ -36,7 +36,7 @@ public struct S3Connection: Sendable {
   ) throws(S3Error) {
     signature = SignatureV4(credentials: credentials, region: region)
     var backend = Backend(
-      host: host, port: port, tls: usesTLS ? try Self.tls(host: host, caFile: caFile) : nil)
+      host: host, port: port, tls: usesTLS ? try Self.tls(caFile: caFile) : nil)
     backend.proxy = proxy
     self.backend = backend
     self.isVirtualHost = isVirtualHost
@@ -75,7 +75,7 @@ public struct S3Connection: Sendable {
   private func exchange(_ request: S3Request, action: String, responseBytes: Int)
     async throws(S3Error) -> Response
   {
-    let route = backend.proxy.map { " through the proxy \($0.host):\($0.port)" } ?? ""
+    let route = backend.proxy.map { " through the proxy \($0.authority)" } ?? ""
     let context = "cannot \(action) at \(backend.authority)\(route)"
     var seconds =
       Self.timeoutSeconds + (request.body.count + responseBytes) / Self.minimumBytesPerSecond
@@ -95,10 +95,8 @@ public struct S3Connection: Sendable {
       }
       status = exchange.head.status.code
       response = Response(headers: exchange.head.headers, body: body)
-    } catch is RefusedCertificate {
-      throw S3Error(
-        "\(context): its certificate is expired, for another name or from an unknown CA; check "
-          + "the endpoint and the CA file")
+    } catch let error as ConnectionError where error.isCertificateError {
+      throw S3Error("\(context): \(error.reason); check the endpoint and the CA file")
     } catch {
       throw S3Error(
         "\(context): \(Self.describe(error)); check the endpoint and the network",
@@ -113,9 +111,7 @@ public struct S3Connection: Sendable {
 
   private func head(of request: S3Request) -> HTTPRequestHead {
     let isDefaultPort = backend.port == (backend.tls == nil ? 80 : 443)
-    let host =
-      isDefaultPort
-      ? String(backend.authority.dropLast(":\(backend.port)".count)) : backend.authority
+    let host = Connector.authority(host: backend.host, port: isDefaultPort ? nil : backend.port)
     let time = Date.ISO8601FormatStyle(dateSeparator: .omitted, timeSeparator: .omitted).format(
       Date())
     var headers = HTTPHeaders(
@@ -129,29 +125,20 @@ public struct S3Connection: Sendable {
   }
 
   private static func describe(_ error: any Error) -> String {
-    switch error {
-    case BackendError.timeout, ChannelError.connectTimeout: "no response in time"
-    case BackendError.broken, ChannelError.eof: "the connection ended early"
-    case BackendError.tooLarge: "the response is too large"
-    case let error as NIOConnectionError:
-      error.connectionErrors.first.map { describe($0.error) } ?? "the name does not resolve"
-    case let error as IOError: String(cString: strerror(error.errnoCode))
-    case is NIOSSLError: "TLS failed (\(error))"
-    default: "\(error)"
+    let connection = error as? ConnectionError
+    return switch (error as? BackendError, connection?.cause) {
+    case (.timeout, _), (_, .handshakeTimeout), (_, .dial(_, ETIMEDOUT)): "no response in time"
+    case (.broken, _), (_, .closed): "the connection ended early"
+    case (_, .lookup): "the name does not resolve"
+    case (_, .dial(_, let code)): String(cString: strerror(code))
+    default: connection?.reason ?? "\(error)"
     }
   }
 
-  private static func tls(host: String, caFile: String?) throws(S3Error) -> Backend.TLS {
-    var configuration = TLSConfiguration.makeClientConfiguration()
-    configuration.minimumTLSVersion = .tlsv12
+  private static func tls(caFile: String?) throws(S3Error) -> TLSClient {
     do {
-      if let caFile {
-        configuration.trustRoots = .certificates(try PEMFile.certificates(at: caFile))
-      }
-      let isAddress = (try? SocketAddress(ipAddress: host, port: 0)) != nil
-      return Backend.TLS(
-        context: try NIOSSLContext(configuration: configuration), serverName: isAddress ? nil : host
-      )
+      let bundle = try caFile.map { try UserText.bytes(at: $0) }
+      return TLSClient(context: try TLSClientContext(trust: bundle.map { .bundle($0) } ?? .system))
     } catch {
       throw S3Error(
         caFile.map { "cannot load the CA file \($0); it must exist and hold PEM certificates" }

@@ -1,7 +1,7 @@
 import Foundation
 import KubernetesCore
 import NIOConcurrencyHelpers
-import NIOSSL
+import Outbound
 import TestSupport
 import Testing
 
@@ -113,7 +113,7 @@ struct KubeconfigIdentityTests {
     ("exec: {\(v1), command: a}", "", "interactiveMode must be"),
     ("exec: {\(v1)alpha1, command: a}", "", "apiVersion must be"),
     ("exec: {\(v1)beta1}", "", "command is not set"),
-    ("", "proxy-url: 'https://127.0.0.1:1'", "proxy-url has an unsupported scheme"),
+    ("", "proxy-url: 'ftp://127.0.0.1:1'", "proxy-url has an unsupported scheme"),
     ("", "insecure-skip-tls-verify: maybe", "must be true or false"),
   ])
   func unusableFieldsAreRejected(user: String, cluster: String, message: String) {
@@ -226,12 +226,24 @@ struct KubeconfigIdentityTests {
       await #expect(throws: APIStatus.self) { try await read(name: name) }
     }
     #expect(server.requests.withLockedValue { $0.isEmpty })
-    let certificate = try NIOSSLCertificate(bytes: certificates.server, format: .pem)
-    #expect(ServerIdentity(name: "127.0.0.1").matches(certificate))
-    let patterns = ["API.example.test.", "*.example.test", "*.test", "*", "example.test"]
-    let identity = ServerIdentity(name: "api.example.test")
-    #expect(patterns.map(identity.matches(pattern:)) == [true, true, false, false, false])
+    try await read(name: "127.0.0.1")
     try await server.kill()
+  }
+
+  @Test(arguments: ["a.test", "a.test:443", "a.test:6443", "[::1]", "[::1]:6443"])
+  func theHostHeaderIsThatOfTheURL(authority: String) throws {
+    let client = try HTTPSClient(configuration: load(user: "", server: "https://\(authority)/a"))
+    let head = client.head(.GET, "/api", contentType: nil, bodyBytes: nil, credential: nil)
+    #expect(head.headers["host"] == [authority])
+  }
+
+  @Test func onlyAUsersKubeconfigFollowsTheProxyVariables() throws {
+    let rules = ProxyRules(["HTTPS_PROXY": "variable.test:1"])
+    let plain = try load(user: "", server: "https://a.test")
+    #expect(try plain.selectedProxy() == nil)
+    #expect(try plain.followingProxyVariables(rules).selectedProxy()?.host == "variable.test")
+    let own = try load(user: "", server: "https://a.test", cluster: "proxy-url: 'http://own.test'")
+    #expect(try own.followingProxyVariables(rules).selectedProxy()?.host == "own.test")
   }
 
   @Test(arguments: [("k", "ca.crt"), ("/k", "/ca.crt"), ("a/b/k", "a/b/ca.crt")])

@@ -32,14 +32,13 @@ struct InspectionTests {
   }
 
   @Test(arguments: [
-    ("403 Forbidden\r\n\r\n{\n \"kind\": \"Status\",\n \"apiVersion\": \"v1\"}", .kubernetes),
-    ("200 OK\r\n\r\n{\"kind\":\"APIVersions\"}", .kubernetes),
-    ("401 Unauthorized\r\nAudit-Id: 1\r\n\r\n", .kubernetes), ("404 Not Found\r\n\r\n", .web),
-    ("400 Bad Request\r\n\r\n<Error>", .web), ("400 Bad Request\r\n\r\n", .unidentified),
-    ("407 Proxy\r\n\r\n", .unidentified), ("502 Bad Gateway\r\n\r\n", .unidentified),
-    ("", ServerKind.unidentified),
+    (403, "", "{\n \"kind\": \"Status\",\n \"apiVersion\": \"v1\"}", .kubernetes),
+    (200, "", "{\"kind\":\"APIVersions\"}", .kubernetes), (401, "Audit-Id", "", .kubernetes),
+    (404, "", "", .web), (400, "", "<Error>", .web), (400, "", "", .unidentified),
+    (407, "", "", .unidentified), (502, "", "", ServerKind.unidentified),
   ])
-  func aServerIsIdentifiedByItsResponse(response: String, kind: ServerKind) {
-    #expect(ServerKind(response: Array("HTTP/1.1 \(response)".utf8)) == kind)
+  func aServerIsIdentifiedByItsResponse(status: Int, header: String, body: String, kind: ServerKind)
+  {
+    #expect(ServerKind(status: status, headerNames: [header], body: body) == kind)
   }
 }

@@ -1,5 +1,5 @@
 import ConnectionSupport
-import NIOSSL
+import Outbound
 import Synchronization
 
 /// A TLS context for one set of credentials. A connection is reused only while the instance that
@@ -8,9 +8,7 @@ final class ClientTLS: Sendable {
   /// The minimum time between checks of the kubeconfig for renewed credentials.
   private static let checkInterval: Duration = .milliseconds(250)
 
-  let context: NIOSSLContext
-  /// Set if the connection must check the server's name, which `context` then does not.
-  let identity: ServerIdentity?
+  let client: TLSClient
   private let configuration: KubeConfiguration
   /// The instance for the latest certificate of a credential plugin.
   private let issued: Mutex<ClientTLS?> = Mutex(nil)
@@ -65,28 +63,14 @@ final class ClientTLS: Sendable {
   private init(_ configuration: KubeConfiguration) throws {
     try configuration.checkCredentials()
     self.configuration = configuration
-    let name = configuration.tlsServerName ?? (configuration.usesProxy ? configuration.host : nil)
-    identity = configuration.skipsVerification ? nil : name.map(ServerIdentity.init)
-    var settings = TLSConfiguration.makeClientConfiguration()
-    settings.applicationProtocols = ["h2", "http/1.1"]
-    settings.minimumTLSVersion = .tlsv12
-    // A server that is busy streaming does not acknowledge a close, so do not wait for it.
-    settings.shutdownTimeout = .milliseconds(100)
+    let anchors = configuration.certificateAuthority.map(TLSClientContext.Trust.bundle) ?? .system
     do {
-      if let authority = configuration.certificateAuthority {
-        settings.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(authority))
-      }
-      if let certificate = configuration.clientCertificate {
-        settings.certificateChain = try NIOSSLCertificate.fromPEMBytes(certificate)
-          .map { .certificate($0) }
-      }
-      if let key = configuration.clientKey {
-        settings.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: key, format: .pem))
-      }
-      if identity != nil { settings.certificateVerification = .noHostnameVerification }
-      if configuration.skipsVerification { settings.certificateVerification = .none }
-      try SystemTrust.check(settings)
-      context = try NIOSSLContext(configuration: settings)
+      // A server that is busy streaming does not acknowledge a close, so do not wait for it.
+      let context = try TLSClientContext(
+        trust: configuration.skipsVerification ? .insecure : anchors,
+        certificate: configuration.clientCertificate ?? [], key: configuration.clientKey ?? [],
+        applicationProtocols: ["h2", "http/1.1"], shutdownTimeout: .milliseconds(100))
+      client = TLSClient(context: context, serverName: configuration.tlsServerName)
     } catch {
       throw KubeConfigurationError(
         "the certificates for \(configuration.server) cannot be used: \(error)")

@@ -1,16 +1,13 @@
 import ConnectionSupport
 import Foundation
-import HTTPRelay
 import NIOCore
-import NIOPosix
-import NIOSSL
+import Outbound
 
 /// Opens connections to one server.
 struct HTTPConnector: Sendable {
   let host: String
   let port: Int
   let tls: Reloading<ClientTLS>?
-  let tlsServerName: String?
   let proxy: ProxyServer?
   let group: any EventLoopGroup
   var handshakeTimeout: TimeAmount = Self.connectTimeout
@@ -25,19 +22,10 @@ struct HTTPConnector: Sendable {
   init(configuration: KubeConfiguration, group: any EventLoopGroup) throws {
     host = configuration.host
     port = configuration.port
-    proxy = configuration.proxy
+    proxy = try configuration.selectedProxy()
     self.group = group
     try configuration.checkCredentials()
-    guard configuration.usesTLS else {
-      tls = nil
-      tlsServerName = nil
-      return
-    }
-    tls = try ClientTLS.reloading(configuration)
-    // Without a name the certificate is verified against the address that was connected to.
-    let name = configuration.tlsServerName ?? host
-    let isAddress = (try? SocketAddress(ipAddress: name, port: 0)) != nil
-    tlsServerName = isAddress ? nil : name
+    tls = configuration.usesTLS ? try ClientTLS.reloading(configuration) : nil
   }
 
   /// The settings for a request that is sent now; nil without TLS.
@@ -47,63 +35,37 @@ struct HTTPConnector: Sendable {
 
   /// Returns when the connection stands, TLS included. Failures are `HTTPFailure.neverSent`.
   func connect(tls: ClientTLS?) async throws -> NegotiatedConnection {
-    let loop = group.next()
-    let ready = loop.makePromise(of: Void.self)
-    let bootstrap = ClientBootstrap(group: loop)
-      .connectTimeout(Self.connectTimeout)
-      .channelOption(.socketOption(.so_keepalive), value: 1)
-      // Ends idle connections and quiet streams 13 s after their peer became unreachable.
-      .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 5)
-      .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 2)
-      .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: 13_000)
-      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelInitializer { channel in
-        channel.eventLoop.makeCompletedFuture {
-          let pipeline = channel.pipeline.syncOperations
-          if let proxy {
-            try pipeline.addHandler(
-              ProxyTunnelHandler(proxy: proxy, host: host, port: port, fail: ready.fail))
-          }
-          if let tls {
-            try pipeline.addHandler(
-              NIOSSLClientHandler(context: tls.context, serverHostname: tlsServerName))
-          }
-          if let identity = tls?.identity {
-            try pipeline.addHandler(ServerIdentityHandler(identity, ready: ready))
-          }
-          try pipeline.addHandler(
-            ProtocolSelector(ready: ready, tls: tls, windowBytes: windowBytes))
-        }
-      }
-    let peer = (host: proxy?.host ?? host, port: proxy?.port ?? port)
-    let timeout = proxy == nil ? handshakeTimeout : max(handshakeTimeout, Self.tunnelTimeout)
+    var connector = Connector(host: host, port: port, tls: tls?.client, proxy: proxy)
+    connector.connectTimeout = Self.connectTimeout
+    connector.handshakeTimeout =
+      proxy == nil ? handshakeTimeout : max(handshakeTimeout, Self.tunnelTimeout)
+    connector.socketOptions = {
+      $0.channelOption(.socketOption(.so_keepalive), value: 1)
+        // Ends idle connections and quiet streams 13 s after their peer became unreachable.
+        .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 5)
+        .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 2)
+        .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: 13_000)
+    }
     do {
-      let connected = bootstrap.connect(hostOrAddress: peer.host, port: peer.port)
-      return try await connected.flatMap { channel in
-        let limit = loop.scheduleTask(in: timeout) { channel.close(promise: nil) }
-        return ready.futureResult.always { _ in limit.cancel() }.flatMap {
-          let selector = try? channel.pipeline.syncOperations.handler(type: ProtocolSelector.self)
-          return selector?.connection ?? loop.makeFailedFuture(ChannelError.ioOnClosedChannel)
-        }
-      }.flatMapErrorThrowing { error in
-        ready.fail(error)
-        throw error
-      }.get()
+      return try await connector.connect(on: group.next()) { channel, negotiated in
+        try NegotiatedConnection.start(negotiated, on: channel, tls: tls, windowBytes: windowBytes)
+      }.flatMap { $0 }.get()
     } catch {
-      let route = proxy.map { " through the proxy \(Self.authority($0.host, $0.port))" } ?? ""
-      throw HTTPFailure.neverSent("\(Self.authority(host, port))\(route): \(Self.reason(error))")
+      let route = proxy.map { " through the proxy \($0.authority)" } ?? ""
+      let server = Connector.authority(host: host, port: port)
+      throw HTTPFailure.neverSent("\(server)\(route): \(Self.reason(error))")
     }
   }
 
-  /// Returns `HOST:PORT`, with an IPv6 address in brackets.
-  static func authority(_ host: String, _ port: Int) -> String {
-    host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-  }
-
   /// In the system's words where there are any: `Connection refused`.
-  static func reason(_ error: any Error) -> String {
-    let cause = (error as? NIOConnectionError)?.connectionErrors.first?.error ?? error
-    guard let code = (cause as? IOError)?.errnoCode else { return "\(cause)" }
-    return String(cString: strerror(code))
+  private static func reason(_ error: any Error) -> String {
+    guard let error = error as? ConnectionError else { return "\(error)" }
+    return switch error.cause {
+    case .dial(_, let code): String(cString: strerror(code))
+    case .closed: "the server closed the connection"
+    case .certificate(let text):
+      "\(text); check server, certificate-authority and tls-server-name in the kubeconfig"
+    default: error.reason
+    }
   }
 }

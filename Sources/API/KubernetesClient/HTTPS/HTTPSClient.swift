@@ -84,8 +84,7 @@ public final class HTTPSClient: Sendable {
     credential: IssuedCredential?
   ) -> HTTPRequestHead {
     var headers = HTTPHeaders()
-    headers.add(
-      name: "Host", value: HTTPConnector.authority(configuration.host, configuration.port))
+    headers.add(name: "Host", value: configuration.authority)
     headers.add(name: "User-Agent", value: options.userAgent)
     headers.add(name: "Accept", value: "application/json")
     headers.add(contentsOf: configuration.identityHeaders.map { ($0.name, $0.value) })

@@ -1,6 +1,6 @@
 import Foundation
-import HTTPRelay
 import JSONDocument
+import Outbound
 import UserText
 
 extension KubeConfiguration {

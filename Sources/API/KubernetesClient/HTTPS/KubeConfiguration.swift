@@ -1,5 +1,5 @@
 import Foundation
-import HTTPRelay
+import Outbound
 
 /// How to reach a cluster, and as whom: one context of a kubeconfig file, with its files read.
 public struct KubeConfiguration: Sendable {
@@ -42,10 +42,36 @@ public struct KubeConfiguration: Sendable {
   var authorization: StaticAuthorization?
   /// Set only if there is no other credential.
   var plugin: CredentialPlugin?
-  var proxy: ProxyServer?
+  /// The kubeconfig's `proxy-url`.
+  public internal(set) var proxy: ProxyServer?
+  /// The choice of a proxy without `proxy-url`.
+  var proxyRules: ProxyRules = .direct
+  /// Whether the server's URL has a port.
+  private var namesPort: Bool
 
   public var usesCredentialPlugin: Bool { plugin != nil }
   public var usesProxy: Bool { proxy != nil }
+
+  /// The `Host` header. It has a default port only if the URL does, since gateways match it exactly.
+  var authority: String {
+    let isDefault = port == (usesTLS ? 443 : 80)
+    return Connector.authority(host: host, port: isDefault && !namesPort ? nil : port)
+  }
+
+  /// Applies `HTTPS_PROXY` and `NO_PROXY`, for a kubeconfig that a user gave to a command. The
+  /// parts of a cluster always reach each other directly.
+  public func followingProxyVariables(_ rules: ProxyRules = .environment) -> KubeConfiguration {
+    var following = self
+    following.proxyRules = rules
+    return following
+  }
+
+  func selectedProxy() throws(KubeConfigurationError) -> ProxyServer? {
+    guard proxy == nil, usesTLS else { return proxy }
+    do { return try proxyRules.proxy(host: host, port: port) } catch {
+      throw KubeConfigurationError("\(error)")
+    }
+  }
 
   /// Whether requests have the identity in the client certificate, and nothing else may decide it.
   public var usesOnlyClientCertificate: Bool {
@@ -99,6 +125,7 @@ public struct KubeConfiguration: Sendable {
     self.pathPrefix = url.percentEncodedPath.split(separator: "/").map { "/\($0)" }.joined()
     self.usesTLS = url.scheme == "https"
     self.port = url.port ?? (url.scheme == "https" ? 443 : 80)
+    self.namesPort = url.port != nil
     self.certificateAuthority = certificateAuthority
     self.clientCertificate = clientCertificate
     self.clientKey = clientKey

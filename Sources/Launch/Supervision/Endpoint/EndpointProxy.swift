@@ -4,6 +4,7 @@ import HTTPRelay
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
+import Outbound
 import Synchronization
 
 /// The one address of the API: relays each TCP connection to an API server that is alive.
@@ -249,13 +250,14 @@ public final class EndpointProxy: Sendable {
     let fallback = client.eventLoop.scheduleTask(in: .milliseconds(Self.fallbackMilliseconds)) {
       if candidates.count > 1, !address.host.hasPrefix("127.") { advance() }
     }
-    ClientBootstrap(group: client.eventLoop)
-      .connectTimeout(.milliseconds(timeout))
-      .channelOption(.allowRemoteHalfClosure, value: true)
-      .channelOption(.autoRead, value: false)
-      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
-      .connect(hostOrAddress: address.host, port: address.port)
+    var connector = Connector(host: address.host, port: address.port)
+    connector.connectTimeout = .milliseconds(timeout)
+    connector.socketOptions = {
+      $0.channelOption(.allowRemoteHalfClosure, value: true)
+        .channelOption(.autoRead, value: false)
+        .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
+    }
+    connector.connect(on: client.eventLoop) { server, _ in server }
       .whenComplete { [self] result in
         fallback.cancel()
         switch result {

@@ -1,9 +1,10 @@
 import ClusterConfiguration
-import ConnectionSupport
+import Glibc
+import HTTPRelay
 import NIOCore
 import NIOHTTP1
-import NIOPosix
-import NIOSSL
+import Outbound
+import Synchronization
 
 /// Asks one API server over and over whether it is ready: `GET /readyz` over TLS, on a connection
 /// that is kept while it works. At most one question is under way.
@@ -18,29 +19,23 @@ final class HealthCheck: Sendable {
 
   private let address: HostPort
   private let eventLoop: any EventLoop
-  private let tls: NIOSSLContext
+  private let tls: TLSClientContext
   private let timeoutMilliseconds: Int64
-  /// Touched on `eventLoop` only.
-  private let channel: NIOLoopBoundBox<(any Channel)?>
+  /// The latest exchange, whose connection is kept.
+  private let kept: Mutex<BackendExchange?> = Mutex(nil)
 
   /// The server's certificate is not verified: nothing secret is sent, and the clients whose
   /// connections are relayed verify it themselves.
-  static func makeTLS() throws -> NIOSSLContext {
-    var tls = TLSConfiguration.makeClientConfiguration()
-    tls.certificateVerification = .none
-    tls.applicationProtocols = ["http/1.1"]
-    return try NIOSSLContext(configuration: tls)
-  }
+  static func makeTLS() throws -> TLSClientContext { try TLSClientContext(trust: .insecure) }
 
   init(
-    address: HostPort, eventLoop: any EventLoop, tls: NIOSSLContext,
+    address: HostPort, eventLoop: any EventLoop, tls: TLSClientContext,
     timeoutMilliseconds: Int64 = HealthCheck.timeoutMilliseconds
   ) {
     self.timeoutMilliseconds = timeoutMilliseconds
     self.address = address
     self.eventLoop = eventLoop
     self.tls = tls
-    channel = NIOLoopBoundBox.makeBoxSendingValue(nil, eventLoop: eventLoop)
   }
 
   /// Checks until the task is cancelled, and reports what it found and how many milliseconds that took.
@@ -60,7 +55,7 @@ final class HealthCheck: Sendable {
       let timeoutMilliseconds = Self.timeout(usualTimeout, afterSilent: silentChecks)
       var begin = NIODeadline.now()
       var failure: BackendTable.CheckResult?
-      if let inspection, await needsInspection(after: lastInspection, pace) {
+      if let inspection, needsInspection(after: lastInspection, pace) {
         let stale = ServerInspection.staleMilliseconds
         let isFresh = lastInspection.map { begin < $0 + .milliseconds(stale) } ?? false
         let response = await get(
@@ -84,13 +79,13 @@ final class HealthCheck: Sendable {
       let pause = pace.pause(.random(in: Self.pauseMilliseconds), afterSilent: silentChecks)
       try? await Task.sleep(for: .milliseconds(pause))
     }
-    eventLoop.execute { self.drop() }
+    kept.withLock { $0.take() }?.cancel()
   }
 
-  private func needsInspection(after last: NIODeadline?, _ pace: PollingPace) async -> Bool {
+  private func needsInspection(after last: NIODeadline?, _ pace: PollingPace) -> Bool {
     let interval = ServerInspection.intervalMilliseconds * Int64(pace.factor)
     guard let last, NIODeadline.now() < last + .milliseconds(interval) else { return true }
-    return (try? await eventLoop.submit { self.channel.value?.isActive }.get()) != true
+    return kept.withLock { $0?.isConnected } != true
   }
 
   /// One question; always answered within the timeout.
@@ -106,150 +101,36 @@ final class HealthCheck: Sendable {
     return checks % 10 == 9 ? 6 * usual : usual
   }
 
-  private func get(_ path: String, timeoutMilliseconds: Int64) async -> ProbeResponse {
-    let promise = eventLoop.makePromise(of: ProbeResponse.self)
-    eventLoop.execute { self.begin(ProbeAnswer(path: path, promise), within: timeoutMilliseconds) }
-    return (try? await promise.futureResult.get()) ?? ProbeResponse(result: .silent, body: [])
-  }
-
-  private func drop() {
-    channel.value?.close(promise: nil)
-    channel.value = nil
-  }
-
-  private func begin(_ answer: ProbeAnswer, within milliseconds: Int64) {
-    let bound = NIOLoopBound(answer, eventLoop: eventLoop)
-    let deadline = eventLoop.scheduleTask(in: .milliseconds(milliseconds)) {
-      if bound.value.give(.silent) { self.drop() }
-    }
-    answer.whenGiven { deadline.cancel() }
-    if let open = channel.value, open.isActive {
-      ask(open, answer)
-      return
-    }
-    ClientBootstrap(group: eventLoop)
-      .connectTimeout(.milliseconds(timeoutMilliseconds))
-      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelInitializer { [tls] channel in
-        channel.eventLoop.makeCompletedFuture {
-          let pipeline = channel.pipeline.syncOperations
-          try pipeline.addHandler(NIOSSLClientHandler(context: tls, serverHostname: nil))
-          try pipeline.addHTTPClientHandlers()
-          try pipeline.addHandler(ProbeHandler())
-        }
-      }
-      .connect(hostOrAddress: address.host, port: address.port)
-      .whenComplete { [self] result in
-        let answer = bound.value
-        switch result {
-        case .success(let open):
-          // A check that has timed out leaves nothing behind.
-          guard !answer.isGiven else { return open.close(promise: nil) }
-          channel.value = open
-          ask(open, answer)
-        case .failure(let error):
-          answer.give(error is ChannelError ? .silent : .refused)
-        }
-      }
-  }
-
-  private func ask(_ channel: any Channel, _ answer: ProbeAnswer) {
+  /// The result `ready` stands for status 200.
+  private func get(_ path: String, timeoutMilliseconds: Int64) async
+    -> (result: BackendTable.CheckResult, body: [UInt8])
+  {
+    let headers: HTTPHeaders = ["Host": "\(address)", "User-Agent": "taffrail-endpoint"]
+    let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: path, headers: headers)
+    let timeout = TimeAmount.milliseconds(timeoutMilliseconds)
     do {
-      let handler = try channel.pipeline.syncOperations.handler(type: ProbeHandler.self)
-      handler.ask(host: "\(address)", answer)
+      let exchange =
+        if let previous = kept.withLock({ $0.take() }), previous.isConnected {
+          try await previous.next(head, timeout: timeout)
+        } else {
+          try await BackendExchange.begin(
+            head, to: Backend(host: address.host, port: address.port, tls: TLSClient(context: tls)),
+            on: eventLoop, connectTimeout: timeout, timeout: timeout, keepsConnection: true)
+        }
+      let body = try await exchange.collect(limit: Self.maximumAnswerBytes)
+      kept.withLock { $0 = exchange }
+      return (exchange.head.status == .ok ? .ready : .notReady, Array(body.readableBytesView))
     } catch {
-      answer.give(.refused)
-    }
-  }
-}
-
-/// The outcome of one request; `ready` stands for status 200.
-private struct ProbeResponse: Sendable {
-  var result: BackendTable.CheckResult
-  var body: [UInt8]
-}
-
-/// What becomes of one question: given once, whoever comes first. Used on one event loop.
-private final class ProbeAnswer {
-  let path: String
-  var body: [UInt8] = []
-  private let promise: EventLoopPromise<ProbeResponse>
-  private(set) var isGiven = false
-  private var action: (() -> Void)?
-
-  init(path: String, _ promise: EventLoopPromise<ProbeResponse>) {
-    self.path = path
-    self.promise = promise
-  }
-
-  func whenGiven(_ action: @escaping () -> Void) { self.action = action }
-
-  /// Whether this was the first.
-  @discardableResult
-  func give(_ result: BackendTable.CheckResult) -> Bool {
-    guard !isGiven else { return false }
-    isGiven = true
-    action?()
-    action = nil
-    promise.succeed(ProbeResponse(result: result, body: body))
-    return true
-  }
-}
-
-/// Asks and reads the answers of one connection.
-private final class ProbeHandler: ChannelInboundHandler {
-  typealias InboundIn = HTTPClientResponsePart
-  typealias OutboundOut = HTTPClientRequestPart
-
-  private var context: ChannelHandlerContext?
-  private var answer: ProbeAnswer?
-  private var status: HTTPResponseStatus?
-  private var receivedBytes = 0
-
-  func handlerAdded(context: ChannelHandlerContext) { self.context = context }
-  func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
-
-  func ask(host: String, _ answer: ProbeAnswer) {
-    guard let context, self.answer == nil else {
-      answer.give(.refused)
-      return
-    }
-    self.answer = answer
-    status = nil
-    receivedBytes = 0
-    let headers: HTTPHeaders = ["Host": host, "User-Agent": "taffrail-endpoint"]
-    let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: answer.path, headers: headers)
-    context.write(wrapOutboundOut(.head(head)), promise: nil)
-    context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-  }
-
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    switch unwrapInboundIn(data) {
-    case .head(let head): status = head.status
-    case .body(let part):
-      receivedBytes += part.readableBytes
-      if receivedBytes > HealthCheck.maximumAnswerBytes { end(context, .notReady) }
-      answer?.body += part.readableBytesView
-    case .end:
-      answer?.give(status == .ok ? .ready : .notReady)
-      answer = nil
+      return (Self.result(of: error), [])
     }
   }
 
-  func channelInactive(context: ChannelHandlerContext) {
-    answer?.give(.refused)
-    answer = nil
-    context.fireChannelInactive()
-  }
-
-  func errorCaught(context: ChannelHandlerContext, error: any Error) {
+  private static func result(of error: any Error) -> BackendTable.CheckResult {
+    switch (error as? BackendError, (error as? ConnectionError)?.cause) {
+    case (.timeout, _), (_, .handshakeTimeout), (_, .dial(_, ETIMEDOUT)): .silent
+    case (.broken, _), (_, .dial), (_, .lookup), (_, .closed), (_, .socket): .refused
     // Somebody answers, but not as an API server does.
-    end(context, error is IOError ? .refused : .notReady)
-  }
-
-  private func end(_ context: ChannelHandlerContext, _ result: BackendTable.CheckResult) {
-    answer?.give(result)
-    answer = nil
-    context.close(promise: nil)
+    default: .notReady
+    }
   }
 }

@@ -1,6 +1,6 @@
 import ContainerRuntime
 import KubernetesCore
-import NIOSSL
+import Outbound
 
 /// Runs a `postStart` or `preStop` hook of one container instance.
 struct LifecycleHook: Sendable {
@@ -68,7 +68,7 @@ struct LifecycleHook: Sendable {
     do {
       do {
         _ = try await request.send(timeoutSeconds: timeoutSeconds)
-      } catch let error as NIOSSLError where "\(error)".contains("WRONG_VERSION_NUMBER") {
+      } catch let error as ConnectionError where error.cause == .notTLS {
         // Upstream once ignored the scheme, so some hooks name HTTPS for a plain server.
         request.isTLS = false
         _ = try await request.send(timeoutSeconds: timeoutSeconds)

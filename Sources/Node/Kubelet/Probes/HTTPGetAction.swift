@@ -4,7 +4,7 @@ import JSONDocument
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import NIOSSL
+import Outbound
 
 /// One GET, as probes and lifecycle hooks ask for it. Certificates are not checked, as upstream.
 struct HTTPGetAction: Sendable {
@@ -14,6 +14,8 @@ struct HTTPGetAction: Sendable {
     var location: String?
     /// At most `maximumBodyBytes` of it.
     var body: String
+    /// Why the body could not be read.
+    var bodyError: String?
   }
 
   var host: String
@@ -22,6 +24,8 @@ struct HTTPGetAction: Sendable {
   var path: String
   var isTLS: Bool
   var headers: [(String, String)]
+  /// False after a redirect to a URL without a port.
+  private var namesPort = true
 
   /// Upstream reads as much of an answer; the rest is left unread.
   static let maximumBodyBytes = 10 * 1024
@@ -41,6 +45,8 @@ struct HTTPGetAction: Sendable {
     self.host = host.isEmpty ? podAddress : host
     let path = action["path"]?.stringValue ?? "/"
     self.path = Self.escaped(path.hasPrefix("/") ? path : "/\(path)")
+    // A fragment is not sent.
+    self.path = String(self.path.prefix { $0 != "#" })
     isTLS = action["scheme"]?.stringValue?.uppercased() == "HTTPS"
     let own = (action["httpHeaders"]?.arrayValue ?? []).map {
       ($0["name"]?.stringValue ?? "", $0["value"]?.stringValue ?? "")
@@ -54,7 +60,7 @@ struct HTTPGetAction: Sendable {
 
   var url: String { "\(isTLS ? "https" : "http")://\(authority)\(path)" }
 
-  private var authority: String { "\(host.contains(":") ? "[\(host)]" : host):\(port)" }
+  private var authority: String { Connector.authority(host: host, port: namesPort ? port : nil) }
 
   /// What a request can't hold as it is, such as a blank, is written as `%20`.
   private static func escaped(_ path: String) -> String {
@@ -78,119 +84,59 @@ struct HTTPGetAction: Sendable {
     var next = self
     next.isTLS = scheme == "https"
     next.port = target.port ?? (next.isTLS ? 443 : 80)
+    next.namesPort = target.port != nil
+    // The probe's own Host header follows only a relative redirect.
+    if URL(string: location)?.scheme != nil { next.headers.removeAll { $0.0.lowercased() == "host" } }
     let path = target.path(percentEncoded: true)
     next.path = (path.isEmpty ? "/" : path) + (target.query.map { "?\($0)" } ?? "")
     return next
   }
 
-  /// - Parameter timeoutSeconds: for the connection and the answer together.
-  func send(timeoutSeconds: Int) async throws -> Answer {
-    let timeout = TimeAmount.seconds(Int64(timeoutSeconds))
-    let promise = MultiThreadedEventLoopGroup.singleton.next().makePromise(of: Answer.self)
-    do {
-      let tls = try isTLS ? Self.context() : nil
-      var head = HTTPRequestHead(version: .http1_1, method: .GET, uri: path)
-      head.headers.add(name: "Host", value: authority)
-      head.headers.add(name: "Connection", value: "close")
-      for (name, value) in headers {
-        if name.lowercased() == "host" {
-          head.headers.replaceOrAdd(name: name, value: value)
-        } else {
-          head.headers.add(name: name, value: value)
-        }
+  /// - Parameter deadline: for the connection and the answer together.
+  func send(until deadline: NIODeadline) async throws -> Answer {
+    var head = HTTPRequestHead(version: .http1_1, method: .GET, uri: path)
+    head.headers.add(name: "Host", value: authority)
+    head.headers.add(name: "Connection", value: "close")
+    for (name, value) in headers {
+      switch name.lowercased() {
+      case "host": head.headers.replaceOrAdd(name: name, value: value)
+      // The request has no body, whatever the probe says.
+      case "content-length", "transfer-encoding", "trailer": break
+      default: head.headers.add(name: name, value: value)
       }
-      try OutgoingRequest.validate(head)
-      let request = head
-      let host = host
-      let channel = try await ClientBootstrap(group: promise.futureResult.eventLoop)
-        .connectTimeout(min(timeout, .seconds(30)))
-        .channelInitializer { channel in
-          channel.eventLoop.makeCompletedFuture {
-            let pipeline = channel.pipeline.syncOperations
-            if let tls {
-              // An address is no server name, and refused as one.
-              let handler =
-                try (try? NIOSSLClientHandler(context: tls, serverHostname: host))
-                ?? NIOSSLClientHandler(context: tls, serverHostname: nil)
-              try pipeline.addHandler(handler)
-            }
-            try pipeline.addHTTPClientHandlers()
-            try pipeline.addHandler(HTTPAnswerHandler(promise: promise))
-          }
-        }
-        .connect(host: host, port: port).get()
-      let alarm = channel.eventLoop.scheduleTask(in: timeout) {
-        promise.fail(TimedOut())
-        channel.close(promise: nil)
-      }
-      defer {
-        alarm.cancel()
-        channel.close(promise: nil)
-      }
-      channel.write(HTTPClientRequestPart.head(request), promise: nil)
-      channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
-      return try await withTaskCancellationHandler {
-        try await promise.futureResult.get()
-      } onCancel: {
-        promise.fail(CancellationError())
-      }
-    } catch {
-      promise.fail(error)
-      throw error
     }
+    let tls = try isTLS ? TLSClient(context: Self.insecure.get()) : nil
+    let exchange = try await BackendExchange.begin(
+      head, to: Backend(host: host, port: port, tls: tls),
+      on: MultiThreadedEventLoopGroup.singleton.next(), connectTimeout: .seconds(30),
+      timeout: max(deadline - .now(), .zero))
+    let (body, error) = try await withTaskCancellationHandler {
+      try await exchange.prefix(limit: Self.maximumBodyBytes).get()
+    } onCancel: {
+      exchange.cancel()
+    }
+    return Answer(
+      status: exchange.head.status.code, location: exchange.head.headers.first(name: "Location"),
+      body: String(buffer: body), bodyError: error == .tooLarge ? nil : error?.description)
   }
 
-  /// The connection was made, the answer did not come.
-  struct TimedOut: Error {}
+  func send(timeoutSeconds: Int) async throws -> Answer {
+    try await send(until: .now() + .seconds(Int64(timeoutSeconds)))
+  }
 
   /// Why there is no answer, as upstream's client says it.
   func failure(_ error: any Error) -> String {
-    let step =
-      switch error {
-      case is NIOConnectionError, ChannelError.connectTimeout: "dial tcp \(authority): "
-      default: ""
+    let reason =
+      switch (error as? BackendError, (error as? ConnectionError)?.cause) {
+      case (.timeout, _), (_, .handshakeTimeout):
+        "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
+      case (_, .notTLS): "http: server gave HTTP response to HTTPS client"
+      default:
+        (error is MalformedResponse ? "net/http: HTTP/1.x transport connection broken: " : "")
+          + "\(error)"
       }
-    return "Get \"\(url)\": \(step)\(ProbeFailure.text(error))"
+    return "Get \"\(url)\": \(reason)"
   }
 
-  private static func context() throws -> NIOSSLContext {
-    var configuration = TLSConfiguration.makeClientConfiguration()
-    configuration.certificateVerification = .none
-    return try NIOSSLContext(configuration: configuration)
-  }
-}
-
-/// Collects an answer until its end, or until enough of it is there.
-private final class HTTPAnswerHandler: ChannelInboundHandler {
-  typealias InboundIn = HTTPClientResponsePart
-  private let promise: EventLoopPromise<HTTPGetAction.Answer>
-  private var head: HTTPResponseHead?
-  private var body: [UInt8] = []
-
-  init(promise: EventLoopPromise<HTTPGetAction.Answer>) { self.promise = promise }
-
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    switch unwrapInboundIn(data) {
-    case .head(let head): self.head = head
-    case .body(let bytes):
-      body += bytes.readableBytesView.prefix(HTTPGetAction.maximumBodyBytes - body.count)
-      if body.count >= HTTPGetAction.maximumBodyBytes { finish() }
-    case .end: finish()
-    }
-  }
-
-  private func finish() {
-    guard let head else { return promise.fail(ChannelError.eof) }
-    promise.succeed(
-      HTTPGetAction.Answer(
-        status: head.status.code, location: head.headers.first(name: "Location"),
-        body: String(decoding: body, as: UTF8.self)))
-  }
-
-  func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    promise.fail(error)
-    context.close(promise: nil)
-  }
-
-  func channelInactive(context: ChannelHandlerContext) { finish() }
+  private static let insecure = Result { try TLSClientContext(trust: .insecure) }
 }

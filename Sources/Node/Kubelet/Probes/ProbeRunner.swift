@@ -3,6 +3,7 @@ import JSONDocument
 import KubernetesCore
 import NIOCore
 import NIOPosix
+import Outbound
 
 /// Asks a container once whether it is well.
 struct ProbeRunner: Sendable {
@@ -70,9 +71,13 @@ struct ProbeRunner: Sendable {
   /// Any status from 200 to 399 is well. Redirects are followed within the host, at most ten.
   private static func get(_ action: HTTPGetAction, timeoutSeconds: Int) async -> Outcome {
     var action = action
+    let deadline = NIODeadline.now() + .seconds(Int64(timeoutSeconds))
     do {
       for _ in 0..<10 {
-        let answer = try await action.send(timeoutSeconds: timeoutSeconds)
+        let answer = try await action.send(until: deadline)
+        if let error = answer.bodyError, answer.location == nil {
+          return Outcome(isSuccess: false, message: error, isUnknown: true)
+        }
         guard (300..<400).contains(answer.status) else {
           return Outcome(
             isSuccess: (200..<300).contains(answer.status),
@@ -136,15 +141,15 @@ struct ProbeRunner: Sendable {
   }
 
   private func connect(_ host: String, _ port: Int, _ timeout: Int) async -> Outcome {
+    var connector = Connector(host: host, port: port)
+    connector.connectTimeout = .seconds(Int64(timeout))
     do {
-      let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-        .connectTimeout(.seconds(Int64(timeout))).connect(host: host, port: port).get()
-      try? await channel.close()
+      try await connector.connect(on: MultiThreadedEventLoopGroup.singleton.next()) { channel, _ in
+        channel.close(promise: nil)
+      }.get()
       return Outcome(isSuccess: true, message: "")
     } catch {
-      let host = IPAddress(host)?.urlHost ?? host
-      return Outcome(
-        isSuccess: false, message: "dial tcp \(host):\(port): \(ProbeFailure.text(error))")
+      return Outcome(isSuccess: false, message: "\(error)")
     }
   }
 }

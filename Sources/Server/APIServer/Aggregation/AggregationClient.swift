@@ -109,10 +109,9 @@ struct AggregationClient: Sendable {
         status: Int(exchange.head.status.code), headers: exchange.head.headers,
         body: Array(body.readableBytesView))
     } catch {
-      let reason = NetworkErrorText.describe(error, dialing: backend)
       throw Failure(
         message: "failing or missing response from \(place): \(verb) \(GoFormat.quoted(place)): "
-          + reason)
+          + "\(error)")
     }
   }
 }

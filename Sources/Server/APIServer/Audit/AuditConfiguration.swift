@@ -1,3 +1,5 @@
+import Outbound
+
 /// The policy and the destinations of the audit log. Paths are absolute.
 public struct AuditConfiguration: Sendable {
   /// A rotated file with one event per line.
@@ -21,6 +23,7 @@ public struct AuditConfiguration: Sendable {
   public struct Endpoint: Sendable {
     public var url: String
     public var serverName: String?
+    public var proxy: ProxyServer?
     public var certificateAuthority: [UInt8] = []
     public var skipsVerification: Bool = false
     public var clientCertificate: [UInt8] = []

@@ -17,7 +17,7 @@ struct AuditWebhookSink: AuditSink {
   let client: URLClient
 
   func check() throws(AuditSinkError) {
-    do { _ = try client.contexts.context(for: webhook.load().peer) } catch { throw unusable(error) }
+    do { _ = try client.contexts.tls(for: webhook.load().peer) } catch { throw unusable(error) }
   }
 
   func write(_ events: [[UInt8]]) async throws(AuditSinkError) {
@@ -41,7 +41,7 @@ struct AuditWebhookSink: AuditSink {
     do throws(URLClient.Failure) {
       let code = try await client.send(
         .POST, endpoint.url, headers: headers, body: body, peer: endpoint.peer,
-        serverName: endpoint.serverName, timeout: Self.timeout
+        serverName: endpoint.serverName, proxy: endpoint.proxy, timeout: Self.timeout
       ).head.status.code
       if (200..<300).contains(code) { return nil }
       return (

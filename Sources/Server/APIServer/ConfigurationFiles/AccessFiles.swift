@@ -32,7 +32,7 @@ public struct AccessFiles: Sendable {
     }
     if let webhook = audit.webhook {
       check(AuditWebhookSink.setting, webhook.path) {
-        _ = try TLSContexts().context(for: webhook.load().peer)
+        _ = try TLSContexts().tls(for: webhook.load().peer)
       }
     }
     return errors

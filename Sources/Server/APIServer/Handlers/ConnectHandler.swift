@@ -100,8 +100,8 @@ struct ConnectHandler: Sendable {
   private func backend(_ host: String, _ port: Int, isHTTPS: Bool) throws(APIStatus) -> Backend {
     guard isHTTPS else { return Backend(host: host, port: port) }
     do {
-      let context = try tlsContexts.context(for: TLSContexts.Peer(isVerified: false))
-      return Backend(host: host, port: port, tls: Backend.TLS(context: context))
+      let tls = try tlsContexts.tls(for: TLSContexts.Peer(isVerified: false))
+      return Backend(host: host, port: port, tls: tls)
     } catch {
       throw .internalError("\(error)")
     }

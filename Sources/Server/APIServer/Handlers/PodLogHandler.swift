@@ -48,8 +48,7 @@ struct PodLogHandler: Sendable {
           headers: ["Host": kubelet.authority, "User-Agent": "taffrail-apiserver"]),
         to: kubelet, on: registry.loops.next())
     } catch {
-      let reason = NetworkErrorText.describe(error, dialing: kubelet)
-      throw .withoutReason("Get \"https://\(kubelet.authority)\(path)\": \(reason)")
+      throw .withoutReason("Get \"https://\(kubelet.authority)\(path)\": \(error)")
     }
     guard exchange.head.status == .ok else {
       let reason = (try? await exchange.collect(limit: 64 * 1024)).map { String(buffer: $0) } ?? ""

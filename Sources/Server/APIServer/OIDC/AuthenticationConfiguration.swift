@@ -1,6 +1,6 @@
 import JSONDocument
 import KubernetesCore
-import NIOSSL
+import Outbound
 
 /// A validated and compiled AuthenticationConfiguration of `apiserver.config.k8s.io`.
 struct AuthenticationConfiguration: Sendable {
@@ -183,7 +183,7 @@ extension JWTAuthenticator.Issuer {
       }
     }
     if !certificateAuthority.isEmpty,
-      (try? NIOSSLCertificate.fromPEMBytes(Array(certificateAuthority.utf8)))?.isEmpty != false
+      (try? TLSClientContext(trust: .bundle(Array(certificateAuthority.utf8)))) == nil
     {
       node["certificateAuthority"].fail("must contain PEM certificates, not a path or base64")
     }

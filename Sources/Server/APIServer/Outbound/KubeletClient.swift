@@ -1,7 +1,6 @@
 import HTTPRelay
 import JSONDocument
 import KubernetesCore
-import NIOSSL
 
 /// Where kubelets are, and how this server shows them who it is.
 ///
@@ -36,7 +35,7 @@ struct KubeletClient: Sendable {
     kubelets.isVerified = false
     tls = Peers(ownAgents: ownAgents, kubelets: kubelets)
     do {
-      _ = try contexts.context(for: ownAgents)
+      _ = try contexts.tls(for: ownAgents)
     } catch {
       throw APIServerError.configuration(
         "cannot load the kubelet client certificate \(configuration.kubeletClientCertificatePath), "
@@ -58,8 +57,7 @@ struct KubeletClient: Sendable {
     }
     let peer = Self.makesItsCertificate(node) ? tls.kubelets : tls.ownAgents
     do {
-      let context = try contexts.context(for: peer)
-      return Backend(host: host, port: Int(port), tls: Backend.TLS(context: context))
+      return Backend(host: host, port: Int(port), tls: try contexts.tls(for: peer))
     } catch {
       throw .internalError("cannot load the kubelet client certificate: \(error)")
     }

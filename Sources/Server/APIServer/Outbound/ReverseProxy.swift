@@ -60,7 +60,7 @@ struct ReverseProxy: Sendable {
     } catch {
       throw Failure(
         isUpgrade: isUpgrade,
-        message: NetworkErrorText.describe(error, dialing: route.backend))
+        message: "\(error)")
     }
     // A client that followed a redirect would repeat its exec or attach elsewhere with its own
     // credentials (CVE-2020-8559).

@@ -1,7 +1,7 @@
 import ConnectionSupport
-import HTTPRelay
-import NIOSSL
+import Outbound
 import Synchronization
+import UserText
 
 /// How this server speaks TLS with others. Making a context reads all certificates anew, so they
 /// are kept until one of their files changes.
@@ -25,59 +25,38 @@ final class TLSContexts: Sendable {
   }
 
   private static let maximum = 256
-  private typealias Entry = (context: Reloading<NIOSSLContext>, anchors: TrustAnchors?)
-  private let contexts = Mutex<[Peer: Entry]>([:])
+  private let contexts = Mutex<[Peer: Reloading<TLSClientContext>]>([:])
 
+  /// Returns the TLS settings for a connection to `peer`.
+  ///
+  /// - Parameter serverName: The name that the certificate must have, if it is not the host's.
   /// - Throws: where certificates can't be read.
-  func context(for peer: Peer) throws -> NIOSSLContext { try entry(for: peer).context.current }
-
-  /// Returns the TLS settings for a server that a user's CA bundle identifies.
-  func tls(for peer: Peer, serverName: String?) throws -> Backend.TLS {
-    let entry = try entry(for: peer)
-    var tls = Backend.TLS(context: entry.context.current, serverName: serverName)
-    if let anchors = entry.anchors { tls.verifyChain = { await anchors.trusts($0) } }
+  func tls(for peer: Peer, serverName: String? = nil) throws -> TLSClient {
+    var tls = TLSClient(context: try context(for: peer).current, serverName: serverName)
+    tls.verifiesName = peer.verifiesName
     return tls
   }
 
-  private func entry(for peer: Peer) throws -> Entry {
+  private func context(for peer: Peer) throws -> Reloading<TLSClientContext> {
     if let known = contexts.withLock({ $0[peer] }) { return known }
     let paths = [peer.authoritiesPath, peer.certificatePath, peer.keyPath].filter { !$0.isEmpty }
     let context = try Reloading(paths: paths) { try Self.makeContext(for: peer) }
-    let usesBundle = peer.isVerified && peer.authoritiesPath.isEmpty && !peer.authorities.isEmpty
-    let entry = (context, usesBundle ? TrustAnchors(pem: peer.authorities) : nil)
     contexts.withLock { contexts in
       if contexts.count >= Self.maximum { contexts.removeAll() }
-      contexts[peer] = entry
+      contexts[peer] = context
     }
-    return entry
+    return context
   }
 
-  private static func makeContext(for peer: Peer) throws -> NIOSSLContext {
-    var configuration = TLSConfiguration.makeClientConfiguration()
-    configuration.applicationProtocols = ["http/1.1"]
-    if !peer.authoritiesPath.isEmpty {
-      configuration.trustRoots = .certificates(
-        try PEMFile.certificates(at: peer.authoritiesPath))
-    } else if !peer.authorities.isEmpty {
-      configuration.trustRoots = .certificates(
-        try NIOSSLCertificate.fromPEMBytes(peer.authorities))
+  private static func makeContext(for peer: Peer) throws -> TLSClientContext {
+    // An empty file is an error, and must select neither the system's CAs nor no certificate.
+    func pem(_ path: String, or bytes: [UInt8]) throws -> [UInt8] {
+      path.isEmpty ? bytes : try UserText.normalizedBytes(at: path) + [0x0A]
     }
-    if !peer.isVerified {
-      configuration.certificateVerification = .none
-    } else if !peer.verifiesName {
-      configuration.certificateVerification = .noHostnameVerification
-    }
-    if !peer.certificatePath.isEmpty {
-      configuration.certificateChain = try PEMFile.certificates(at: peer.certificatePath)
-        .map { .certificate($0) }
-      configuration.privateKey = .privateKey(
-        try PEMFile.privateKey(at: peer.keyPath))
-    } else if !peer.certificate.isEmpty {
-      configuration.certificateChain = try NIOSSLCertificate.fromPEMBytes(peer.certificate)
-        .map { .certificate($0) }
-      configuration.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: peer.key, format: .pem))
-    }
-    try SystemTrust.check(configuration)
-    return try NIOSSLContext(configuration: configuration)
+    let bundle = try pem(peer.authoritiesPath, or: peer.authorities)
+    return try TLSClientContext(
+      trust: !peer.isVerified ? .insecure : bundle.isEmpty ? .system : .bundle(bundle),
+      certificate: pem(peer.certificatePath, or: peer.certificate),
+      key: pem(peer.keyPath, or: peer.key))
   }
 }

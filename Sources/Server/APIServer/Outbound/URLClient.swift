@@ -2,6 +2,7 @@ import HTTPRelay
 import KubernetesCore
 import NIOCore
 import NIOHTTP1
+import Outbound
 
 /// Sends requests to URLs that an administrator has configured, on one connection each.
 struct URLClient: Sendable {
@@ -17,11 +18,13 @@ struct URLClient: Sendable {
   let group: any EventLoopGroup
   let contexts: TLSContexts = TLSContexts()
 
-  /// - Parameter serverName: The name to verify the certificate against, if it is not the URL's.
+  /// - Parameters:
+  ///   - serverName: The name to verify the certificate against, if it is not the URL's.
+  ///   - proxy: Takes the place of `HTTPS_PROXY`.
   func send(
     _ method: HTTPMethod, _ url: String, headers: HTTPHeaders = [:], body: [UInt8]? = nil,
-    peer: TLSContexts.Peer, serverName: String? = nil, timeout: TimeAmount,
-    maximumResponseBytes: Int = 1 << 20
+    peer: TLSContexts.Peer, serverName: String? = nil, proxy: ProxyServer? = nil,
+    timeout: TimeAmount, maximumResponseBytes: Int = 1 << 20
   ) async throws(Failure) -> Response {
     guard let address = WebAddress(parsing: url), ["https", "http"].contains(address.scheme),
       !address.hostname.isEmpty,
@@ -39,10 +42,12 @@ struct URLClient: Sendable {
       version: .http1_1, method: method,
       uri: address.query.isEmpty ? path : "\(path)?\(address.query)", headers: headers)
     var backend = Backend(host: address.hostname, port: Int(port))
+    backend.proxy = proxy
     do {
       if address.scheme == "https" {
-        let name = serverName ?? address.hostname
-        backend.tls = try contexts.tls(for: peer, serverName: IPAddress(name) == nil ? name : nil)
+        backend.tls = try contexts.tls(for: peer, serverName: serverName)
+        backend.proxy =
+          try proxy ?? ProxyRules.environment.proxy(host: backend.host, port: backend.port)
       }
       let exchange = try await BackendExchange.begin(
         head, body: body.map { .bytes(ByteBuffer(bytes: $0)) } ?? .none, to: backend,
@@ -56,8 +61,7 @@ struct URLClient: Sendable {
     } catch {
       // The query and the user information may hold credentials.
       throw Failure(
-        description: "\(method.rawValue) \(address.scheme)://\(address.host)\(path): "
-          + NetworkErrorText.describe(error, dialing: backend))
+        description: "\(method.rawValue) \(address.scheme)://\(address.host)\(path): \(error)")
     }
   }
 }

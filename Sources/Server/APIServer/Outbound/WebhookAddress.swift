@@ -1,3 +1,4 @@
+import Foundation
 import JSONDocument
 import KubernetesCore
 import KubernetesRules
@@ -9,6 +10,8 @@ struct WebhookAddress: Sendable, Hashable {
   var port: Int
   /// The node of the endpoint at `host`, or empty.
   var nodeName: String = ""
+  /// A Service is in the cluster, so it is never reached through a proxy.
+  var isService: Bool = false
   /// What its certificate must be for.
   var serverName: String
   /// Of the Host header.
@@ -37,6 +40,7 @@ struct WebhookAddress: Sendable, Hashable {
       target = "\(Self.cleaned(path))?\(query)"
       url = "https://\(authority)\(target)"
       self.port = port
+      isService = true
       guard let found = service(namespace, name) else {
         throw Problem(message: "service \"\(name)\" not found", url: url)
       }
@@ -57,6 +61,19 @@ struct WebhookAddress: Sendable, Hashable {
   /// Connects to an endpoint instead of the Service's cluster IP.
   mutating func use(_ endpoint: ServiceEndpoints.Endpoint) {
     (host, port, nodeName) = (endpoint.address, endpoint.port, endpoint.nodeName)
+  }
+
+  /// Returns the address that a redirect names; nil if it leaves this server or HTTPS.
+  func following(_ location: String) -> WebhookAddress? {
+    guard let base = URL(string: url), let next = URL(string: location, relativeTo: base),
+      next.scheme == "https", next.host?.lowercased() == base.host?.lowercased(),
+      next.port ?? 443 == base.port ?? 443
+    else { return nil }
+    var address = self
+    let path = next.path(percentEncoded: true)
+    address.target = (path.isEmpty ? "/" : path) + (next.query.map { "?\($0)" } ?? "")
+    address.url = "https://\(authority)\(address.target)"
+    return address
   }
 
   /// Normalizes a path as client-go does. envtest registers URLs such as `https://HOST//validate`.

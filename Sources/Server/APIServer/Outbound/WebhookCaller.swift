@@ -3,6 +3,7 @@ import JSONDocument
 import KubernetesCore
 import NIOCore
 import NIOHTTP1
+import Outbound
 
 /// Asks webhooks over HTTPS, a connection for each question.
 struct WebhookCaller: Sendable {
@@ -28,20 +29,20 @@ struct WebhookCaller: Sendable {
     _ body: [UInt8], to address: WebhookAddress, trusting authorities: [UInt8], timeoutSeconds: Int,
     otherwise endpoint: () -> ServiceEndpoints.Endpoint? = { nil }
   ) async throws(Failure) -> [UInt8] {
+    let deadline = NIODeadline.now() + .seconds(Int64(timeoutSeconds))
     do throws(Failure) {
-      return try await send(
-        body, to: address, trusting: authorities, timeoutSeconds: timeoutSeconds)
+      return try await send(body, to: address, trusting: authorities, until: deadline)
     } catch {
       guard error.isRefusal, let endpoint = endpoint() else { throw error }
       var other = address
       other.use(endpoint)
-      return try await send(
-        body, to: other, trusting: authorities, timeoutSeconds: timeoutSeconds)
+      return try await send(body, to: other, trusting: authorities, until: deadline)
     }
   }
 
   private func send(
-    _ body: [UInt8], to address: WebhookAddress, trusting authorities: [UInt8], timeoutSeconds: Int
+    _ body: [UInt8], to address: WebhookAddress, trusting authorities: [UInt8],
+    until deadline: NIODeadline, redirects: Int = 0
   ) async throws(Failure) -> [UInt8] {
     var backend = Backend(host: address.host, port: address.port)
     do throws(APIStatus) {
@@ -50,10 +51,8 @@ struct WebhookCaller: Sendable {
       throw Failure(message: error.message)
     }
     do {
-      let isAddress = IPAddress(address.serverName) != nil
       backend.tls = try contexts.tls(
-        for: TLSContexts.Peer(authorities: authorities),
-        serverName: isAddress ? nil : address.serverName)
+        for: TLSContexts.Peer(authorities: authorities), serverName: address.serverName)
     } catch {
       throw Failure(message: "unable to load root certificates: \(error)")
     }
@@ -67,18 +66,29 @@ struct WebhookCaller: Sendable {
     let status: HTTPResponseStatus
     let answer: [UInt8]
     let isText: Bool
+    let location: String?
     do {
+      if !address.isService {
+        backend.proxy = try ProxyRules.environment.proxy(host: address.host, port: address.port)
+      }
       let exchange = try await BackendExchange.begin(
         head, body: .bytes(ByteBuffer(bytes: body)), to: backend, on: group.next(),
-        timeout: .seconds(Int64(timeoutSeconds)))
+        timeout: max(deadline - .now(), .zero))
+      location = exchange.head.headers.first(name: "Location")
       status = exchange.head.status
       isText = exchange.head.headers.first(name: "Content-Type")?.hasPrefix("text/") ?? false
       answer = Array(try await exchange.collect(limit: Self.maximumAnswerBytes).readableBytesView)
     } catch {
-      let message = NetworkErrorText.describe(error, dialing: backend)
       throw Failure(
-        message: "Post \(GoFormat.quoted(address.url)): \(message)",
-        isRefusal: NetworkErrorText.isRefusal(error))
+        message: "Post \(GoFormat.quoted(address.url)): \(error)",
+        isRefusal: (error as? ConnectionError)?.isUnreachable == true)
+    }
+    // Web frameworks redirect to the path with a final slash, which `WebhookAddress` removes.
+    if [307, 308].contains(status.code), redirects < 9,
+      let next = location.flatMap(address.following)
+    {
+      return try await send(
+        body, to: next, trusting: authorities, until: deadline, redirects: redirects + 1)
     }
     guard (200...206).contains(status.code) else {
       throw Failure(message: Self.refusal(answer, status: Int(status.code), isText: isText))

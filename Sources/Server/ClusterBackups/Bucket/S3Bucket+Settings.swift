@@ -1,7 +1,7 @@
 import ClusterConfiguration
 import EventStore
 import Foundation
-import HTTPRelay
+import Outbound
 import S3Client
 import UserText
 
@@ -18,9 +18,11 @@ extension S3Bucket {
     if let error = settings.addressingError { throw BackupError(error) }
     let isVirtual = settings.addressing == .virtual
     let host = isVirtual ? "\(location.bucket).\(endpoint.host)" : endpoint.host
-    let proxy =
-      endpoint.usesTLS
-      ? try ProxyServer.forHTTPS(to: host, port: endpoint.port, environment: environment) : nil
+    let rules = endpoint.usesTLS ? ProxyRules(environment) : .direct
+    let proxy: ProxyServer?
+    do { proxy = try rules.proxy(host: host, port: endpoint.port) } catch {
+      throw BackupError("\(error)")
+    }
     let connection = try S3Connection(
       host: host, port: endpoint.port, usesTLS: endpoint.usesTLS,
       caFile: settings.caFile.isEmpty ? nil : settings.caFile, region: settings.region,

@@ -2,7 +2,7 @@ import ConnectionSupport
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import NIOCore
-import NIOSSL
+import Outbound
 import Synchronization
 import UserText
 
@@ -34,22 +34,15 @@ final class EtcdChannel: Sendable {
   init(to endpoint: EtcdConfiguration.Endpoint, _ configuration: EtcdConfiguration)
     throws(EtcdError)
   {
+    let connector = try Self.connector(endpoint, configuration)
     let transport: Transport
     do {
       transport = try Transport(
-        target: Self.target(endpoint),
-        transportSecurity: try Self.security(endpoint, configuration),
-        config: Self.transportConfiguration, eventLoopGroup: EtcdLoop.shared.loop)
+        target: Self.target(connector.peer),
+        transportSecurity: endpoint.usesTLS ? .customSecure : .plaintext,
+        config: Self.transportConfiguration(connector), eventLoopGroup: EtcdLoop.shared.loop)
     } catch {
-      if configuration.caFile == nil,
-        (try? NIOSSLContext(configuration: .makeClientConfiguration())) == nil
-      {
-        throw .unusable(
-          "this machine has no usable system CA certificates to verify etcd with; pass "
-            + "--etcd-cafile, or install the ca-certificates package")
-      }
-      throw .unusable(
-        "cannot load the etcd CA, certificate and key; they must be PEM files (\(error))")
+      throw .unusable("cannot connect to etcd at \(endpoint.url): \(error)")
     }
     let client = GRPCClient(transport: transport)
     self.endpoint = endpoint
@@ -118,47 +111,51 @@ final class EtcdChannel: Sendable {
     }
   }
 
-  private static func target(_ endpoint: EtcdConfiguration.Endpoint) -> any ResolvableTarget {
-    switch try? NIOCore.SocketAddress(ipAddress: endpoint.host, port: endpoint.port) {
-    case .v4: .ipv4(address: endpoint.host, port: endpoint.port)
-    case .v6: .ipv6(address: endpoint.host, port: endpoint.port)
-    default: .dns(host: endpoint.host, port: endpoint.port)
+  private static func target(_ peer: (host: String, port: Int)) -> any ResolvableTarget {
+    switch try? NIOCore.SocketAddress(ipAddress: peer.host, port: peer.port) {
+    case .v4: .ipv4(address: peer.host, port: peer.port)
+    case .v6: .ipv6(address: peer.host, port: peer.port)
+    default: .dns(host: peer.host, port: peer.port)
     }
   }
 
-  private static func security(
+  private static func connector(
     _ endpoint: EtcdConfiguration.Endpoint, _ configuration: EtcdConfiguration
-  ) throws -> Transport.TransportSecurity {
-    guard endpoint.usesTLS else { return .plaintext }
-    let authorities = try configuration.caFile.map { try PEMFile.certificates(at: $0) }
-    let credentials = try configuration.credentials.map {
-      (
-        chain: try PEMFile.certificates(at: $0.certificate).map { try $0.toDERBytes() },
-        key: try UserText.normalizedBytes(at: $0.key)
-      )
+  ) throws(EtcdError) -> Connector {
+    var connector = Connector(host: endpoint.host, port: endpoint.port)
+    guard endpoint.usesTLS else { return connector }
+    do {
+      connector.proxy = try ProxyRules.environment.proxy(host: endpoint.host, port: endpoint.port)
+    } catch {
+      throw .unusable("\(error)")
     }
-    let roots = try authorities?.map { try $0.toDERBytes() }
-    return .tls { tls in
-      tls.serverCertificateVerification = .fullVerification
-      if let roots { tls.trustRoots = .certificates(roots.map { .bytes($0, format: .der) }) }
-      if let credentials {
-        tls.certificateChain = credentials.chain.map { .bytes($0, format: .der) }
-        tls.privateKey = .bytes(credentials.key, format: .pem)
+    do {
+      let bundle = try configuration.caFile.map { try UserText.bytes(at: $0) }
+      let credentials = try configuration.credentials.map {
+        (certificate: try UserText.bytes(at: $0.certificate), key: try UserText.bytes(at: $0.key))
       }
+      connector.tls = TLSClient(
+        context: try TLSClientContext(
+          trust: bundle.map { .bundle($0) } ?? .system, certificate: credentials?.certificate ?? [],
+          key: credentials?.key ?? [], applicationProtocols: ["h2"]))
+    } catch {
+      throw .unusable(
+        "cannot load the files of --etcd-cafile, --etcd-certfile and --etcd-keyfile: \(error)")
     }
+    return connector
   }
 
-  private static var transportConfiguration: Transport.Config {
+  private static func transportConfiguration(_ connector: Connector) -> Transport.Config {
     .defaults { config in
+      config.http2.authority = Connector.authority(host: connector.host, port: connector.port)
       config.backoff = .init(
         initial: .milliseconds(100), max: .seconds(1), multiplier: 1.6, jitter: 0.2)
       // Coalesces the writes of one turn of the event loop, without a timer's delay.
       config.connection.flushCoalescing = .init(maxFlushDelay: .zero, maxBytes: 64 << 10)
       config.channelDebuggingCallbacks.onCreateTCPConnection = { channel in
         channel.eventLoop.makeCompletedFuture {
-          let pipeline = channel.pipeline.syncOperations
-          let tls = try? pipeline.handler(type: NIOSSLClientHandler.self)
-          try pipeline.addHandler(PingAnswerer(), position: tls.map { .after($0) } ?? .first)
+          try channel.pipeline.syncOperations.addHandler(
+            PingAnswerer(), position: .after(connector.prepare(channel)))
         }
       }
     }

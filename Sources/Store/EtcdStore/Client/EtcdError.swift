@@ -58,7 +58,9 @@ public enum EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
         "etcd at \(endpoint) denied the request (\(text)); use a client certificate whose user "
           + "may read and write the prefix")
     default:
-      self = .unavailable("etcd at \(endpoint): \(text)" + (error.cause.map { " (\($0))" } ?? ""))
+      var cause = error.cause
+      while let inner = (cause as? RPCError)?.cause { cause = inner }
+      self = .unavailable("etcd at \(endpoint): \(text)" + (cause.map { " (\($0))" } ?? ""))
     }
   }
 }

@@ -73,6 +73,8 @@ struct PeerTLS: Sendable {
       let bytes = try? certificate.toDERBytes(),
       let parsed = try? Certificate(derEncoded: bytes)
     else { return false }
+    // BoringSSL checks this only for clients; see CKeyUsage.
+    if let usage = try? parsed.extensions.keyUsage, !usage.digitalSignature { return false }
     if let names = try? parsed.extensions.subjectAlternativeNames {
       for case .dnsName(let name) in names where name == expected { return true }
     }

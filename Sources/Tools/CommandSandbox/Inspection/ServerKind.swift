@@ -7,16 +7,11 @@ enum ServerKind: Equatable {
   /// No response, or one that a forward proxy or a gateway without its backend would give.
   case unidentified
 
-  init(response bytes: [UInt8]) {
-    let text = String(decoding: bytes, as: UTF8.self)
-    guard text.hasPrefix("HTTP/1."), let status = Int(text.dropFirst(9).prefix(3)) else {
-      self = .unidentified
-      return
-    }
+  init(status: Int, headerNames: [String], body text: String) {
     let compact = text.filter { !$0.isWhitespace }
     let isStatus = [#""kind":"Status""#, #""apiVersion":"v1""#].allSatisfy { compact.contains($0) }
     if isStatus || compact.contains(#""kind":"APIVersions""#)
-      || text.lowercased().contains("\r\naudit-id:")
+      || headerNames.contains(where: { $0.lowercased() == "audit-id" })
     {
       self = .kubernetes
     } else if (200..<400).contains(status) || [401, 403, 404, 410].contains(status) {

@@ -81,7 +81,8 @@ struct ImportCommand: AsyncParsableCommand {
   private func write() async throws -> ImportReport {
     let (target, passphrase) = (try ImportFile(path: file), try self.passphrase.read())
     let client = try HTTPSClient(
-      configuration: KubeConfiguration.load(paths: [kubeconfig], context: context),
+      configuration: KubeConfiguration.load(paths: [kubeconfig], context: context)
+        .followingProxyVariables(),
       options: ClusterReader.clientOptions(userAgent: "taffrail-import"))
     defer { client.shutDown() }
     LogOutput.note("Reading \(TerminalText.escaped(client.address))")

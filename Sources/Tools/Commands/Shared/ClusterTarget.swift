@@ -44,7 +44,8 @@ struct ClusterTarget: ParsableArguments {
       guard options.config == nil else { return .local(configuration, home) }
       return try Self.resolve(local: configuration, home)
     case .kubeconfig(let paths):
-      return .remote(try KubeConfiguration.load(paths: paths, context: context))
+      let kubeconfig = try KubeConfiguration.load(paths: paths, context: context)
+      return .remote(kubeconfig.followingProxyVariables())
     case nil where context != nil:
       throw ClusterAccessError(
         "--context needs a kubeconfig: KUBECONFIG is not set and ~/.kube/config is missing; pass "

@@ -1,27 +1,27 @@
 import NIOCore
 
 /// Opens the tunnel, and holds back `channelActive` until it is established.
-public final class ProxyTunnelHandler: ChannelInboundHandler {
-  public typealias InboundIn = ByteBuffer
-  public typealias OutboundOut = ByteBuffer
+final class ProxyTunnelHandler: ChannelInboundHandler {
+  typealias InboundIn = ByteBuffer
+  typealias OutboundOut = ByteBuffer
 
   /// Nil once the tunnel is established.
   private var handshake: ProxyHandshake?
-  private let fail: (any Error) -> Void
 
-  var isEstablished: Bool { handshake == nil }
-
-  /// - Parameter fail: Receives the error if the proxy does not open the tunnel.
-  public init(proxy: ProxyServer, host: String, port: Int, fail: @escaping (any Error) -> Void) {
+  init(proxy: ProxyServer, host: String, port: Int) {
     handshake = ProxyHandshake(proxy: proxy, host: host, port: port)
-    self.fail = fail
   }
 
-  public func channelActive(context: ChannelHandlerContext) {
+  func channelActive(context: ChannelHandlerContext) {
     if let handshake { send(handshake.greeting, context: context) }
   }
 
-  public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+  /// The end of a TLS handshake with the proxy must not pass for that with the server.
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if handshake == nil { context.fireUserInboundEventTriggered(event) }
+  }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     do {
       switch try handshake?.receive(unwrapInboundIn(data).readableBytesView) {
       case nil: context.fireChannelRead(data)
@@ -32,8 +32,7 @@ public final class ProxyTunnelHandler: ChannelInboundHandler {
         context.fireChannelActive()
       }
     } catch {
-      fail(error)
-      context.close(promise: nil)
+      context.fireErrorCaught(error)
     }
   }
 

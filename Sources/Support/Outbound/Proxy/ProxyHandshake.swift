@@ -34,17 +34,17 @@ struct ProxyHandshake {
     self.proxy = proxy
     self.host = host
     self.port = port
-    expected = proxy.scheme == .http ? .httpResponse : .method
+    expected = proxy.scheme == .socks5 ? .method : .httpResponse
   }
 
   /// The first bytes to send.
   var greeting: [UInt8] {
-    guard proxy.scheme == .http else {
+    guard proxy.scheme != .socks5 else {
       let methods =
         [Self.noAuthentication] + (proxy.username == nil ? [] : [Self.passwordAuthentication])
       return [Self.socksVersion, UInt8(methods.count)] + methods
     }
-    let authority = Backend(host: host, port: port).authority
+    let authority = Connector.authority(host: host, port: port)
     var lines = ["CONNECT \(authority) HTTP/1.1", "Host: \(authority)"]
     if let username = proxy.username {
       let basic = Data("\(username):\(proxy.password)".utf8).base64EncodedString()
@@ -84,7 +84,7 @@ struct ProxyHandshake {
   }
 
   private func httpStep() throws(Failure) -> Step {
-    let isComplete = received.firstRange(of: Array("\r\n\r\n".utf8)) != nil
+    let isComplete = ["\n\r\n", "\n\n"].contains { received.firstRange(of: $0.utf8) != nil }
     guard isComplete || received.count > Self.maximumResponseBytes else { return .wait }
     let words = String(decoding: received.prefix(12), as: UTF8.self).split(separator: " ")
     guard isComplete, words.count == 2, words[0].hasPrefix("HTTP/"), let status = Int(words[1])

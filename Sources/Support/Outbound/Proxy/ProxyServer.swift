@@ -8,7 +8,7 @@ public struct ProxyError: Error, CustomStringConvertible {
 /// A forward proxy, as a kubeconfig's `proxy-url` or `HTTPS_PROXY` names it.
 public struct ProxyServer: Sendable, Hashable {
   enum Scheme: String {
-    case http, socks5
+    case http, https, socks5
   }
 
   let scheme: Scheme
@@ -17,17 +17,21 @@ public struct ProxyServer: Sendable, Hashable {
   let username: String?
   let password: String
 
+  public var authority: String { Connector.authority(host: host, port: port) }
+
   /// - Throws: An error that does not quote the URL, which may hold a password.
   public init(url text: String) throws(ProxyError) {
     guard let url = URLComponents(string: text), let host = url.host, !host.isEmpty,
       (1...65_535).contains(url.port ?? 1)
     else { throw ProxyError(description: "is not a URL such as http://proxy.example.com:3128") }
-    guard let scheme = Scheme(rawValue: url.scheme?.lowercased() ?? "") else {
-      throw ProxyError(description: "has an unsupported scheme; use an http:// or socks5:// proxy")
+    // The proxy resolves names with either SOCKS scheme.
+    let name = url.scheme?.lowercased() ?? ""
+    guard let scheme = name == "socks5h" ? .socks5 : Scheme(rawValue: name) else {
+      throw ProxyError(description: "has an unsupported scheme; use http://, https:// or socks5://")
     }
     self.scheme = scheme
     self.host = host.trimmingCharacters(in: CharacterSet(charactersIn: "[]"))
-    port = url.port ?? (scheme == .http ? 80 : 1080)
+    port = url.port ?? [.http: 80, .https: 443][scheme] ?? 1080
     username = url.user
     password = url.password ?? ""
   }

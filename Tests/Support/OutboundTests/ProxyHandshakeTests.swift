@@ -1,6 +1,6 @@
 import Testing
 
-@testable import HTTPRelay
+@testable import Outbound
 
 struct ProxyHandshakeTests {
   /// Feeds the proxy's responses one byte at a time, and returns all steps but `wait`.

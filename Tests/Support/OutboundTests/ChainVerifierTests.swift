@@ -4,13 +4,12 @@ import SwiftASN1
 import Testing
 import X509
 
-@testable import APIRegistry
-@testable import APIServer
+@testable import Outbound
 
 /// What people read when a webhook's certificate is wrong.
-@Suite struct CertificateProblemTests {
+@Suite struct ChainVerifierTests {
   /// Good from second 1000 to second 2000.
-  private static func certificate(_ names: [GeneralName]) throws -> [UInt8] {
+  private static func certificate(_ names: [X509.GeneralName]) throws -> [UInt8] {
     let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
     let subject = try DistinguishedName { CommonName("hook") }
     let certificate = try Certificate(
@@ -26,13 +25,13 @@ import X509
     return serializer.serializedBytes
   }
 
-  private static func address(_ bytes: [UInt8]) -> GeneralName {
+  private static func address(_ bytes: [UInt8]) -> X509.GeneralName {
     .ipAddress(ASN1OctetString(contentBytes: bytes[...]))
   }
 
   private static let unknown = "x509: certificate signed by unknown authority"
 
-  static let cases: [(names: [GeneralName], host: String?, now: Int64, text: String)] = [
+  static let cases: [(names: [X509.GeneralName], host: String?, now: Int64, text: String)] = [
     (
       [.dnsName("a.b.svc"), .dnsName("a.b")], "c.b.svc", 1500,
       "x509: certificate is valid for a.b.svc, a.b, not c.b.svc"
@@ -43,9 +42,14 @@ import X509
       [.dnsName("*.svc")], "a.b.svc", 1500, "x509: certificate is valid for *.svc, not a.b.svc"
     ),
     (
-      [], "hook", 1500,
-      "x509: certificate is not valid for any names, but wanted to match hook"
+      [], "other", 1500,
+      "x509: certificate is not valid for any names, but wanted to match other"
     ),
+    ([], "hook", 1500, "x509: certificate relies on legacy Common Name field, use SANs instead"),
+    ([.dnsName("a.b")], "a.b.", 1500, unknown),
+    ([.dnsName("a.b.")], "a.b", 1500, "x509: certificate is valid for a.b., not a.b"),
+    ([.dnsName("a*.b")], "ab.b", 1500, "x509: certificate is valid for a*.b, not ab.b"),
+    ([.dnsName("\u{1B}[2J")], "a", 1500, "x509: certificate is valid for \\x1b[2J, not a"),
     (
       [.dnsName("a")], "10.0.0.1", 1500,
       "x509: cannot validate certificate for 10.0.0.1 because it doesn't contain any IP SANs"
@@ -72,8 +76,27 @@ import X509
   ]
 
   @Test(arguments: cases)
-  func itIsToldAsGoDoes(names: [GeneralName], host: String?, now: Int64, text: String) throws {
+  func itIsToldAsGoDoes(names: [X509.GeneralName], host: String?, now: Int64, text: String) throws {
     let certificate = try Self.certificate(names)
-    #expect(CertificateProblem.describe(certificate, host: host, nowSeconds: now) == text)
+    let error = #expect(throws: Outbound.CertificateError.self) {
+      try ChainVerifier.verify([certificate], name: host, anchors: CertificatePool(), now: now)
+    }
+    #expect(error?.description == text)
+  }
+
+  @Test func noChangedByteOfACertificateIsTrustedOrCrashes() throws {
+    let original = try Self.certificate([.dnsName("a"), Self.address([10, 0, 0, 1])])
+    var anchors = CertificatePool()
+    anchors.add(try ParsedCertificate(der: original[...]))
+    try ChainVerifier.verify([original], name: "a", anchors: anchors, now: 1500)
+    for index in original.indices {
+      for bits: UInt8 in [0x01, 0x20, 0x80] {
+        var changed = original
+        changed[index] ^= bits
+        #expect(throws: Outbound.CertificateError.self) {
+          try ChainVerifier.verify([changed], name: "a", anchors: anchors, now: 1500)
+        }
+      }
+    }
   }
 }

@@ -1,0 +1,1 @@
+// This target has no interface; see key_usage.c.
