@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import gzip
 import json
 import os
 import re
@@ -22,9 +23,9 @@ BINARY = os.path.abspath(os.environ["TAFFRAIL_BINARY"])
 UPSTREAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Corpus/upstream.py")
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
 # Traces of a library's or the compiler's own description of an error.
-INTERNALS = re.compile(r"OPENSSL|BoringSSL|NIO[A-Z]|NS\w+Domain|\.build/|\[\d+, \d+, |sslError")
+INTERNALS = re.compile(r"OPENSSL|BoringSSL|NIO[A-Z]|NS\w+Domain|\.build/|\[\d+, \d+, |sslError|errno|preface")
 OK = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n"
-# BODY stands for a valid review, SIZE for its length and HEX for that in hexadecimal.
+# BODY and GZIP stand for a valid review, SIZE for its length and HEX for that in hexadecimal.
 RESPONSES = {
     "usual": OK + "Content-Length: SIZE\r\n\r\nBODY",
     "bare line feeds": (OK + "Content-Length: SIZE\r\n\r\nBODY").replace("\r", ""),
@@ -52,6 +53,8 @@ RESPONSES = {
     "control character": OK + "X-A: \x01\r\n\r\nBODY",
     "leading empty line": "\r\n" + OK + "\r\nBODY",
     "other version": OK.replace("1.1", "11") + "\r\nBODY",
+    "compressed": OK + "Content-Encoding: gzip\r\n\r\nGZIP",
+    "falsely called compressed": OK + "Content-Encoding: gzip\r\n\r\nBODY",
     "only a body": "BODY\n",
     "redirect to a final slash": "HTTP/1.1 307 Moved\r\nLocation: /hook/\r\nConnection: close\r\n\r\n",
     "endless redirects": "HTTP/1.1 308 Moved\r\nLocation: /\r\nConnection: close\r\n\r\n",
@@ -319,7 +322,7 @@ class Responses(PeerTest):
                     "uid": json.loads(request)["request"]["uid"], "allowed": False, "status": {"message": "parsed"}}})
                 text = RESPONSES["usual"] if head[0].startswith("POST /hook/ ") else template
                 text = text.replace("SIZE", str(len(body))).replace("HEX", f"{len(body):x}")
-                return text.replace("BODY", body).encode("latin-1")
+                return text.replace("BODY", body).encode("latin-1").replace(b"GZIP", gzip.compress(body.encode()))
             return respond
         clients = [(f"https://localhost:{self.listen(Server(SHAPES[0], responder(template))).port}", SHAPES[0])
                    for template in RESPONSES.values()]
@@ -328,6 +331,12 @@ class Responses(PeerTest):
              for name, message in zip(RESPONSES, api.call_webhooks(clients))} for api in (UPSTREAM_API, OUR_API))
         self.assertEqual(upstream, ours)
         self.assertEqual(set(upstream.values()), {True, False})
+
+    def test_an_error_page_without_a_type_is_quoted(self):
+        server = self.listen(Server(SHAPES[0], lambda head, body: b"HTTP/1.1 502 Bad\r\n\r\nno backend"))
+        for api in (UPSTREAM_API, OUR_API):
+            self.assertIn('an error on the server ("no backend")',
+                          api.call_webhooks([(f"https://localhost:{server.port}", SHAPES[0])])[0])
 
 
 class Proxies(PeerTest):
@@ -357,6 +366,15 @@ class Proxies(PeerTest):
                     self.route(lambda url, shape, **rest: client(kubeconfig(url, shape), **rest), variables, shape)
                     for client in (kubectl, check))
                 self.assertEqual(upstream, ours)
+
+    def test_an_error_names_the_dead_proxy(self):
+        def command(url, shape, **variables):
+            return check(kubeconfig(url, shape), **variables)
+        for client in (command, s3, etcd):
+            with self.subTest(client.__name__), client(
+                    f"https://{self.HOST}:2", SHAPES[0], HTTPS_PROXY="127.0.0.1:1") as process:
+                printed(process, "through the proxy 127.0.0.1:1: Connection refused")
+                self.assertNotRegex(read(process.log), INTERNALS)
 
     def test_every_client_of_a_url_uses_the_proxy(self):
         @contextlib.contextmanager

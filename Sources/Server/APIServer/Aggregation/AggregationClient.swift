@@ -104,10 +104,9 @@ struct AggregationClient: Sendable {
       let exchange = try await BackendExchange.begin(
         head, body: bytes.map { .bytes($0) } ?? .none, to: backend, on: registry.loops.next(),
         timeout: .seconds(5))
-      let body = try await exchange.collect(limit: Self.maximumAnswerBytes)
+      let body = try await exchange.decodedBody(limit: Self.maximumAnswerBytes)
       return Answer(
-        status: Int(exchange.head.status.code), headers: exchange.head.headers,
-        body: Array(body.readableBytesView))
+        status: Int(exchange.head.status.code), headers: exchange.head.headers, body: body)
     } catch {
       throw Failure(
         message: "failing or missing response from \(place): \(verb) \(GoFormat.quoted(place)): "

@@ -140,12 +140,7 @@ final class IssuerKeys: Sendable {
         continue
       }
       guard code == 200 else { throw .init(description: "\(shown) returned status \(code)") }
-      let isCompressed =
-        response.head.headers.first(name: "content-encoding")?.lowercased() == "gzip"
-      let body =
-        isCompressed
-        ? GzipDecoder.decode(response.body, limit: Self.maximumDocumentBytes) : response.body
-      guard let body, let value = try? JSONValue(parsing: body) else {
+      guard let value = try? JSONValue(parsing: response.body) else {
         throw .init(description: "\(shown) did not return JSON")
       }
       return value

@@ -52,12 +52,8 @@ struct URLClient: Sendable {
       let exchange = try await BackendExchange.begin(
         head, body: body.map { .bytes(ByteBuffer(bytes: $0)) } ?? .none, to: backend,
         on: group.next(), timeout: timeout)
-      let bytes = try await withTaskCancellationHandler {
-        try await exchange.collect(limit: maximumResponseBytes)
-      } onCancel: {
-        exchange.cancel()
-      }
-      return Response(head: exchange.head, body: Array(bytes.readableBytesView))
+      let body = try await exchange.decodedBody(limit: maximumResponseBytes)
+      return Response(head: exchange.head, body: body)
     } catch {
       // The query and the user information may hold credentials.
       throw Failure(

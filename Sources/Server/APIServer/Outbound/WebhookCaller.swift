@@ -76,8 +76,8 @@ struct WebhookCaller: Sendable {
         timeout: max(deadline - .now(), .zero))
       location = exchange.head.headers.first(name: "Location")
       status = exchange.head.status
-      isText = exchange.head.headers.first(name: "Content-Type")?.hasPrefix("text/") ?? false
-      answer = Array(try await exchange.collect(limit: Self.maximumAnswerBytes).readableBytesView)
+      isText = exchange.head.headers.first(name: "Content-Type")?.hasPrefix("text/") ?? true
+      answer = try await exchange.decodedBody(limit: Self.maximumAnswerBytes)
     } catch {
       throw Failure(
         message: "Post \(GoFormat.quoted(address.url)): \(error)",

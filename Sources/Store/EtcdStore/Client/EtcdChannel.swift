@@ -20,6 +20,8 @@ final class EtcdChannel: Sendable {
   private static let maximumMessageBytes: Int = 128 << 20
 
   let endpoint: EtcdConfiguration.Endpoint
+  /// The URL and its proxy, for messages.
+  let route: String
   let opened: ContinuousClock.Instant = .now
   private let client: GRPCClient<Transport>
   private let connection: Task<Void, Never>
@@ -46,6 +48,7 @@ final class EtcdChannel: Sendable {
     }
     let client = GRPCClient(transport: transport)
     self.endpoint = endpoint
+    route = endpoint.url + (connector.proxy.map { " through the proxy \($0.authority)" } ?? "")
     self.client = client
     connection = Task(executorPreference: EtcdLoop.shared) { try? await client.runConnections() }
   }

@@ -45,7 +45,7 @@ final class EtcdClient: Sendable {
     do {
       return try await body(channel)
     } catch {
-      let error = EtcdError(error, endpoint: channel.endpoint.url)
+      let error = EtcdError(error, endpoint: channel.route)
       if case .unavailable = error, !Task.isCancelled { failOver(from: channel) }
       throw error
     }

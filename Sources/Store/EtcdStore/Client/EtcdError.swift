@@ -1,5 +1,8 @@
 import GRPCCore
+import Glibc
 import Keyspace
+import NIOCore
+import Outbound
 
 /// A failed operation on etcd.
 public enum EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
@@ -25,6 +28,20 @@ public enum EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
     case .noSpace:
       "etcd's database has reached its quota (NOSPACE alarm); run `etcdctl compact`, `etcdctl "
         + "defrag` and `etcdctl alarm disarm`, or raise etcd's --quota-backend-bytes"
+    }
+  }
+
+  /// Returns the first cause of a failed call, without the gRPC library's account of its state.
+  private static func reason(of error: RPCError) -> String {
+    var cause = error.cause
+    while let inner = (cause as? RPCError)?.cause { cause = inner }
+    switch cause {
+    case let cause as ConnectionError: return cause.reason
+    case let cause as IOError: return String(cString: strerror(cause.errnoCode))
+    case _ where error.message.contains("connection preface"):
+      return "the server closed the connection; check whether its URL needs https://"
+    case _ where error.message.contains("transient failure"): return "no connection"
+    default: return error.message + (cause.map { " (\($0))" } ?? "")
     }
   }
 
@@ -58,9 +75,7 @@ public enum EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
         "etcd at \(endpoint) denied the request (\(text)); use a client certificate whose user "
           + "may read and write the prefix")
     default:
-      var cause = error.cause
-      while let inner = (cause as? RPCError)?.cause { cause = inner }
-      self = .unavailable("etcd at \(endpoint): \(text)" + (cause.map { " (\($0))" } ?? ""))
+      self = .unavailable("etcd at \(endpoint): \(Self.reason(of: error))")
     }
   }
 }
