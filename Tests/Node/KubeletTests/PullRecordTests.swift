@@ -19,6 +19,20 @@ struct PullRecordTests {
     return RegistryKeyring(secrets: [object]).credentials(for: "r.io/app")
   }
 
+  @Test(arguments: [
+    #"{"auths": {"r.io": {"auth": "bnVt\r\nOjAwNw==\n"}}}"#,
+    #"{"Auths": {"r.io": {"Username": "num", "PASSWORD": "007"}}}"#,
+    #"{"auths": {"r.io": {"Auth": "bnVtOjAwNw"}}}"#,
+  ])
+  func aSecretIsReadAsGoReadsIt(file: String) {
+    let object: JSONValue = [
+      "type": "kubernetes.io/dockerconfigjson",
+      "data": [".dockerconfigjson": .string(Base64.encode(Array(file.utf8)))],
+    ]
+    let logins = RegistryKeyring(secrets: [object]).logins(for: "r.io/app")
+    #expect(logins.map { "\($0.username):\($0.password)" } == ["num:007"])
+  }
+
   private func pulled(with credentials: [PullCredential]) -> ImageAccess {
     var access = ImageAccess()
     access.record("a", login: credentials.first?.login, present: nil)

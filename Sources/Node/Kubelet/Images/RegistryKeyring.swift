@@ -29,7 +29,8 @@ struct RegistryKeyring: Sendable {
       }
       let logins: JSONValue? =
         switch secret["type"]?.stringValue {
-        case "kubernetes.io/dockerconfigjson": document(".dockerconfigjson")?["auths"]
+        case "kubernetes.io/dockerconfigjson":
+          document(".dockerconfigjson").flatMap { Self.field("auths", of: $0) }
         case "kubernetes.io/dockercfg": document(".dockercfg")
         default: nil
         }
@@ -71,11 +72,19 @@ struct RegistryKeyring: Sendable {
     return found.map(\.credential)
   }
 
+  /// Returns a member of a Docker configuration. As in Go, case is ignored and the last match wins.
+  static func field(_ name: String, of json: JSONValue) -> JSONValue? {
+    var found: JSONValue?
+    for (key, value) in json.objectValue ?? [:] where key.lowercased() == name { found = value }
+    return found
+  }
+
   static func login(_ json: JSONValue) -> RegistryLogin {
     var login = RegistryLogin()
-    login.username = json["username"]?.stringValue ?? ""
-    login.password = json["password"]?.stringValue ?? ""
-    var encoded = json["auth"]?.stringValue ?? ""
+    login.username = field("username", of: json)?.stringValue ?? ""
+    login.password = field("password", of: json)?.stringValue ?? ""
+    // `base64` wraps its output, and Go's decoder skips line breaks.
+    var encoded = (field("auth", of: json)?.stringValue ?? "").filter { !$0.isNewline }
     while !encoded.isEmpty, encoded.utf8.count % 4 != 0 { encoded += "=" }
     if let bytes = Base64.decode(encoded), let colon = bytes.firstIndex(of: UInt8(ascii: ":")) {
       login.username = String(decoding: bytes[..<colon], as: UTF8.self)

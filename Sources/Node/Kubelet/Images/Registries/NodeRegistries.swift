@@ -156,7 +156,7 @@ actor NodeRegistries {
       let json = try? JSONValue(parsing: Array(Self.text(of: candidate.path).utf8))
       let isLegacy = candidate.path.hasSuffix(".dockercfg")
       if let json, json.objectValue != nil,
-        let logins = (isLegacy ? json : json["auths"] ?? [:]).objectValue
+        let logins = (isLegacy ? json : RegistryKeyring.field("auths", of: json) ?? [:]).objectValue
       {
         keyring = RegistryKeyring(logins: [logins])
         return errors
