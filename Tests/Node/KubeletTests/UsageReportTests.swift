@@ -236,6 +236,10 @@ import Testing
     #expect(usage.inodes == 5 && usage.bytes >= 100_000 && usage.bytes < 1_000_000)
     for name in ["/a/second", "/third"] { #expect(link(folder + "/a/b/c", folder + name) == 0) }
     #expect(FolderUsage.measure(folder) == usage, "hard links count once")
+    let latin1 = (Array((folder + "/caf").utf8) + [0xE9, 0]).map(CChar.init(truncatingIfNeeded:))
+    #expect(mkdir(latin1, 0o700) == 0)
+    defer { rmdir(latin1) }
+    #expect(FolderUsage.measure(folder).inodes == 6, "a name need not be UTF-8")
     #expect(FolderUsage.measure(folder + "/none") == FolderUsage())
   }
 }

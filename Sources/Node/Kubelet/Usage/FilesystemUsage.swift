@@ -67,23 +67,24 @@ struct FolderUsage: Sendable, Hashable {
     var total = FolderUsage()
     total.add(status)
     var linked: Set<ino_t> = []
-    var open: [(folder: OpenFile, prefix: String, names: [String])] = [
-      (root, "", (try? root.names()) ?? [])
+    var open: [(folder: OpenFile, prefix: String, names: [[UInt8]])] = [
+      (root, "", (try? root.entries()) ?? [])
     ]
     while let last = open.indices.last {
-      guard let name = open[last].names.popLast() else {
+      guard let entry = open[last].names.popLast() else {
         open.removeLast()
         continue
       }
+      let name = String(decoding: entry, as: UTF8.self)
       if !skipped.isEmpty, skipped.contains(open[last].prefix + name) { continue }
-      guard let child = try? open[last].folder.child(name), let found = try? child.status(),
+      guard let child = try? open[last].folder.child(bytes: entry), let found = try? child.status(),
         found.st_dev == status.st_dev
       else { continue }
       let isDirectory = found.st_mode & S_IFMT == S_IFDIR
       if !isDirectory, found.st_nlink > 1, !linked.insert(found.st_ino).inserted { continue }
       total.add(found)
       if isDirectory, open.count < maximumDepth {
-        open.append((child, "\(open[last].prefix)\(name)/", (try? child.names()) ?? []))
+        open.append((child, "\(open[last].prefix)\(name)/", (try? child.entries()) ?? []))
       }
     }
     return total

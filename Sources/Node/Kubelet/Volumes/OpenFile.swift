@@ -25,9 +25,16 @@ final class OpenFile: Sendable {
   }
 
   /// What has a name in this folder; a link is opened itself, not what it leads to.
-  func child(_ name: String) throws(FileProblem) -> OpenFile {
-    let descriptor = openat(self.descriptor, name, Self.pathOnly | O_NOFOLLOW | O_CLOEXEC)
-    guard descriptor >= 0 else { throw FileProblem(name) }
+  func child(_ name: String) throws(FileProblem) -> OpenFile { try child(bytes: Array(name.utf8)) }
+
+  /// Opens an entry whose name need not be UTF-8.
+  func child(bytes name: [UInt8]) throws(FileProblem) -> OpenFile {
+    let terminated = name.map(CChar.init(truncatingIfNeeded:)) + [0]
+    let descriptor = openat(self.descriptor, terminated, Self.pathOnly | O_NOFOLLOW | O_CLOEXEC)
+    let code = errno
+    guard descriptor >= 0 else {
+      throw FileProblem(String(decoding: name, as: UTF8.self), code: code)
+    }
     return OpenFile(descriptor)
   }
 
@@ -60,16 +67,21 @@ final class OpenFile: Sendable {
 
   /// The names in this folder.
   func names() throws(FileProblem) -> [String] {
+    try entries().map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  /// Returns the names as bytes. A walk of a volume needs them, since a container can use any encoding.
+  func entries() throws(FileProblem) -> [[UInt8]] {
     guard let stream = opendir(path) else { throw FileProblem("an open directory") }
     defer { closedir(stream) }
-    var names: [String] = []
+    var names: [[UInt8]] = []
     while let entry = readdir(stream) {
       let name = withUnsafePointer(to: &entry.pointee.d_name) { pointer in
         pointer.withMemoryRebound(to: CChar.self, capacity: Int(NAME_MAX) + 1) {
-          String(cString: $0)
+          Array(UnsafeRawBufferPointer(start: $0, count: strlen($0)))
         }
       }
-      if name != ".", name != ".." { names.append(name) }
+      if !name.elementsEqual(".".utf8), !name.elementsEqual("..".utf8) { names.append(name) }
     }
     return names
   }

@@ -35,9 +35,9 @@ struct VolumeOwnership: Sendable {
     file.give(to: group)
     if kind == .link { return }
     if kind == .directory {
-      for name in try file.names() {
+      for name in try file.entries() {
         do throws(FileProblem) {
-          try apply(to: try file.child(name), isReadOnly)
+          try apply(to: try file.child(bytes: name), isReadOnly)
         } catch  where error.code == ENOENT {
           // Removed meanwhile by whoever uses the volume.
           continue
