@@ -51,10 +51,10 @@ struct YAMLShapeTests {
   }
 
   @Test(arguments: [
-    ("---\ndrills: true", "c:19: found a second YAML document"),
-    ("...\ndrills: true", "c:19: invalid YAML"), ("<<: {name: b}", "c:1: duplicate key name"),
-    ("<<: 1", "c:18: invalid YAML: map merge"), ("drills: ~", "c:18: drills: has no value"),
-    ("hollowNodes: 1.5", "c:18: hollowNodes"), ("dataFolder: *a", "c:18: invalid YAML"),
+    ("---\ndrills: true", "c:20: found a second YAML document"),
+    ("...\ndrills: true", "c:20: invalid YAML"), ("<<: {name: b}", "c:1: duplicate key name"),
+    ("<<: 1", "c:19: invalid YAML: map merge"), ("drills: ~", "c:19: drills: has no value"),
+    ("hollowNodes: 1.5", "c:19: hollowNodes"), ("dataFolder: *a", "c:19: invalid YAML"),
   ])
   func aLostValueIsAnError(line: String, expected: String) {
     let error = #expect(throws: ConfigurationError.self) {

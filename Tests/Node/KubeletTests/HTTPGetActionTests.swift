@@ -40,7 +40,7 @@ import Testing
   @Test(arguments: [
     ("/other?a=b%20c", "http://10.0.0.2:80/other?a=b%20c"),
     ("https://10.0.0.2:8443/x", "https://10.0.0.2:8443/x"),
-    ("http://10.0.0.2", "http://10.0.0.2:80/"), ("http://0.0.0.0/", nil),
+    ("http://10.0.0.2", "http://10.0.0.2/"), ("http://0.0.0.0/", nil),
     ("ftp://10.0.0.2/", nil),
   ])
   func followsWithinTheHost(location: String, url: String?) throws {

@@ -47,8 +47,8 @@ import YAMLDocument
     "\(head)spec: 1\n---#b\n\(head)spec: 2", "\u{FEFF}\(head)spec: 1",
     "\(head)spec: |\n  a\n  ---\n  b\n---\n\(head)spec: \"\\'\"",
     "\(head)spec: &a 1\n---\n\(head)spec: *a", "\(head)spec: 1\n----\n\(head)spec: 2",
-    "\(json)1}\n\(json)\"\\ud83d\\ude00\\/\"}", "\(json)1}\n---\n\(head)spec: 2",
-    "\(json){\"a\": 1, \"a\": 2}}", "\(json)010}", "\(head)spec: |\n  a",
+    "\(json)1}\n\(json)\"\\ud83d\\ude00\\/\"}",
+    "\(json){\"a\": 1, \"a\": 2}}", "\(head)spec: |\n  a",
     "\(head)spec: |+\r\n  a\r\n\r\n---\r\n",
   ]
 
@@ -93,6 +93,12 @@ import YAMLDocument
   @Test(.enabled(if: hasKubectl, "needs kubectl"), arguments: streams)
   func aManifestHasTheDocumentsOfKubectl(text: String) async throws {
     #expect(try await Self.kubectl(text) == Self.manifests(text))
+  }
+
+  /// The values are those of kubectl 1.33. Earlier versions reject these files.
+  @Test func textThatBeginsAsJSONMayContinueAsYAML() {
+    #expect(Self.manifests("\(Self.json)1}\n---\n\(Self.head)spec: 2") == [1, 2])
+    #expect(Self.manifests("\(Self.json)010}") == [8])
   }
 
   @Test(arguments: [
