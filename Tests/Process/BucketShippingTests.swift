@@ -273,7 +273,8 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
       directory: folder.path + "/pki", hosts: ["127.0.0.1"], lifetimeSeconds: 3_600
     ).authority
     let table = [
-      (badKey, "check the credentials"), (badBucket, "create the bucket"), (badCA, "unknown CA"),
+      (badKey, "check the credentials"), (badBucket, "create the bucket"),
+      (badCA, "unknown authority"),
     ]
     for (settings, advice) in table {
       await expectError(advice) { try await S3Bucket(settings).list("") }

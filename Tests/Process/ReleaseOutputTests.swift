@@ -42,7 +42,9 @@ import Testing
   }
 
   /// The membership in the data names fixed peer ports, so the servers get a private network.
-  @Test(.enabled(if: PrivateNetwork.isAvailable), arguments: [ReleaseFixture.streams, .imports])
+  @Test(
+    .enabled(if: PrivateNetwork.isAvailable && Command.exists("kubectl")),
+    arguments: [ReleaseFixture.streams, .imports])
   func everyFieldAndMetricIsStillThere(release: ReleaseFixture) async throws {
     var home = try ServerHome(ids: [1, 2, 3])
     for index in home.servers.indices { home.servers[index].peerPort = 7101 + index }
@@ -52,14 +54,15 @@ import Testing
     try Command.run(["tar", "-xf", release.path("home.tar.xz"), "-C", home.home]).expect(status: 0)
     let manifest = home.folder.path + "/pod.yaml"
     try """
+    ---
     {apiVersion: v1, kind: Pod, metadata: {name: p, namespace: demo},
      spec: {containers: [{name: c, image: i, envFrom: [{secretRef: {name: missing}}]}]}}
     """.write(toFile: manifest, atomically: true, encoding: .utf8)
     let network = try await PrivateNetwork()
     defer { network.close() }
-    func launch(_ arguments: [String]) throws -> ServerProcess {
+    func launch(_ arguments: [String], then rest: [String] = []) throws -> ServerProcess {
       try ServerProcess(
-        arguments + ["--config", home.configuration], environment: home.environment,
+        arguments + ["--config", home.configuration] + rest, environment: home.environment,
         launcher: network.launcher)
     }
     let servers = try (1...3).map { try launch(["server", "--id", String($0)]) }
@@ -73,9 +76,10 @@ import Testing
         let page = try await network.get("/metrics", as: home.client(1)).body
         present = page.matches(of: /# TYPE (\w+)/).map { String($0.1) }
       } else {
-        let input = command == "plan" ? ["-f", manifest] : []
+        // Only the plan of a command has every field.
+        let input = command == "plan" ? ["--", "kubectl", "apply", "-f", manifest] : []
         let output = try await launch(
-          command.components(separatedBy: " ") + input + ["-o", "json"]
+          command.components(separatedBy: " ") + ["-o", "json"], then: input
         )
         .ended().output
         // One indented document, or one on each line; notes may surround them.
