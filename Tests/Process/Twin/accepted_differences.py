@@ -35,13 +35,26 @@ ACCEPTED = {
         spec(upstream, "Deployment").get("strategy", {}).get("type") == "Recreate"
         and sum(each["spec"]["replicas"] > 0 for each in upstream.list("ReplicaSet")) > 1),
 }
+# Further rows, and whether each explains a difference, given the last step's title and the paths that differ.
+ACCEPTED_STEPS = {
+    "`managedFields: []` in a pod template": lambda title, paths: title.endswith(".managedFields = []"),
+    '`lifecycle` with only `stopSignal: ""`': lambda title, paths: title.endswith('.stopSignal = ""'),
+    "Pod that leaves a PodDisruptionBudget's selector": lambda title, paths: (
+        "kubectl label pod" in title and all(path.startswith("PodDisruptionBudget ") for path in paths)),
+    "StatefulSet that fails to set the owner of a claim": lambda title, paths: (
+        paths == ["Events.StatefulSet Warning FailedUpdate"]),
+    "Indexed Job whose `parallelism` is lowered": lambda title, paths: (
+        '"Indexed"' in title and len(paths) == 2 and all(path.startswith("Pod web-") for path in paths)),
+}
 
 
-def explanation(upstream, kinds):
-    return next((topic for topic, explains in ACCEPTED.items() if explains(upstream, kinds)), None)
+def explanation(upstream, title, locations):
+    kinds, paths = {location[0].split()[0] for location in locations}, [".".join(each) for each in locations]
+    return next((topic for topic, explains in ACCEPTED_STEPS.items() if explains(title, paths)), None) or next(
+        (topic for topic, explains in ACCEPTED.items() if explains(upstream, kinds)), None)
 
 
 def undocumented():
     with open(f"{ROOT}/Docs/reference/differences.md") as file:
         page = file.read()
-    return [topic for topic in ACCEPTED if f"\n| {topic} |" not in page]
+    return [topic for topic in ACCEPTED | ACCEPTED_STEPS if f"\n| {topic} |" not in page]
