@@ -16,7 +16,9 @@ struct ProbeFailureTests {
     let action = try HTTPGetAction(
       ["port": .int(Int64(port))], container: pod.containers[0], podAddress: "127.0.0.1",
       agent: "test")
-    let error = await #expect(throws: (any Error).self) { try await action.send(timeoutSeconds: 30) }
+    let error = await #expect(throws: (any Error).self) {
+      try await action.send(timeoutSeconds: 30)
+    }
     #expect(
       action.failure(try #require(error))
         == "Get \"\(action.url)\": dial tcp 127.0.0.1:\(port): connect: connection refused")

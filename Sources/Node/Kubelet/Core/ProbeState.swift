@@ -40,7 +40,7 @@ struct ProbeState: Sendable, Hashable {
     // A container is alive until proven otherwise; started and ready it must prove.
     hasPassed = kind == .liveness || hadPassed
     // Upstream's timer ticks once a period from just before the container's start, and skips the
-    // ticks within the initial delay. A readiness probe's timer starts anew, with a tick, just after.
+    // ticks within the initial delay. A readiness probe's timer restarts, with a tick, just after.
     let delay = kind == .readiness ? initialDelaySeconds : initialDelaySeconds + 1
     nextAt = startedAt.adding(seconds: (delay + periodSeconds - 1) / periodSeconds * periodSeconds)
   }

@@ -70,10 +70,14 @@ struct ImageAccess: Sendable, Hashable {
     let offered = credentials.map { Grant(login: $0.login, secret: $0.secret) }
     let match =
       offered.first { offer in known.contains { $0.login == offer.login } }
-      ?? offered.first { offer in offer.secret != nil && known.contains { $0.secret == offer.secret } }
+      ?? offered.first { offer in
+        offer.secret != nil && known.contains { $0.secret == offer.secret }
+      }
     guard let match else { return false }
     guard match.secret != nil else { return true }
-    known = known.filter { $0.secret != match.secret && ($0.secret != nil || $0.login != match.login) }
+    known = known.filter {
+      $0.secret != match.secret && ($0.secret != nil || $0.login != match.login)
+    }
     if known.count < Self.maximumSecrets { grants[image] = known.union([match]) }
     return true
   }

@@ -86,7 +86,9 @@ struct HTTPGetAction: Sendable {
     next.port = target.port ?? (next.isTLS ? 443 : 80)
     next.namesPort = target.port != nil
     // The probe's own Host header follows only a relative redirect.
-    if URL(string: location)?.scheme != nil { next.headers.removeAll { $0.0.lowercased() == "host" } }
+    if URL(string: location)?.scheme != nil {
+      next.headers.removeAll { $0.0.lowercased() == "host" }
+    }
     let path = target.path(percentEncoded: true)
     next.path = (path.isEmpty ? "/" : path) + (target.query.map { "?\($0)" } ?? "")
     return next
