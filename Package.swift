@@ -308,7 +308,8 @@ let modules: [Target] = [
     "Launch/Supervision",
     [
       "CPause", "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "ContainerRuntime",
-      "HTTPRelay", "JSONDocument", "KubernetesClient", "Outbound", "PodNetwork", crypto, nio,
+      "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore", "Outbound", "PodNetwork",
+      crypto, nio,
       nioHTTP1, nioLocks, nioPosix,
     ]),
   module(

@@ -339,6 +339,25 @@ install_programs() {
   done
 }
 
+# Tests that keep the CPU busy for minutes. tools/release-check runs them, and tools/test only by name.
+long_tests=(
+  # The benchmarks at their smallest sizes.
+  benchPrintsItsFigures theClusterBenchmarkRunsAndRemovesItsFiles
+  theNodeBenchmarkRestartsItsHostsAndRemovesItsFiles theWriteBenchmarkRunsAndRemovesItsFiles
+  scenariosReportARatioAndRemoveTheirFiles theBenchmarkReportsItsRatios
+  # Longer forms of tests that tools/test runs.
+  outagesOfTheCorpus kubectlVersions
+)
+# Tests that try a sample of their cases in tools/test, and all in tools/release-check.
+sampled_tests=(
+  certificatesResponsesAndProxiesGetUpstreamsVerdicts
+  planReportsOutagesAndPassesSafeChangesAtThePublishedRates
+  noWriteDisappearsWithoutConsent
+)
+
+# any_of WORD...: prints a regular expression that matches each word.
+any_of() (IFS='|' && echo "$*")
+
 # first_new_seed: prints a seed that follows from the commit, so that each commit tries new ones.
 first_new_seed() {
   local commit

@@ -55,6 +55,12 @@ final class FleetOperator {
         environment: [
           "KUBECONFIG": kubeconfig, "JOURNAL": journalPath, "PYTHONDONTWRITEBYTECODE": "1",
         ]))
+    // Importing kopf can take over a minute on a busy machine, and is no part of the test.
+    let started = cluster.shell.until(["cat", journalPath], timeoutSeconds: 300) {
+      !$0.output.isEmpty || !isRunning
+    }
+    if !started.output.contains("startup") { kill() }
+    try #require(isRunning, "\(log)")
   }
 
   var isRunning: Bool { process.isRunning }

@@ -38,10 +38,13 @@ struct Shell: Sendable {
     _ arguments: [String], timeoutSeconds: Double = 60, isDone: (CommandResult) -> Bool
   ) -> CommandResult {
     let deadline = Date().addingTimeInterval(timeoutSeconds)
+    var pause = 0.1
     while true {
       let result = run(arguments, timeoutSeconds: 20)
       if isDone(result) || Date() > deadline { return result }
-      Thread.sleep(forTimeInterval: 0.2)
+      // Attempts cost CPU time, which delays the awaited event.
+      pause = min(pause + 0.1, 1)
+      Thread.sleep(forTimeInterval: pause)
     }
   }
 }

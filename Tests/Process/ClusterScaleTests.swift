@@ -18,6 +18,22 @@ import Testing
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
   }
 
+  @Test func theNodeBenchmarkRestartsItsHostsAndRemovesItsFiles() async throws {
+    let directory = try TemporaryDirectory()
+    let end = try await runTaffrail(
+      ["bench", "nodes", "--nodes", "3", "--pods", "3"]
+        + ["costs", "rollout", "kill"].flatMap { ["--skip", $0] },
+      environment: ["TMPDIR": directory.path])
+    end.expect("restart of all nodes", status: 0)
+    #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
+  }
+
+  @Test func theIdleBenchmarkNeedsRunningProcesses() async throws {
+    let command = ["bench", "idle", "--seconds", "1", "--pid"]
+    try await runTaffrail(command + ["\(getpid())"]).expect("CPU s/min", status: 0)
+    try await runTaffrail(command + ["\(Int32.max)"]).expect("is not running", status: 1)
+  }
+
   @Test func theWriteBenchmarkRunsAndRemovesItsFiles() async throws {
     let directory = try TemporaryDirectory()
     let end = try await runTaffrail(

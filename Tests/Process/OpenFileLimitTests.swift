@@ -34,6 +34,15 @@ import Testing
     }
   }
 
+  @Test func tooManyAPIThreadsForTheLimitAreRejected() async throws {
+    let directory = try TemporaryDirectory()
+    try await ServerProcess(
+      ["server", "--standalone", "--data", directory.path + "/data", "--api", "127.0.0.1:0"]
+        + ["--api-threads", "64"],
+      launcher: ["sh", "-c", "ulimit -n 128 && exec \"$@\"", "sh"]
+    ).ended().expect("need a limit of 1024 open files", status: 1)
+  }
+
   @Test func endpointRelays600WatchesUnderSoftLimitOf1024() async throws {
     OpenFileLimit.raise()
     let home = try ServerHome(ids: [1])

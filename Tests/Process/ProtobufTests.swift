@@ -51,6 +51,11 @@ struct ProtobufTests {
     #expect(partial.status == 200)
     #expect(partial.bytes.firstRange(of: Array("PartialObjectMetadataList".utf8)) != nil)
 
+    let beta = ";as=PartialObjectMetadataList;g=meta.k8s.io;v=v1beta1"
+    let fallback = try await client.request(
+      "GET", path, accept: "\(Self.type)\(beta),application/json\(beta)")
+    #expect(fallback.json["apiVersion"] == "meta.k8s.io/v1beta1")
+
     // Tables have no protobuf form: the next that is accepted is taken, or none.
     let table = Self.type + ";as=Table;g=meta.k8s.io;v=v1"
     let refused = try await client.request("GET", path, accept: table)

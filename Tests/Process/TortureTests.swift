@@ -33,7 +33,7 @@ import Testing
   @Test(
     .enabled(if: canDropPackets, "dropping packets needs root, unshare, nsenter, ip and nft"))
   func answersAreLinearizableWhileServersAreCutOffKilledAndStopped() async throws {
-    let end = try await torture(["--seconds", "25", "--seed", "1"])
+    let end = try await torture(["--seconds", "25", "--seed", "1", "--api-threads", "8"])
     #expect(!end.output.contains("no network faults"))
   }
 
@@ -52,6 +52,6 @@ import Testing
   }
 
   @Test func answersAreLinearizableWhileServersAreKilledAndStopped() async throws {
-    _ = try await torture(["--seconds", "12", "--seed", "2", "--loopback"])
+    _ = try await torture(["--seconds", "12", "--seed", "2", "--loopback", "--api-threads", "1"])
   }
 }

@@ -141,6 +141,7 @@ public enum ChangeSummary {
 
   /// Joins the lines of `text`, and truncates it to `limit` characters.
   static func line(_ text: String, limit: Int = 40) -> String {
+    if text.utf8.count <= limit, text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) }) { return text }
     let line = text.split(whereSeparator: \.isNewline).joined(separator: "⏎")
     return line.count > limit ? line.prefix(limit - 1) + "…" : line
   }

@@ -9,6 +9,7 @@ extension HistoryQueries {
     var bytes = 0
     let next = try await scan(query, firstChunk: min(limit, Self.chunkSize)) { headers in
       for (event, previous) in try await matching(query.filter, headers, bytes: &bytes) {
+        try Task.checkCancellation()
         let change = Change(event: event, previous: previous)
         found.append(query.includesValues ? change : change.withoutValues)
       }
@@ -78,6 +79,7 @@ extension HistoryQueries {
           index + 1 == headers.count || headers[index + 1].revision != event.revision
         guard endsTransaction, chunk.count >= chunkSize || chunkBytes >= limits.pageBytes / 4
         else { continue }
+        try Task.checkCancellation()
         chunkSize = try await visit(chunk)
         (chunk, chunkBytes) = ([], 0)
         if chunkSize <= 0 { return next(after: event.revision) }

@@ -26,6 +26,7 @@ extension HistoryQueries {
           && access.permits(version.key, at: version.revision)
       }[...]
       while !wanted.isEmpty {
+        try Task.checkCancellation()
         let chunk = Array(wanted.prefix(min(chunkSize, limit - page.objects.count)))
         wanted = wanted.dropFirst(chunk.count)
         let events = try await session.events(of: chunk).compactMap { $0 }
@@ -82,6 +83,7 @@ extension HistoryQueries {
       guard name.map({ Key($0) < Key(current) }) ?? true, access.revealsDefinition(current) else {
         continue
       }
+      try Task.checkCancellation()
       var event = try await session.lastEvent(of: key, notAfter: revision)
       let existed = event?.kind == .put
       if event == nil { event = try await session.lastEvent(of: key, notAfter: .max) }

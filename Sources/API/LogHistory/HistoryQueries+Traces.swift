@@ -22,6 +22,7 @@ extension HistoryQueries {
         break
       }
       steps += 1
+      try Task.checkCancellation()
       // A transaction's first event is the request's object. One that binds a gang has many.
       let candidates = try await session.events(at: cause)
       guard let found = candidates.first(where: { $0.key == event.key }) ?? candidates.first else {

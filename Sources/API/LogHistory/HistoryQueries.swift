@@ -105,7 +105,10 @@ public struct HistoryQueries: Sendable {
   }
 
   func changes(of events: [LoggedEvent]) async throws -> [Change] {
-    try await versions(of: events).map { Change(event: $0, previous: $1) }
+    try await versions(of: events).map {
+      try Task.checkCancellation()
+      return Change(event: $0, previous: $1)
+    }
   }
 
   /// Redacts a Secret. Every value that a query returns passes through here.

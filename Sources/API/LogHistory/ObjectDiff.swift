@@ -19,6 +19,9 @@ public struct ObjectChange: Sendable, Hashable {
 
 /// What differs between two versions of an object, member by member.
 public enum ObjectDiff {
+  /// A value with a longer path counts as one change, so that no result repeats a huge key.
+  private static let maximumPathBytes: Int = 1_024
+
   /// Changes in the order of the new object, removals after them.
   public static func changes(from old: JSONValue?, to new: JSONValue?) -> [ObjectChange] {
     var changes: [ObjectChange] = []
@@ -27,10 +30,14 @@ public enum ObjectDiff {
   }
 
   private static func collect(
-    _ old: JSONValue?, _ new: JSONValue?, path: String, into changes: inout [ObjectChange]
+    _ old: JSONValue?, _ new: JSONValue?, path: @autoclosure () -> String,
+    into changes: inout [ObjectChange]
   ) {
     if old == new { return }
+    let path = path()
     switch (old, new) {
+    case _ where path.utf8.count > maximumPathBytes:
+      changes.append(ObjectChange(path: path, old: old, new: new))
     case (.object(let old)?, .object(let new)?):
       for (key, value) in new {
         collect(old[key], value, path: join(path, key), into: &changes)
@@ -49,7 +56,7 @@ public enum ObjectDiff {
   private static func collectElements(
     _ old: [JSONValue], _ new: [JSONValue], path: String, into changes: inout [ObjectChange]
   ) {
-    guard let key = identifyingKey(old, new) else {
+    guard let names = names(old, new) else {
       for position in 0..<max(old.count, new.count) {
         collect(
           position < old.count ? old[position] : nil, position < new.count ? new[position] : nil,
@@ -57,28 +64,30 @@ public enum ObjectDiff {
       }
       return
     }
-    func name(_ element: JSONValue) -> String { element[key].map(ChangeSummary.brief) ?? "" }
-    for element in new {
-      let name = name(element)
-      let before = old.first { $0[key].map(ChangeSummary.brief) == name }
-      collect(before, element, path: "\(path)[\(name)]", into: &changes)
+    var unmatched = Dictionary(uniqueKeysWithValues: zip(names.old, old))
+    for (name, element) in zip(names.new, new) {
+      collect(unmatched.removeValue(forKey: name), element, path: "\(path)[\(name)]", into: &changes)
     }
-    for element in old {
-      let name = name(element)
-      if !new.contains(where: { $0[key].map(ChangeSummary.brief) == name }) {
-        collect(element, nil, path: "\(path)[\(name)]", into: &changes)
-      }
+    for name in names.old {
+      collect(unmatched[name], nil, path: "\(path)[\(name)]", into: &changes)
     }
   }
 
   /// The member by which the elements of both lists can be told apart, if there is one.
   public static func identifyingKey(_ old: [JSONValue], _ new: [JSONValue]) -> String? {
+    names(old, new)?.key
+  }
+
+  /// Returns the identifying key, and its value in each element. No list repeats a value.
+  private static func names(_ old: [JSONValue], _ new: [JSONValue])
+    -> (key: String, old: [String], new: [String])?
+  {
     for key in ["name", "type", "uid", "ip", "mountPath", "containerPort", "port"] {
-      func isIdentified(_ elements: [JSONValue]) -> Bool {
+      func names(_ elements: [JSONValue]) -> [String]? {
         let names = elements.compactMap { $0[key].map(ChangeSummary.brief) }
-        return names.count == elements.count && Set(names).count == names.count
+        return names.count == elements.count && Set(names).count == names.count ? names : nil
       }
-      if isIdentified(old), isIdentified(new) { return key }
+      if let old = names(old), let new = names(new) { return (key, old, new) }
     }
     return nil
   }

@@ -13,7 +13,8 @@ final class EnrollmentClient {
   /// The first is the one that responded last.
   private var servers: [HostPort]
   let authority: String
-  private let timeoutSeconds: Int64
+  /// A change applies from the next connection on.
+  var timeoutSeconds: Int64
   private var connection: (server: HostPort, client: HTTPSClient)?
   /// Whether any server has accepted a request, even if it then failed.
   private(set) var hasReachedServer: Bool = false

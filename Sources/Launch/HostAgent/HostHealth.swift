@@ -2,6 +2,7 @@ import ChildProcesses
 import ClusterConfiguration
 import ComponentHealth
 import Foundation
+import KubernetesCore
 
 /// A part of `taffrail run` that can fail in the background.
 public enum HostComponent: String, Sendable {
@@ -31,7 +32,7 @@ extension HostHealth {
       } else if values.map(\.failure) != [HealthValue](file: home.hostHealthFile).map(\.failure) {
         try? AtomicFile.write(values.json.text, to: home.hostHealthFile, mode: 0o600)
       }
-    } while (try? await Task.sleep(for: .seconds(1))) != nil
+    } while await Tick.next(.seconds(1))
   }
 }
 

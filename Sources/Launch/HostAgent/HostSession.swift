@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import ComponentHealth
 import HostEnrollment
+import KubernetesCore
 import Supervision
 import Synchronization
 
@@ -15,7 +16,7 @@ enum SessionEnd: Sendable {
 
 /// Supervises a host's processes and serves its local API proxy, for one configuration.
 struct HostSession: Sendable {
-  private static let pausePollMilliseconds: Int = 250
+  private static let pausePollMilliseconds: Int = 1_000
 
   let configured: ConfiguredHost
   let lastWrite: LastWriteReader
@@ -99,7 +100,7 @@ struct HostSession: Sendable {
       },
       Task {
         while !HostPause.isRequested(home) {
-          guard (try? await Task.sleep(for: .milliseconds(Self.pausePollMilliseconds))) != nil
+          guard await Tick.next(.milliseconds(Self.pausePollMilliseconds))
           else { return }
         }
         log("pausing while a command changes the host")

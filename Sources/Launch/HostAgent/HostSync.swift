@@ -11,9 +11,10 @@ public typealias LastWriteReader = @Sendable (_ directory: String) -> UInt64?
 /// Keeps a running host current: the proxy's servers, `cluster.json` and a worker's certificates.
 /// It also notices when a known server belongs to a successor of the host's cluster.
 final class HostSync {
-  private static let intervalMilliseconds: Int = 2_000
+  static let intervalMilliseconds: Int = 2_000
+  static let timeoutSeconds: Int64 = 3
   /// The interval of the first attempts, while the host's own server starts.
-  private static let startupIntervalMilliseconds: Int = 250
+  static let startupIntervalMilliseconds: Int = 250
   private static let startupAttempts: Int = 40
   /// The time without a quorum before the host moves, in which servers that start together appear.
   private static let moveDelay: Duration = .seconds(5)
@@ -25,6 +26,8 @@ final class HostSync {
   private let configured: ConfiguredHost
   private let proxy: EndpointProxy
   private let observations: ServerObservations
+  /// Nil on a server's host, which keeps the usual pace.
+  private let hostCount: HostCountCache?
   private var client: EnrollmentClient
   private var authority: String
   private let log: @Sendable (String) -> Void
@@ -60,7 +63,9 @@ final class HostSync {
     self.configured = configured
     self.proxy = proxy
     self.log = log
-    client = configured.client(timeoutSeconds: 3)
+    hostCount =
+      configured.host.serverID == nil ? HostCountCache(directory: configured.home.runFolder) : nil
+    client = configured.client()
     view = configured.view
     configuration = configured.configuration
   }
@@ -69,6 +74,7 @@ final class HostSync {
   ///
   /// - Returns: `restart` if cancelled, or if the host started with outdated network settings.
   func run() async -> SessionEnd {
+    if let hostCount { proxy.pace = hostCount.initialPace }
     followServers()
     defer { healthChecks?.cancel() }
     var startupAttempts = Self.startupAttempts
@@ -99,9 +105,12 @@ final class HostSync {
           lastError = code
         }
       }
-      let interval = Self.intervalMilliseconds * proxy.pace.factor
-      let pause = startupAttempts > 0 ? Self.startupIntervalMilliseconds : interval
-      try? await Task.sleep(for: .milliseconds(pause))
+      if startupAttempts > 0 {
+        try? await Task.sleep(
+          for: .milliseconds(Self.startupIntervalMilliseconds * proxy.pace.factor))
+      } else {
+        await proxy.pace.sleep(milliseconds: Self.intervalMilliseconds)
+      }
     }
     return .restart
   }
@@ -189,7 +198,7 @@ final class HostSync {
       JoinToken.pin(ofAuthority: current) == JoinToken.pin(ofAuthority: authority)
     else { return }
     authority = current
-    client = EnrollmentClient(servers: backends, authority: current, timeoutSeconds: 3)
+    client = EnrollmentClient(servers: backends, authority: current)
   }
 
   private func sync() async throws {
@@ -206,6 +215,7 @@ final class HostSync {
     request.failure =
       health.values().filter { $0.component != HostComponent.sync.rawValue }
       .combined?.message
+    client.timeoutSeconds = proxy.pace.timeout(Self.timeoutSeconds)
     let response = try await client.send(request, retrySeconds: 0)
     // An earlier build does not compare the cluster in the request.
     guard configured.cluster.includes(response.view.cluster) else {
@@ -214,7 +224,7 @@ final class HostSync {
     }
     (mark, offered) = (response.mark ?? mark, response.enrollment)
     if response.isReverted == true { restartKubelet() }
-    if host.serverID == nil { proxy.pace = PollingPace(hosts: response.hostCount ?? 1) }
+    if let hostCount { proxy.pace = hostCount.record(response.hostCount ?? 1) }
     if let certificates = response.certificates {
       guard certificates.areValid() else {
         client.skipCurrentServer()

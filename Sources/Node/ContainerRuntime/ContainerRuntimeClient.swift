@@ -4,6 +4,7 @@ import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import GRPCProtobuf
 import NIOCore
+import SwiftProtobuf
 
 /// The runtime at the other end of a Unix socket.
 ///
@@ -165,6 +166,25 @@ public final class ContainerRuntimeClient: RuntimeService {
   public func features() async throws(ContainerRuntimeError) -> RuntimeFeatures {
     try await idempotent("Status") {
       RuntimeFeatures(try await runtime.status(.init(), options: options(.seconds(10))))
+    }
+  }
+
+  /// Uses containerd's own stream, because CRI's lacks images, and containerd 1.6 lacks it.
+  public func watchEvents(changed: @escaping @Sendable () -> Void) async throws(ContainerRuntimeError) {
+    var options = options()
+    (options.timeout, options.waitForReady) = (nil, false)
+    do {
+      try await client.serverStreaming(
+        request: ClientRequest(message: Google_Protobuf_Empty()),
+        descriptor: MethodDescriptor(
+          fullyQualifiedService: "containerd.services.events.v1.Events", method: "Subscribe"),
+        serializer: ProtobufSerializer(),
+        deserializer: ProtobufDeserializer<Google_Protobuf_Empty>(), options: options
+      ) { response in
+        for try await _ in response.messages { changed() }
+      }
+    } catch {
+      throw ContainerRuntimeError(error, operation: "Subscribe")
     }
   }
 

@@ -10,6 +10,7 @@ public struct ContainerRuntimeError: Error, Sendable, Hashable, CustomStringConv
     /// The runtime does not answer on its socket.
     case unavailable
     case cancelled
+    case unimplemented
     case other
   }
 
@@ -41,6 +42,7 @@ public struct ContainerRuntimeError: Error, Sendable, Hashable, CustomStringConv
     case .deadlineExceeded: code = .deadlineExceeded
     case .unavailable: code = .unavailable
     case .cancelled: code = .cancelled
+    case .unimplemented: code = .unimplemented
     default:
       // containerd answers `unknown` where the cause is only in the text.
       code =

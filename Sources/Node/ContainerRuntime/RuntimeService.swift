@@ -15,6 +15,10 @@ public protocol RuntimeService: Sendable {
   /// `RuntimeConfig`, like containerd before 2.0.
   func usesSystemdCgroups() async throws -> Bool?
 
+  /// Calls `changed` for each event about a container, a sandbox or an image, until the connection
+  /// ends. Throws `unimplemented` if the runtime has no such stream.
+  func watchEvents(changed: @escaping @Sendable () -> Void) async throws
+
   func features() async throws -> RuntimeFeatures
 
   /// The runtime-specific details of a verbose `Status` call; each value is JSON.

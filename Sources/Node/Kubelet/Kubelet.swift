@@ -68,7 +68,7 @@ public final class Kubelet: Sendable {
     let server = try await startServer(PodAccess(node: node, pods: manager), services)
     let reporter = NodeReporter(
       configuration: services.configuration, client: clients.heartbeat, runtime: runtime,
-      facts: facts,
+      activity: node.runtimeActivity, facts: facts,
       sandboxCheck: SandboxCheck(
         runtime: runtime, cgroups: cgroups, failures: node.sandboxFailures,
         remedy: configuration.runtimeRemedy, usesHostNetwork: !configuration.ownsPodNetwork),

@@ -1,4 +1,4 @@
-import ChildProcesses
+import Dispatch
 import Glibc
 import KubernetesCore
 import Logging
@@ -13,6 +13,9 @@ package final class FlushDetector: Sendable {
     var expected: [IPFamily] = []
     var wasFlushed: Bool = false
   }
+
+  /// A query can block. One queue serves all detectors in one wake-up.
+  private static let queue: DispatchQueue = DispatchQueue(label: "taffrail.nftables")
 
   private let families: [IPFamily]
   private let table: String
@@ -42,10 +45,13 @@ package final class FlushDetector: Sendable {
 
   /// Calls `rewrite` once a second while the expected rules are missing, until cancelled.
   package func run(rewrite: () async -> Void) async {
-    while (try? await Task.sleep(for: .seconds(1))) != nil {
+    while await Tick.next(.seconds(1)) {
       let expected = state.withLock { $0.expected }
-      guard !expected.isEmpty, await OwnThread.value({ expected.contains(where: self.isEmpty) })
-      else { continue }
+      guard !expected.isEmpty else { continue }
+      let isFlushed = await withCheckedContinuation { result in
+        Self.queue.async { result.resume(returning: expected.contains(where: self.isEmpty)) }
+      }
+      guard isFlushed else { continue }
       Logger(label: "taffrail.nftables")
         .notice("another program flushed the nftables table \(table); rewriting it")
       state.withLock { $0.wasFlushed = true }

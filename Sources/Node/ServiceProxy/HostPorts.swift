@@ -44,7 +44,7 @@ public actor HostPorts {
   public nonisolated func run() async {
     await withDiscardingTaskGroup { group in
       group.addTask { await self.flushes.run { try? await self.write() } }
-      while (try? await Task.sleep(for: .seconds(2))) != nil {
+      while await Tick.next(.seconds(2)) {
         if health.failure(of: .hostPorts) != nil { try? await write() }
       }
     }

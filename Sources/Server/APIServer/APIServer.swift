@@ -67,9 +67,19 @@ public final class APIServer: Sendable {
     let tokens = ServiceAccountTokens(
       keys: try TokenKeys { try? UserText.read(keyPath) },
       issuers: configuration.serviceAccountIssuers)
+    // Each loop holds file descriptors, and NIO traps if it cannot open them.
+    let fileLimit = OpenFileLimit.raise()
+    let mostLoops = max(2, fileLimit / 16)
+    if let threads = configuration.threads, threads > mostLoops {
+      throw APIServerError.configuration(
+        "\(threads) API threads need a limit of \(16 * threads) open files, but it is \(fileLimit); "
+          + "raise the limit or lower apiThreads")
+    }
     let lag = LoopLag()
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 2, metricsDelegate: lag)
+    let group = MultiThreadedEventLoopGroup(
+      numberOfThreads: min(configuration.eventLoopCount, mostLoops), metricsDelegate: lag)
     let heartbeats = HeartbeatGuard { lag.sample(group) }
+    group.nameThreads("api")
     do {
       let access = try AccessServices(configuration, group: group, logger: logger)
       let authorizer = Authorizer(store: store)

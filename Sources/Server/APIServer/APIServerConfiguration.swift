@@ -90,6 +90,11 @@ public struct APIServerConfiguration: Sendable {
   /// How long a request waits for its turn before it is answered with 429.
   public var maximumQueueMilliseconds: UInt64 = 10_000
   public var limits = HTTPLimits()
+  /// The number of event loops; nil for one per available core.
+  public var threads: Int?
+  var eventLoopCount: Int {
+    threads ?? min(AvailableCores.current ?? 2, ServerSettings.apiThreadRange.upperBound)
+  }
   /// Set to serve a copy of a stored state, cut off from the cluster.
   public var offline: OfflineMode?
 

@@ -3,6 +3,7 @@ import ClusterConfiguration
 import ClusterMessages
 import ConnectionSupport
 import Foundation
+import KubernetesCore
 import Logging
 import MetricFamilies
 import Synchronization
@@ -41,7 +42,7 @@ final class CertificateRenewer: Sendable {
   func run(_ certificates: CertificateSet) async {
     var lastCheck = Date()
     var lockedTicks = 0
-    while (try? await Task.sleep(for: Self.tick)) != nil {
+    while await Tick.next(Self.tick) {
       let now = Date()
       guard
         RenewalPolicy.isCheckDue(

@@ -56,6 +56,7 @@ extension APIServerConfiguration {
   package mutating func apply(_ settings: ServerSettings) {
     disabledAdmissionPlugins = Set(settings.disabledAdmissionPlugins)
     allowPrivileged = settings.allowPrivileged
+    threads = settings.apiThreads
     podSecurity = settings.podSecurity
     (nodePorts, reservedNodePorts) = (settings.network.nodePorts, settings.network.reservedPorts)
     serviceAccountIssuers = settings.acceptedServiceAccountIssuers

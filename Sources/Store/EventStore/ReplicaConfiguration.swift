@@ -120,7 +120,7 @@ public struct ReplicaConfiguration: Sendable {
     listenHost: String = "127.0.0.1", listenPort: Int = 0, tls: TLSFiles? = nil,
     retention: Retention = Retention(), logTailBytes: Int = 64 << 20,
     logMemoryBytes: Int = 8 << 20, windowEvents: Int = 100_000, tickMilliseconds: Int = 10,
-    heartbeatTicks: Int = 5, electionTicks: Int = 30, deadlineTicks: Int = 500,
+    heartbeatTicks: Int = 8, electionTicks: Int = 30, deadlineTicks: Int = 500,
     onFatal: (@Sendable (String) -> Void)? = nil
   ) {
     self.clusterID = clusterID

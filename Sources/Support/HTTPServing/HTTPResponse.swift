@@ -50,7 +50,7 @@ package struct ResponsePieces: Sendable {
   /// The size of the chunks in which a large buffered body is written.
   package static let chunkBytes: Int = 64 * 1024
 
-  /// Returns the next chunk, or nil at the end. Runs on the connection's event loop.
+  /// Returns the next chunk, which may be empty, or nil at the end. Runs on the event loop.
   package let next: @Sendable () -> ByteBuffer?
 
   package init(_ next: @escaping @Sendable () -> ByteBuffer?) { self.next = next }

@@ -148,18 +148,27 @@ public struct RangeDiff: Sendable {
           path: path, old: .string(SecretRedaction.changedMarker),
           new: .string(SecretRedaction.marker)))
     }
+    // The last write at or below each path.
+    var latest = run.authors
+    for (path, write) in run.authors {
+      for ancestor in ancestors(of: path) where latest[ancestor]?.revision ?? 0 < write.revision {
+        latest[ancestor] = write
+      }
+    }
     return changes.filter { !ChangeSummary.isBookkeeping($0.path) }.compactMap { change in
-      let writes = run.authors.filter { overlap($0.key, change.path) }.map(\.value)
-      return (writes + [run.creation].compactMap(\.self)).max { $0.revision < $1.revision }
-        .map { Field(change: change, author: $0) }
+      let writes = ancestors(of: change.path).map { run.authors[$0] }
+      return (writes + [latest[change.path], run.creation]).compactMap(\.self).max {
+        $0.revision < $1.revision
+      }
+      .map { Field(change: change, author: $0) }
     }
   }
 
-  /// Whether two paths are equal or one lies below the other.
-  private static func overlap(_ left: String, _ right: String) -> Bool {
-    let (short, long) = left.utf8.count < right.utf8.count ? (left, right) : (right, left)
-    return long.utf8.starts(with: short.utf8)
-      && long.utf8.dropFirst(short.utf8.count).first.map(".[".utf8.contains) ?? true
+  /// `ObjectDiff` descends into no longer path than those that this returns.
+  private static func ancestors(of path: String) -> [String] {
+    let bytes = Array(path.utf8.prefix(2_048))
+    return bytes.indices.filter { ".[".utf8.contains(bytes[$0]) }
+      .map { String(decoding: bytes[..<$0], as: UTF8.self) }
   }
 }
 

@@ -55,7 +55,7 @@ struct SimulationProfile: Sendable {
     case .silentLeader:
       // As `ReplicaConfiguration` has them, with ticks of ten milliseconds.
       electionTicks = 30
-      heartbeatTicks = 5
+      heartbeatTicks = 8
       ticks = 900
       clients = 2
       watches = 1

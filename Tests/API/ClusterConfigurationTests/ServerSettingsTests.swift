@@ -42,7 +42,7 @@ struct ServerSettingsTests {
       "quota.bytes": "512MiB", "leaseReads": "true", "certificateLifetime": "10m",
       "etcd.servers": "https://a:2379,https://[::1]:2379", "etcd.caFile": "ca.crt",
       "etcd.certFile": "/c.crt", "etcd.keyFile": "/c.key", "etcd.prefix": "/a b",
-      "etcd.compaction": "false", "etcd.quotaBytes": "8GiB",
+      "etcd.compaction": "false", "etcd.quotaBytes": "8GiB", "apiThreads": "8",
     ]
     var settings = ServerSettings()
     for (key, text) in values { try settings.set(key, to: text) }

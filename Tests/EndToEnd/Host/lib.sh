@@ -5,7 +5,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 repository=$(cd "$here/../../.." && pwd)
 binary=${TAFFRAIL_BINARY:-$repository/.build/release/taffrail}
 package=${TAFFRAIL_PACKAGE:-$binary}
-# Seconds that `check` waits, and between its attempts. To override one for a call: `limit=20 check ...`.
+# Seconds that `check` waits, and between its first attempts. To override one for a call: `limit=20 check ...`.
 limit=120 interval=0.3
 # The host on which `kubectl` runs, and its kubeconfig there.
 admin=one kubeconfig=/var/lib/taffrail/kubeconfig
@@ -99,11 +99,12 @@ fail() {
 # poll PATTERN COMMAND...: repeats the command until it succeeds and its standard output matches. Fails
 # after $limit seconds, or once the host or guest is gone. Leaves the streams in $output and $errors.
 poll() {
-  local deadline=$((SECONDS + limit))
+  local deadline=$((SECONDS + limit)) attempts=0
   until output=$("${@:2}" 2>"$work/errors") && [[ $output == $1 ]]; do
     errors=$(<"$work/errors")
     [[ $SECONDS -lt $deadline && $output$errors != @(hosts|guest):\ * ]] || return 1
-    sleep $interval
+    # Attempts cost CPU time, which delays the awaited event.
+    if ((++attempts < 5)); then sleep $interval; else sleep 1; fi
   done
 }
 

@@ -8,6 +8,20 @@ struct BackendTableTests {
     BackendTable((1...count).map { HostPort(host: "h", port: $0) })
   }
 
+  @Test func onlyServersWithoutTrafficAreOnStandby() {
+    let servers = (1...3).map { HostPort(host: "h", port: $0) }
+    var (host, worker) = (BackendTable(servers, preferred: servers[0]), table(3))
+    for index in 0..<3 { _ = (host.checked(index, .ready), worker.checked(index, .ready)) }
+    host.connected(1)
+    #expect((0..<3).map(host.isOnStandby) == [false, false, true])
+    #expect((0..<3).map(worker.isOnStandby) == [false, false, false])
+    _ = host.checked(0, .silent)
+    #expect((0..<3).map(host.isOnStandby) == [false, false, false])
+    host.update([servers[0]])
+    _ = host.checked(0, .ready)
+    #expect(host.isOnStandby(0))
+  }
+
   @Test func theLocalServerComesFirstThroughAnElection() {
     let servers = (1...3).map { HostPort(host: "h", port: $0) }
     var table = BackendTable(servers, preferred: servers[1])

@@ -156,6 +156,17 @@ struct HealthCheckTests {
     for server in servers { await server.stop() }
   }
 
+  /// The times are seconds, and the inspection is at second 60.
+  @Test(
+    arguments: [(1, 59, 500), (1, 54, 5_000), (58, 0, 500), (nil, 59, 5_000)]
+      as [(Int64?, Int64, Int64)])
+  func aServerThatWasJustReadyGetsTheShortTimeout(inspected: Int64?, ready: Int64, expected: Int64) {
+    func time(_ seconds: Int64) -> NIODeadline { .distantPast + .seconds(seconds) }
+    let timeout = HealthCheck.inspectionTimeout(
+      500, at: time(60), lastInspection: inspected.map(time), lastReady: time(ready))
+    #expect(timeout == expected)
+  }
+
   @Test func aServerThatIsNotReadyIsLeftOutUntilItIs() async throws {
     let first = try await PretendedAPIServer(.answers(500), keys: keys)
     let second = try await PretendedAPIServer(.answers(200), keys: keys)

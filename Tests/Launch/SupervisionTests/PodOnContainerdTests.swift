@@ -88,6 +88,12 @@ struct TestNode {
     let node = try TestNode(number: 71)
     try await node.withContainerd { client in
       #expect(try await client.version().name == "containerd")
+      let (events, event) = AsyncStream.makeStream(of: Bool.self, bufferingPolicy: .bufferingNewest(1))
+      let subscription = Task {
+        try? await client.watchEvents { event.yield(true) }
+        event.finish()
+      }
+      defer { subscription.cancel() }
       var config = PodSandboxConfig()
       config.metadata.name = "web"
       config.metadata.namespace = "default"
@@ -101,6 +107,7 @@ struct TestNode {
       let sandbox = try await client.runPodSandbox(config)
       let status = try await client.podSandboxStatus(id: sandbox)
       #expect(status.state == .sandboxReady)
+      #expect(await events.contains(true))
       #expect(status.network.ip.hasPrefix("198.19.71."))
 
       #expect(try await client.imageStatus("taffrail/none:1") == nil)

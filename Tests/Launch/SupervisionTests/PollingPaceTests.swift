@@ -17,5 +17,13 @@ import Testing
   @Test func aSilentServerIsCheckedPromptlyUntilItCountsAsHung() {
     let pauses = (0...4).map { PollingPace(hosts: 5_000).pause(400, afterSilent: $0) }
     #expect(pauses == [10_000, 400, 400, 10_000, 10_000])
+    #expect(PollingPace().pause(400, afterSilent: 1, onServerHost: true) == 200)
+  }
+
+  @Test func onlyTheChecksOfReadyServersInASmallClusterShareATick() {
+    #expect(PollingPace().tick(after: .ready, onServerHost: false) == .milliseconds(500))
+    #expect(PollingPace().tick(after: .ready, onServerHost: true) == .seconds(1))
+    #expect(PollingPace().tick(after: .silent, onServerHost: true) == nil)
+    #expect(PollingPace(hosts: 100).tick(after: .ready, onServerHost: false) == nil)
   }
 }

@@ -22,6 +22,15 @@ extension FakeRuntime: RuntimeService {
     -> ContainerRuntimeError
   { ContainerRuntimeError(code: code, operation: "CRI", message: message) }
 
+  func watchEvents(changed: @escaping @Sendable () -> Void) async throws {
+    while world.now >= outageEnd {
+      let seen = eventCount
+      try await events.wait { eventCount != seen }
+      changed()
+    }
+    throw error(.unavailable, "connection refused")
+  }
+
   private func container(_ id: String) throws -> Instance {
     guard let instance = containers.first(where: { $0.status.id == id }) else {
       throw error(.notFound, "container \(id) not found")

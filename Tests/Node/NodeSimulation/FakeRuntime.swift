@@ -9,13 +9,15 @@ import KubernetesCore
 final class FakeRuntime: @unchecked Sendable {
   unowned let world: World
   /// In order of creation.
-  var sandboxes: [PodSandbox] = []
-  var containers: [Instance] = []
+  var sandboxes: [PodSandbox] = [] { didSet { publish() } }
+  var containers: [Instance] = [] { didSet { publish() } }
   /// The pod IP of each sandbox, by ID.
   var addresses: [String: String] = [:]
   var images: Set<String> = []
   /// Until when the runtime does not respond. Its containers keep running.
-  var outageEnd: Duration = .zero
+  var outageEnd: Duration = .zero { didSet { publish() } }
+  let events: Condition = Condition()
+  private(set) var eventCount: Int = 0
   let exits: Condition = Condition()
   private var lastID: Int = 0
 
@@ -23,6 +25,11 @@ final class FakeRuntime: @unchecked Sendable {
 
   var running: [Instance] { containers.filter(\.isRunning) }
   var timestamp: Int64 { Timestamp.now.microseconds * 1_000 }
+
+  private func publish() {
+    eventCount += 1
+    events.notify()
+  }
 
   func nextID() -> Int {
     lastID += 1
@@ -45,6 +52,7 @@ final class FakeRuntime: @unchecked Sendable {
     let earlier = instance.pod.runs(of: instance.name).count(where: \.endedByItself)
     (instance.status.state, instance.status.startedAt) = (.containerRunning, timestamp)
     openLog(instance)
+    publish()
     guard let program = instance.pod.programs[instance.name] else { return }
     let fails = earlier < program.failures
     guard fails || program.finishes else { return }
@@ -78,6 +86,7 @@ final class FakeRuntime: @unchecked Sendable {
     instance.wasBeingStopped = world.host.hasStopMarker(instance)
     world.invariants.didExit(instance)
     exits.notify()
+    publish()
   }
 
   func powerOff() {

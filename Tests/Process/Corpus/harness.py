@@ -28,10 +28,12 @@ VERSIONS = {
 
 
 def until(description, condition):
-    deadline = time.monotonic() + TIMEOUT
+    start = time.monotonic()
     while not (value := condition()):
-        assert time.monotonic() < deadline, f"timed out waiting for {description}"
-        time.sleep(0.05)
+        waited = time.monotonic() - start
+        assert waited < TIMEOUT, f"timed out waiting for {description}"
+        # An attempt often starts kubectl, whose CPU time delays the awaited event.
+        time.sleep(min(0.05 + waited / 8, 0.5))
     return value
 
 

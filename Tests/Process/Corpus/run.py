@@ -7,7 +7,8 @@ show. Without it, it starts a server with hollow nodes, and only plans those out
 --upstream that server is upstream's control plane from PATH.
 
 With hollow nodes, a reader of the cluster and the namespace's administrator plan each change too. Their
-verdict must be the cluster administrator's, or say that they cannot tell.
+verdict must be the cluster administrator's, or say that they cannot tell. They plan only a sample,
+unless cases are named or TAFFRAIL_TEST_EVERY_CASE is set.
 """
 import json
 import os
@@ -101,10 +102,12 @@ def main():
     failed, errors, done, lock = set(), [], [], threading.Lock()
 
     users = {}
+    sample = cases if names or "TAFFRAIL_TEST_EVERY_CASE" in os.environ else cases[::6]
+    compared = ORDINARY | {case.name for case in sample} | {case.name for case in cases if case.is_tenant}
 
     def run(case):
         try:
-            if judge(cluster, case, users):
+            if judge(cluster, case, users if case.name in compared else {}):
                 failed.add(case.name)
         except Exception:
             errors.append(case.name)

@@ -236,8 +236,16 @@ class Certificates(PeerTest):
         self.assertEqual([(shape.name, verdict) for (_, shape), verdict in zip(self.clients, verdicts, strict=True)
                           if verdict != shape.is_trusted], [])
 
+    def sample(self):
+        """Keeps a few shapes of either verdict, for clients that need a process per shape."""
+        if "TAFFRAIL_TEST_EVERY_CASE" not in os.environ:
+            kept = [index for index, (_, shape) in enumerate(self.clients) if index % 8 == 0 or shape.name == "expired"]
+            self.servers, self.clients = ([each[index] for index in kept] for each in (self.servers, self.clients))
+        self.assertEqual({shape.is_trusted for _, shape in self.clients}, {True, False})
+
     def assert_program(self, start, explained=()):
         """Runs a program for each shape. Its output must give the cause of each rejection in `explained`."""
+        self.sample()
         verdicts = []
         for server, (url, shape) in zip(self.servers, self.clients):
             with start(url, shape) as process:
@@ -277,6 +285,7 @@ class Certificates(PeerTest):
         self.assert_program(etcd, ["expired"])
 
     def test_audit(self):
+        self.sample()
         verdicts = []
         for server, (url, shape) in zip(self.servers, self.clients):
             with API.taffrail("--audit-webhook-config-file", kubeconfig(url, shape)) as api:

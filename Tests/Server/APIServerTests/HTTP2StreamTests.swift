@@ -156,6 +156,53 @@ import Testing
     #expect(order == [3, 5, 7, 3, 5, 7])
   }
 
+  @Test func aLongResponseYieldsTheLoopAfterItsTimeSlice() throws {
+    try client.begin(3)
+    let (loop, made) = (channel.embeddedEventLoop, LockedValue(0))
+    let requests = try #require(client.requests.last)
+    requests.pieces = ResponsePieces {
+      made.set(made.get() + 1)
+      if made.get() == 2 { loop.advanceTime(by: ResponseTurns.slice) }
+      return made.get() < 5 ? ByteBuffer(repeating: 7, count: 10) : nil
+    }
+    for _ in 0..<2 { requests.writeOn() }
+    #expect(made.get() == 2)
+    loop.advanceTime(by: ResponseTurns.slice)
+    #expect(made.get() == 5)
+  }
+
+  @Test func aNewResponseQueuesWhileOthersWaitForTheirTurn() throws {
+    try client.begin(3, 5)
+    let (loop, made) = (channel.embeddedEventLoop, LockedValue(0))
+    let requests = client.requests[0]
+    requests.timeouts.turns.enqueue(client.requests[1], after: ResponseTurns.slice, on: loop)
+    requests.state = .responding(keepAlive: true, version: .http1_1)
+    var response = HTTPResponse(text: "")
+    response.body = .pieces(
+      ResponsePieces {
+        made.set(made.get() + 1)
+        return nil
+      })
+    requests.write(response, stream: nil, version: .http1_1, isHead: false, keepAlive: true)
+    #expect(made.get() == 0)
+    loop.advanceTime(by: ResponseTurns.slice)
+    #expect(made.get() == 1)
+  }
+
+  @Test func aResponseThatOverranItsSliceWaitsLonger() throws {
+    try client.begin(3, 5, 7)
+    let (turns, order) = (ResponseTurns(), LockedValue<[Int64]>([]))
+    for (requests, used) in zip(client.requests, [40, 1, 2] as [Int64]) {
+      requests.pieces = ResponsePieces {
+        order.set(order.get() + [used])
+        return nil
+      }
+      turns.enqueue(requests, after: .milliseconds(used), on: channel.eventLoop)
+    }
+    channel.embeddedEventLoop.advanceTime(by: ResponseTurns.slice)
+    #expect(order.get() == [1, 2, 40])
+  }
+
   @Test func theErrorOfAStreamEndsNoOther() throws {
     try client.begin(3, 5)
     // The window of the first was widened after all had come; the library has reset another.

@@ -1,3 +1,4 @@
+import HTTPServing
 import JSONDocument
 import KubernetesCore
 import Testing
@@ -6,18 +7,25 @@ import Testing
 
 @Suite struct LargeListsTests {
   private static let half: PeerObject = PeerObject(
-    ["metadata": ["name": .string(String(repeating: "a", count: LargeLists.leastBytes / 2))]],
+    [
+      "metadata": [
+        "name": .string(String(repeating: "a", count: RequestLimiter.largeListBytes / 2))
+      ]
+    ],
     revision: 1)
 
-  private let lists: LargeLists = LargeLists()
+  private let lists: RequestLimiter = RequestLimiter(
+    reading: .init(places: 1), mutating: .init(places: 1))
 
-  private func admit(_ user: String, halves: Int = 2) async throws -> LargeLists.Seat? {
+  private func admit(_ user: String, halves: Int = 2) async throws -> RequestLimiter.Seat? {
     try await lists.admit(Array(repeating: Self.half, count: halves), for: user)
   }
 
   @Test func furtherLargeListsAreRejectedUntilOneEnds() async throws {
-    var seats: [LargeLists.Seat?] = []
-    for number in 0..<LargeLists.concurrency { seats.append(try await admit("node-\(number)")) }
+    var seats: [RequestLimiter.Seat?] = []
+    for number in 0..<RequestLimiter.maximumLargeLists {
+      seats.append(try await admit("node-\(number)"))
+    }
     let rejection = await #expect(throws: APIStatus.self) { try await admit("late") }
     #expect(rejection?.code == 429)
     #expect(try await admit("late", halves: 1) == nil)

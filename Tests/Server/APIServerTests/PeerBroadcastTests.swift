@@ -120,7 +120,7 @@ import Testing
       if server.broadcast.pendingChanges(server.cache) > 0 {
         delay += pause
       } else {
-        #expect(delay + pause == PeerBroadcast.restPerWatch * 1_000)
+        #expect(delay + pause == .seconds(4))
       }
     }
     let rated = Duration.seconds(1_000 * PeerBroadcast.bytesPerWrite) / PeerBroadcast.bytesPerSecond
@@ -150,7 +150,8 @@ import Testing
 
   @Test(arguments: [(1, 7), (10, 30), (1_000, 250)])
   func slowEventLoopsSlowTheBroadcast(elapsed: Int, expected: Int) {
-    let pause = PeerBroadcast.pause(.milliseconds(8), afterWorking: .milliseconds(elapsed))
+    let pause = FanOutPace.pause(
+      .milliseconds(8), afterWorking: .milliseconds(elapsed), limit: PeerBroadcast.longestYield)
     #expect(pause == .milliseconds(expected))
   }
 

@@ -86,6 +86,6 @@ import Testing
   func deliveriesToManyNodesAreFurtherApart(servesNodes: Bool, watches: Int, milliseconds: Int) {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let pacer = WatchPacers().pacer(of: loop, servesNodes: servesNodes)
-    #expect(pacer.interval(afterServing: watches) == .milliseconds(Int64(milliseconds)))
+    #expect(pacer.pause(afterServing: watches, in: .zero) == .milliseconds(Int64(milliseconds)))
   }
 }

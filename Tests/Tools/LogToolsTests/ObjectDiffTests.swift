@@ -1,4 +1,5 @@
 import JSONDocument
+import Keyspace
 import Testing
 
 @testable import LogTools
@@ -17,6 +18,33 @@ struct ObjectDiffTests {
         ObjectChange(path: "spec.containers[b]", old: nil, new: ["name": "b"]),
         ObjectChange(path: "spec.paused", old: true, new: nil),
       ])
+  }
+
+  /// A quadratic diff of these lists takes hours.
+  @Test(.timeLimit(.minutes(5))) func matchesTheElementsOfLongLists() {
+    func list(from first: Int) -> JSONValue {
+      ["addresses": .array((first..<first + 50_000).map { ["ip": .string("ip-\($0)")] })]
+    }
+    let changes = ObjectDiff.changes(from: list(from: 0), to: list(from: 1))
+    #expect(changes.map(\.path) == ["addresses[ip-50000]", "addresses[ip-0]"])
+  }
+
+  @Test(.timeLimit(.minutes(5))) func findsTheAuthorsOfManyFields() {
+    func version(_ revision: Revision) -> LoggedEvent {
+      let data = JSONObject((0..<30_000).map { ("k\($0)", JSONValue(Int(revision))) })
+      return LoggedEvent(
+        revision: revision, kind: .put, key: Key("configmaps/a/b"),
+        value: JSONValue.object(["data": .object(data)]).serialized(), previousRevision: revision - 1,
+        provenance: Provenance(user: "u", verb: "update"), timeMilliseconds: 1)
+    }
+    var diff = RangeDiff()
+    diff.add(Change(event: version(2), previous: version(1)))
+    #expect(diff.objects.first?.fields.count { $0.author.revision == 2 } == 30_000)
+  }
+
+  @Test func doesNotRepeatAHugeKey() {
+    let key = String(repeating: "k", count: 2_000)
+    #expect(ObjectDiff.changes(from: [key: [1, 2]], to: [key: [3, 4]]).map(\.path) == [key])
   }
 
   @Test func bracketsKeysWithDots() {

@@ -20,6 +20,7 @@ struct ServerSetting: Sendable {
     case v020 = "0.2.0"
     case v030 = "0.3.0"
     case v040 = "0.4.0"
+    case v050 = "0.5.0"
 
     /// Whether every release that runs on hosts knows the key.
     var isKnownToAllHosts: Bool { self == .v010 || self == .v020 }
@@ -251,6 +252,16 @@ struct ServerSetting: Sendable {
       "leaseReads", \.leaseReads,
       "Serve linearizable reads from a leader lease. Faster, but depends on clock rates."
     ).since(.v010),
+    scalar(
+      "apiThreads", \.apiThreads,
+      "Event loops of the API server; auto is one per core that its affinity and cgroup allow.",
+      expected: "auto or a number from 1 to \(ServerSettings.apiThreadRange.upperBound)",
+      parse: { (text: String) -> Int?? in
+        if text == "auto" { return .some(nil) }
+        guard let count = number(Int(text), in: ServerSettings.apiThreadRange) else { return nil }
+        return count
+      }, format: { $0.map { String($0) } ?? "auto" }
+    ).since(.v050),
     scalar(
       "certificateLifetime", \.certificateLifetimeSeconds,
       "Lifetime of serving and client certificates. Each is renewed at half of it.",

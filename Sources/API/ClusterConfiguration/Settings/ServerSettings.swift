@@ -61,6 +61,8 @@ public struct ServerSettings: Sendable, Hashable {
   public var quota: ClusterConfiguration.Quota = .init()
   /// Whether the leader serves linearizable reads from its lease instead of ReadIndex.
   public var leaseReads: Bool = false
+  /// The number of the API server's event loops; nil for one per available core.
+  public var apiThreads: Int?
   /// The lifetime of the leaf certificates that the cluster issues for itself.
   public var certificateLifetimeSeconds: Int = RenewalPolicy.defaultLifetimeSeconds
   public var etcd: Etcd = Etcd()
@@ -74,6 +76,8 @@ public struct ServerSettings: Sendable, Hashable {
     settings.backups.intervalSeconds = 12 * 3_600
     return settings
   }
+
+  public static let apiThreadRange: ClosedRange<Int> = 1...64
 
   public static let defaultServiceAccountIssuer: String = "https://kubernetes.default.svc"
 

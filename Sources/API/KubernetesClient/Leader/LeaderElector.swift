@@ -152,8 +152,11 @@ public final class LeaderElector: Sendable {
       endTermIfOverdue(candidate)
       let elapsed = (MonotonicClock.nowNanoseconds - began) / 1_000_000
       let untilExpiry = (candidate.election.untilExpiry ?? .max) / 1_000_000 + 1
-      let pause = max(
-        min(options.renewMilliseconds - elapsed, untilExpiry), options.renewMilliseconds / 20)
+      // The renewals of one process share a Raft round. Reads on the same machine follow them.
+      let interval = Duration.milliseconds(options.renewMilliseconds)
+      let tick = Tick.remaining(of: interval, phase: candidate.term == nil ? interval / 2 : .zero)
+      let due = elapsed < options.renewMilliseconds ? Int64(tick / .milliseconds(1)) + 1 : 0
+      let pause = max(min(due, untilExpiry), options.renewMilliseconds / 20)
       executor.schedule(afterMilliseconds: pause) { [signals] in
         signals.update { $0.expiredRound = max($0.expiredRound, round) }
       }

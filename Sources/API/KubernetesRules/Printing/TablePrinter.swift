@@ -90,11 +90,19 @@ public enum TablePrinter {
     ]
   }
 
+  /// Whether a table's rows have another order than the list.
+  package static func sortsRows(of resource: ResourceInfo) -> Bool {
+    resource.groupResource == "flowschemas.flowcontrol.apiserver.k8s.io"
+  }
+
+  /// Whether `partialMetadata` can differ from an object's own metadata.
+  package static func editsMetadata(of resource: ResourceInfo) -> Bool {
+    resource.kind == "DaemonSet" && resource.group == "apps"
+  }
+
   /// Flow schemas stand in the order in which they are tried, all others in that of the list.
   private static func inOrder(_ objects: [JSONValue], _ resource: ResourceInfo) -> [JSONValue] {
-    guard resource.groupResource == "flowschemas.flowcontrol.apiserver.k8s.io" else {
-      return objects
-    }
+    guard sortsRows(of: resource) else { return objects }
     func place(_ object: JSONValue) -> (Int64, String) {
       (
         object.at("spec", "matchingPrecedence")?.intValue ?? 0,
@@ -145,7 +153,7 @@ public enum TablePrinter {
     of object: JSONValue, resource: ResourceInfo, version: String = "v1"
   ) -> JSONValue {
     var metadata = object["metadata"] ?? [:]
-    if resource.kind == "DaemonSet", resource.group == "apps" {
+    if editsMetadata(of: resource) {
       // A field of upstream's internal form, which only the whole object shows as an annotation.
       metadata.set(nil, at: "annotations", "deprecated.daemonset.template.generation")
       if metadata["annotations"] == [:] { metadata["annotations"] = nil }

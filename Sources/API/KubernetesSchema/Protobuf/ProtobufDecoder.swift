@@ -12,6 +12,17 @@ public struct ProtobufDecoder {
   public static func decode(_ bytes: [UInt8], catalogue: Catalogue = .shared) throws(ProtobufError)
     -> JSONValue
   {
+    let (head, type, raw) = try envelope(bytes, catalogue)
+    var object = head
+    let decoder = ProtobufDecoder(catalogue: catalogue)
+    try decoder.read(raw, type.protobuf, type, into: &object, depth: 0)
+    return .object(object)
+  }
+
+  /// Returns the kind and the version in an envelope, their type, and the object's message.
+  static func envelope(_ bytes: [UInt8], _ catalogue: Catalogue) throws(ProtobufError)
+    -> (head: JSONObject, type: TypeInfo, raw: ArraySlice<UInt8>)
+  {
     guard bytes.starts(with: ProtobufFacts.magic) else {
       throw ProtobufError("the Kubernetes protobuf magic number is missing")
     }
@@ -40,10 +51,7 @@ public struct ProtobufDecoder {
         : catalogue.type(
           group: parts.count == 2 ? parts[0] : "", version: parts.last ?? "", kind: kind)
     else { throw ProtobufError("unknown kind \"\(kind)\" in version \"\(apiVersion)\"") }
-    var object: JSONObject = ["kind": .string(kind), "apiVersion": .string(apiVersion)]
-    let decoder = ProtobufDecoder(catalogue: catalogue)
-    try decoder.read(raw, type.protobuf, type, into: &object, depth: 0)
-    return .object(object)
+    return (["kind": .string(kind), "apiVersion": .string(apiVersion)], type, raw)
   }
 
   private func message(_ bytes: ArraySlice<UInt8>, _ type: TypeInfo, depth: Int)
@@ -121,7 +129,7 @@ public struct ProtobufDecoder {
     }
   }
 
-  private static func isZero(_ value: JSONValue) -> Bool {
+  static func isZero(_ value: JSONValue) -> Bool {
     switch value {
     case .null, .string(""), .int(0), .bool(false): true
     case .double(let number): number == 0
@@ -129,7 +137,7 @@ public struct ProtobufDecoder {
     }
   }
 
-  private func value(_ value: ProtobufReader.Value, _ type: FieldType, depth: Int)
+  func value(_ value: ProtobufReader.Value, _ type: FieldType, depth: Int)
     throws(ProtobufError) -> JSONValue
   {
     switch (type, value) {

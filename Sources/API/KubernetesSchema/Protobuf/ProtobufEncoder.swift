@@ -91,7 +91,7 @@ public struct ProtobufEncoder: Sendable {
     return writer
   }
 
-  private func message(_ value: JSONValue, _ type: TypeInfo, depth: Int) throws(ProtobufError)
+  func message(_ value: JSONValue, _ type: TypeInfo, depth: Int) throws(ProtobufError)
     -> ProtobufWriter
   {
     guard depth < ProtobufFacts.maximumDepth else {
@@ -145,7 +145,7 @@ public struct ProtobufEncoder: Sendable {
     }
   }
 
-  private func write(
+  func write(
     _ value: JSONValue, _ type: FieldType, _ number: Int, to writer: inout ProtobufWriter,
     depth: Int
   ) throws(ProtobufError) {

@@ -50,7 +50,7 @@ public struct BackendTable: Sendable {
   /// Rotates among equals, so that short connections spread too.
   private var turn = 0
 
-  private let preferred: HostPort?
+  let preferred: HostPort?
   private let requiresInspection: Bool
 
   /// - Parameter preferred: The server on this host. It comes first while it is ready, so that the
@@ -111,6 +111,15 @@ public struct BackendTable: Sendable {
     let admitted: [ServerInspection.Standing?] = hasReadyMember ? [.member] : [.member, .skewed]
     return members.filter { !requiresInspection || admitted.contains(backends[$0].standing) }
       .sorted { rank($0) < rank($1) }
+  }
+
+  /// Whether no connection depends on this server's next check, because the host's own server is
+  /// ready and takes them all, or has no alternative.
+  func isOnStandby(_ index: Int) -> Bool {
+    guard let own = members.first(where: { backends[$0].address == preferred }),
+      backends[own].lastCheck == .ready, !requiresInspection || backends[own].standing == .member
+    else { return false }
+    return index == own ? members.count == 1 : backends[index].connections == 0
   }
 
   private var hasReadyMember: Bool {

@@ -144,6 +144,8 @@ public final class EndpointProxy: Sendable {
         tasks.addTask {
           await check.run(
             inspection: self.inspection, pace: { self.pace },
+            ownServer: self.table.withLockedValue { $0.preferred },
+            isOnStandby: { self.table.withLockedValue { $0.isOnStandby(index) } },
             inspected: { self.note(index, address, $0, changed: changed) },
             report: { self.note(index, address, $0, milliseconds: $1, changed: changed) })
         }

@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import Glibc
 import HTTPRelay
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 import Outbound
@@ -42,28 +43,36 @@ final class HealthCheck: Sendable {
   ///
   /// - Parameter inspected: Receives each result of `inspection`, which precedes the checks on
   ///   every connection.
+  /// - Parameter ownServer: The server on this host, if it has one.
+  /// - Parameter isOnStandby: See `BackendTable.isOnStandby`.
   func run(
     inspection: ServerInspection? = nil, pace currentPace: @Sendable () -> PollingPace,
+    ownServer: HostPort?, isOnStandby: @Sendable () -> Bool,
     inspected: @Sendable (ServerInspection.Standing) -> Void = { _ in },
     report: @Sendable (BackendTable.CheckResult, Int64) -> Void
   ) async {
     var lastInspection: NIODeadline?
     var silentChecks = 0
+    // The own server has this host's clock, and changes its cluster only by a restart.
+    var isOwnMember = false
+    var lastReady = NIODeadline.distantPast
     while !Task.isCancelled {
       let pace = currentPace()
       let usualTimeout = pace.timeout(self.timeoutMilliseconds)
       let timeoutMilliseconds = Self.timeout(usualTimeout, afterSilent: silentChecks)
       var begin = NIODeadline.now()
       var failure: BackendTable.CheckResult?
-      if let inspection, needsInspection(after: lastInspection, pace) {
-        let stale = ServerInspection.staleMilliseconds
-        let isFresh = lastInspection.map { begin < $0 + .milliseconds(stale) } ?? false
+      if let inspection, needsInspection(after: isOwnMember ? begin : lastInspection, pace) {
+        isOwnMember = false
         let response = await get(
           inspection.path,
-          timeoutMilliseconds: isFresh ? timeoutMilliseconds : max(timeoutMilliseconds, stale))
+          timeoutMilliseconds: Self.inspectionTimeout(
+            timeoutMilliseconds, at: begin, lastInspection: lastInspection, lastReady: lastReady))
         switch response.result {
         case .ready:
-          inspected(inspection.evaluate(address, response.body))
+          let standing = inspection.evaluate(address, response.body)
+          inspected(standing)
+          isOwnMember = address == ownServer && standing == .member
           begin = .now()
           lastInspection = begin
         case .notReady: break
@@ -76,7 +85,17 @@ final class HealthCheck: Sendable {
       silentChecks = result == .silent ? silentChecks + 1 : 0
       if result == .refused { lastInspection = nil }
       report(result, (NIODeadline.now() - begin).nanoseconds / 1_000_000)
-      let pause = pace.pause(.random(in: Self.pauseMilliseconds), afterSilent: silentChecks)
+      if let tick = pace.tick(after: result, onServerHost: ownServer != nil) {
+        for _ in 0..<PollingPace.standbyTicks {
+          await Tick.next(tick)
+          guard isOnStandby(), kept.withLock({ $0?.isConnected }) == true else { break }
+        }
+        lastReady = .now()
+        continue
+      }
+      let pause = pace.pause(
+        .random(in: Self.pauseMilliseconds), afterSilent: silentChecks,
+        onServerHost: ownServer != nil)
       try? await Task.sleep(for: .milliseconds(pause))
     }
     kept.withLock { $0.take() }?.cancel()
@@ -99,6 +118,18 @@ final class HealthCheck: Sendable {
   static func timeout(_ usual: Int64, afterSilent checks: Int) -> Int64 {
     if checks == BackendTable.lostAfterChecks - 1 { return max(6 * usual, 15_000) }
     return checks % 10 == 9 ? 6 * usual : usual
+  }
+
+  /// Returns the timeout of an inspection, which is long if the standing is unknown or stale.
+  ///
+  /// - Parameter lastReady: The end of the last wait for a ready server. Inspections that were left
+  ///   out until then do not make its standing stale.
+  static func inspectionTimeout(
+    _ usual: Int64, at now: NIODeadline, lastInspection: NIODeadline?, lastReady: NIODeadline
+  ) -> Int64 {
+    let stale = ServerInspection.staleMilliseconds
+    let isFresh = lastInspection.map { now < max($0, lastReady) + .milliseconds(stale) } ?? false
+    return isFresh ? usual : max(usual, stale)
   }
 
   /// The result `ready` stands for status 200.

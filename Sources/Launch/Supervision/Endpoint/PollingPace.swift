@@ -1,3 +1,5 @@
+import KubernetesCore
+
 /// Spaces a worker's health checks and syncs by the size of its cluster. Pure.
 ///
 /// At the usual pace a host sends ten requests per second, a hundred times its heartbeats. This
@@ -7,6 +9,10 @@ public struct PollingPace: Sendable, Hashable {
   /// A hung server is then known before a kubelet gives up its heartbeat and reconnects.
   private static let largestFactor: Int = 25
   private static let largestTimeoutFactor: Int = 6
+  /// A server's host checks less often, and makes up for it with a shorter pause after silence.
+  private static let serverHostRetryMilliseconds: Int = 200
+  /// The number of ticks between two checks of a server on standby.
+  static let standbyTicks: Int = 15
 
   /// The multiple of every usual interval.
   public let factor: Int
@@ -17,11 +23,30 @@ public struct PollingPace: Sendable, Hashable {
 
   /// Returns the pause before the next check. A server that falls silent is checked at the usual
   /// pace until it counts as hung.
-  func pause(_ usual: Int, afterSilent checks: Int) -> Int {
-    (1..<BackendTable.hungAfterChecks).contains(checks) ? usual : usual * factor
+  func pause(_ usual: Int, afterSilent checks: Int, onServerHost: Bool = false) -> Int {
+    guard (1..<BackendTable.hungAfterChecks).contains(checks) else { return usual * factor }
+    return onServerHost ? Self.serverHostRetryMilliseconds : usual
   }
 
-  /// Returns the timeout of a check. Each expiry costs a TLS handshake, which a busy server of many
-  /// hosts cannot afford.
-  func timeout(_ usual: Int64) -> Int64 { usual * Int64(min(factor, Self.largestTimeoutFactor)) }
+  /// Returns the shared tick on which the next check runs, or nil if it follows a pause.
+  func tick(after result: BackendTable.CheckResult, onServerHost: Bool) -> Duration? {
+    guard result == .ready, factor == 1 else { return nil }
+    return .milliseconds(onServerHost ? 1_000 : 500)
+  }
+
+  /// Sleeps between two periodic requests. Only the hosts of a small cluster align their timers,
+  /// because those of a large one may have booted together.
+  public func sleep(milliseconds usual: Int) async {
+    guard factor > 1 else {
+      _ = await Tick.next(.milliseconds(usual))
+      return
+    }
+    try? await Task.sleep(for: .milliseconds(usual * factor))
+  }
+
+  /// Returns the timeout of a request. Each expiry costs a TLS handshake, which a busy server of
+  /// many hosts cannot afford.
+  public func timeout(_ usual: Int64) -> Int64 {
+    usual * Int64(min(factor, Self.largestTimeoutFactor))
+  }
 }

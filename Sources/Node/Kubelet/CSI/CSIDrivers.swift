@@ -129,7 +129,7 @@ final class CSIDrivers: PluginHandler {
   private func updateLimits() async {
     var queried: [String: ContinuousClock.Instant] = [:]
     await withDiscardingTaskGroup { group in
-      while (try? await Task.sleep(for: .seconds(5))) != nil {
+      while await Tick.next(.seconds(5)) {
         queried = queried.filter { client(of: $0.key) != nil }
         for driver in clients {
           guard let period = specification(of: driver.name).nodeAllocatableUpdatePeriodSeconds,

@@ -34,7 +34,7 @@ actor CSIExpander {
   /// Runs until cancelled.
   func run() async {
     await withDiscardingTaskGroup { group in
-      while (try? await Task.sleep(for: Self.pollInterval)) != nil {
+      while await Tick.next(Self.pollInterval) {
         let writable = await volumes.published.filter { !$0.isReadOnly }
         let current = Dictionary(writable.map { ($0.id, $0) }) {
           Self.isNewer($1.claim, than: $0.claim) ? $1 : $0

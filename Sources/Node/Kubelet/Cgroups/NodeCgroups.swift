@@ -1,5 +1,6 @@
 import ContainerRuntime
 import JSONDocument
+import KubernetesCore
 import Logging
 import PodNetwork
 import Synchronization
@@ -141,7 +142,7 @@ final class NodeCgroups: Sendable {
           remedy: "check that the cpu and memory controllers are mounted and writable")
       }
       health.set(failure, of: .resourceLimits, source: "limits")
-      try? await Task.sleep(for: .seconds(2))
+      await Tick.next(.seconds(2))
     }
   }
 }

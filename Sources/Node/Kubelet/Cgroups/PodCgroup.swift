@@ -156,7 +156,8 @@ struct PodCgroup: Sendable, Hashable {
     let usage = read(
       "memory", "\(folder)\(Self.isUnified ? "memory.current" : "memory.usage_in_bytes")")
     guard let usage = usage.flatMap({ Int64($0) }) else { return nil }
-    let lines = read("memory", "\(folder)memory.stat")?.split(separator: "\n") ?? []
+    let lines = (KernelFile.read(file("memory", "\(folder)memory.stat")) ?? [])
+      .split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
     return statistics.map { Self.isUnified ? "\($0) " : "total_\($0) " }.reduce(usage) { rest, name in
       rest - (lines.first { $0.hasPrefix(name) }.flatMap { Int64($0.dropFirst(name.count)) } ?? 0)
     }

@@ -60,7 +60,7 @@ struct NodeDevices: Sendable {
   func run(pods: PodAllocations) async {
     await withDiscardingTaskGroup { group in
       group.addTask { await cleaner.run() }
-      while (try? await Task.sleep(for: Self.expiryInterval)) != nil {
+      while await Tick.next(Self.expiryInterval) {
         guard plugins.state.presence.values.contains(where: { $0 != .present }) else { continue }
         let needed = await pods.admitted.flatMap(DeviceRequest.all(of:)).map(\.resource)
         plugins.expire(node: knownNode().map(CoreV1.Node.init(_:)), needed: Set(needed))

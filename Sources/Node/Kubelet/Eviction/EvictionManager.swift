@@ -42,7 +42,7 @@ struct EvictionManager: Sendable {
       var isRelieving = false
       if let shortage = monitor.observe().shortages.first { isRelieving = await relieve(shortage) }
       if arePodsKnown, !isRelieving { await updateReserve() }
-      try? await Task.sleep(for: Self.interval)
+      await Tick.next(Self.interval)
     }
   }
 

@@ -52,8 +52,10 @@ final class PressureMonitor: Sendable {
   /// active part as used, and so evicts pods that merely read large files.
   static func memory(meminfo: String) -> EvictionSignal.Observation? {
     func bytes(_ name: String) -> Int64? {
-      meminfo.split(separator: "\n").first { $0.hasPrefix("\(name):") }?
-        .split(separator: " ").dropFirst().first.flatMap { Int64($0) }.map { $0 &* 1024 }
+      meminfo.utf8.split(separator: UInt8(ascii: "\n")).lazy.map { Substring($0) }.first {
+        $0.hasPrefix("\(name):")
+      }?
+      .split(separator: " ").dropFirst().first.flatMap { Int64($0) }.map { $0 &* 1024 }
     }
     guard let available = bytes("MemAvailable"), let total = bytes("MemTotal") else { return nil }
     return .init(available: available, capacity: total)

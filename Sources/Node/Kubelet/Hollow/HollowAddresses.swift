@@ -15,7 +15,7 @@ package final class HollowAddresses: Sendable {
   /// nodes of one name prefix.
   ///
   /// - Parameter configured: One address per IP family, separated by a comma.
-  static func node(_ name: String, configured: String) -> String {
+  package static func node(_ name: String, configured: String) -> String {
     let digits = name.utf8.reversed().prefix { (48...57).contains($0) }.prefix(5).reversed()
     let ordinal = digits.reduce(0) { $0 * 10 + Int($1 - 48) }
     // 198.18.0.0/15 has room for 13 prefixes of 10,000 nodes.

@@ -8,7 +8,7 @@ struct LogRotator: Sendable {
   /// Runs until cancelled.
   func run() async {
     let policy = node.configuration.logRotation
-    while (try? await Task.sleep(for: policy.interval)) != nil {
+    while await Tick.next(policy.interval) {
       for runner in await pods.allRunners {
         let snapshot = await runner.snapshot
         for instance in snapshot.observed.containers where instance.state == .running {

@@ -81,7 +81,7 @@ struct NodeNetworkAgent: Sendable {
       group.addTask { await flushes.run { changed.yield() } }
       group.addTask { await watchDevice { changed.yield() } }
       group.addTask {
-        repeat { changed.yield() } while (try? await Task.sleep(for: Self.resyncInterval)) != nil
+        repeat { changed.yield() } while await Tick.next(Self.resyncInterval)
       }
       defer { group.cancelAll() }
       // A plan from a partial list would delete working routes.
@@ -117,7 +117,7 @@ struct NodeNetworkAgent: Sendable {
   /// `wireguard-go` has died.
   private func watchDevice(restore: () -> Void) async {
     guard let wireGuardDevice else { return }
-    while (try? await Task.sleep(for: .seconds(1))) != nil {
+    while await Tick.next(.seconds(1)) {
       if if_nametoindex(wireGuardDevice) == 0 { restore() }
     }
   }

@@ -10,6 +10,7 @@ struct NodeReporter: Sendable {
   var configuration: KubeletConfiguration
   var client: any KubernetesClient
   var runtime: any RuntimeService
+  var activity: RuntimeActivity
   var facts: MachineFacts
   var sandboxCheck: SandboxCheck
   var pressure: PressureMonitor
@@ -26,18 +27,26 @@ struct NodeReporter: Sendable {
 
   private var lease: NodeLease { NodeLease(nodeName: configuration.nodeName, client: client) }
 
-  private func node() async -> NodeObject {
+  /// - Parameter known: An earlier result whose runtime version, features and images still hold.
+  private func node(reusing known: NodeObject? = nil) async -> NodeObject {
     var node = NodeObject(
       configuration: configuration, facts: facts, runtimeVersion: "", problem: nil, now: .now)
     do {
-      let version = try await runtime.version()
-      node.runtimeVersion = "\(version.name)://\(version.version)"
+      if let known {
+        (node.runtimeVersion, node.runtimeFeatures) = (known.runtimeVersion, known.runtimeFeatures)
+        node.images = known.images
+      } else {
+        let version = try await runtime.version()
+        node.runtimeVersion = "\(version.name)://\(version.version)"
+      }
       // containerd stops watching a CNI directory that was deleted.
       let remedy = configuration.ownsPodNetwork ? "; if this persists, restart the service" : ""
       node.problem = try await runtime.readiness().map { $0 + remedy }
       if node.problem == nil { node.problem = await sandboxCheck.failure() }
-      node.runtimeFeatures = try? await runtime.features()
-      node.images = NodeImages.status(try await runtime.listImages())
+      if known == nil {
+        node.runtimeFeatures = try? await runtime.features()
+        node.images = NodeImages.status(try await runtime.listImages())
+      }
     } catch {
       let remedy =
         "\(error)".contains("unknown service")
@@ -168,10 +177,14 @@ struct NodeReporter: Sendable {
 
   private func keepStatus() async {
     var written: (node: NodeObject, time: ContinuousClock.Instant)?
+    var listed: (node: NodeObject, time: ContinuousClock.Instant)?
     while !Task.isCancelled {
-      try? await Task.sleep(for: .seconds(2))
+      await Tick.next(.seconds(2))
       if Task.isCancelled { return }
-      let node = await node()
+      if let time = listed?.time, activity.isStale(time) { listed = nil }
+      let start = ContinuousClock.now
+      let node = await node(reusing: listed?.node)
+      listed = node.problem == nil ? listed ?? (node, start) : nil
       if let written, written.node.problem == node.problem, written.node.images == node.images,
         written.node.pressure == node.pressure, !isMarkedUnreachable,
         written.node.devices == node.devices, written.node.health == node.health,

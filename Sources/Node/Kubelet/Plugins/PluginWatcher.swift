@@ -44,7 +44,7 @@ struct PluginWatcher: Sendable {
         }
         workers[socket.path] = Worker(socket: socket, task: task, removal: removal)
       }
-      try? await Task.sleep(for: interval)
+      await Tick.next(interval)
     }
     // In a fixed order, so that a seed of the simulation repeats its trace.
     let tasks = workers.map { ($0.key, $0.value.task) } + leaving.map { ($0.key, $0.value) }

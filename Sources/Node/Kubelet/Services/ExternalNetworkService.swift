@@ -23,7 +23,7 @@ struct ExternalNetworkService: NodeService {
         logger.warning("cannot report the pod range to the container runtime: \(error)")
         try? await Task.sleep(for: .seconds(10))
       }
-    } while (try? await Task.sleep(for: .seconds(1))) != nil
+    } while await Tick.next(.seconds(1))
   }
 
   /// Holds back pods that need the plugin until it is installed.

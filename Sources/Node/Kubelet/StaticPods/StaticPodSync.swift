@@ -23,13 +23,13 @@ struct StaticPodSync: Sendable {
       logged = errors
       pods.setStaticPods(found)
       didRead()
-    } while (try? await Task.sleep(for: Self.interval)) != nil
+    } while await Tick.next(Self.interval)
   }
 
   /// Creates and deletes mirrors until cancelled. Logs each error once.
   func keepMirrors() async {
     var logged: [ObjectKey: String] = [:]
-    while (try? await Task.sleep(for: Self.interval)) != nil {
+    while await Tick.next(Self.interval) {
       guard await pods.hasStarted, let owner = nodeUID() else { continue }
       let (runners, mirrors) = (await pods.staticRunners, await pods.mirrors)
       var errors: [ObjectKey: String] = [:]

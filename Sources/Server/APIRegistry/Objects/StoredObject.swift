@@ -5,7 +5,7 @@ import KubernetesRules
 
 /// An object as the store holds it: exactly the JSON that is served.
 public struct StoredObject: Sendable {
-  private let entry: Entry
+  package let entry: Entry
 
   public var key: Key { entry.key }
   public var bytes: [UInt8] { entry.value }
@@ -178,17 +178,6 @@ package enum ObjectCodec {
       throw APIStatus(
         code: 500, reason: "InternalError",
         message: "Internal error occurred: the stored object \(key) cannot be read: \(error)")
-    }
-  }
-
-  /// The bytes of a stored object without kind and apiVersion, as lists hold them.
-  package static func appendListItem(_ bytes: [UInt8], prefix: [UInt8], to output: inout [UInt8]) {
-    // The prefix ends before the comma that follows it.
-    if bytes.count > prefix.count + 1, bytes.starts(with: prefix) {
-      output.append(UInt8(ascii: "{"))
-      output.append(contentsOf: bytes[(prefix.count + 1)...])
-    } else {
-      output.append(contentsOf: bytes)
     }
   }
 }

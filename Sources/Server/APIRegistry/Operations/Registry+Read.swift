@@ -136,23 +136,32 @@ extension Registry {
     var objects: [StoredObject] = []
     var last: Key?
     var isCut = false
+    var slice = TimeSlice()
     if selection.hasSelectors {
       let candidates = await candidates(in: reader, info, namespace: namespace, selection: selection)
       let selector = selection.serialized(info)
       var prefilter = LabelPrefilter(selection)
       var failure: APIStatus?
-      candidates.forEach(from: start, to: end) { entry in
-        do throws(APIStatus) {
-          var isSelected = prefilter.matches(entry)
-          if isSelected == nil { isSelected = try selection.matches(entry, selector, info) }
-          guard isSelected == true else { return true }
-          objects.append(try served(StoredObject(listing: entry), info))
-          last = entry.key
-          return limit == 0 || objects.count < limit
-        } catch {
-          failure = error
+      var next: Key? = start
+      while let from = next.take() {
+        candidates.forEach(from: from, to: end) { entry in
+          do throws(APIStatus) {
+            var isSelected = prefilter.matches(entry)
+            if isSelected == nil { isSelected = try selection.matches(entry, selector, info) }
+            if isSelected == true {
+              objects.append(try served(StoredObject(listing: entry), info))
+              last = entry.key
+              if objects.count == limit { return false }
+            }
+          } catch {
+            failure = error
+            return false
+          }
+          guard slice.isOver(afterBytes: entry.valueCount) else { return true }
+          next = Key(bytes: entry.key.bytes + [0])
           return false
         }
+        if next != nil { try await slice.yield() }
       }
       if let failure { throw failure }
       // Whether what follows is selected is for the next page to find out.
@@ -166,7 +175,10 @@ extension Registry {
         entries.removeLast()
       }
       objects.reserveCapacity(entries.count)
-      for entry in entries { objects.append(try served(StoredObject(listing: entry), info)) }
+      for entry in entries {
+        objects.append(try served(StoredObject(listing: entry), info))
+        if slice.isOver(afterBytes: entry.valueCount) { try await slice.yield() }
+      }
       last = entries.last?.key
     }
     var result = ListResult(

@@ -8,11 +8,15 @@ extension ReplayPolicy {
 
   /// Creates the policy for a client that receives every event that the store reads for it.
   init(reader: UserInfo?) {
-    // A namespace's administrator can create any number of service accounts.
-    let owner = reader.map { user in
-      ServiceAccountIdentity.account(ofUser: user.name).map { "/" + $0.namespace } ?? user.name
-    }
-    self.init(owner: owner.map { Array($0.utf8) })
+    self.init(owner: reader.map { Array($0.tenant.utf8) })
+  }
+}
+
+extension UserInfo {
+  /// The party that gets one share of the history. A namespace's administrator can create any
+  /// number of service accounts, so they count as one.
+  package var tenant: String {
+    ServiceAccountIdentity.account(ofUser: name).map { "/" + $0.namespace } ?? name
   }
 }
 

@@ -18,10 +18,6 @@ final class WatchPacer: Sendable {
 
   static let interval = TimeAmount.milliseconds(4)
 
-  /// The least time between two deliveries to nodes, for each watch that the first one served.
-  private static let restPerNodeWatch: TimeAmount = .milliseconds(4)
-  private static let longestRest: TimeAmount = .seconds(4)
-
   private let loop: any EventLoop
   private let servesNodes: Bool
   private let state = Mutex(State())
@@ -33,10 +29,11 @@ final class WatchPacer: Sendable {
     self.servesNodes = servesNodes
   }
 
-  /// Returns the least time from the start of a delivery to `watches` until the next one.
-  func interval(afterServing watches: Int) -> TimeAmount {
-    guard servesNodes else { return Self.interval }
-    return min(max(Self.interval, Self.restPerNodeWatch * watches), Self.longestRest)
+  /// Returns the time from the end of a delivery to `watches` until the next one.
+  func pause(afterServing watches: Int, in worked: TimeAmount) -> TimeAmount {
+    guard servesNodes else { return max(Self.interval - worked, .nanoseconds(worked.nanoseconds / 4)) }
+    return TimeAmount(
+      FanOutPace.pause(FanOutPace.round(serving: watches), afterWorking: Duration(worked)))
   }
 
   /// Has `pump` deliver what it holds, on the loop.
@@ -62,10 +59,7 @@ final class WatchPacer: Sendable {
     let pumps = state.withLock { exchange(&$0.waiting, with: []) }
     for pump in pumps { pump.drain() }
     let end = NIODeadline.now()
-    let earliest = start + interval(afterServing: pumps.count)
-    let worked = (end - start).nanoseconds
-    let rest = servesNodes ? min(.nanoseconds(3 * worked), Self.longestRest) : .zero
-    let due = max(earliest, end + max(rest, .nanoseconds(worked / 4)))
+    let due = end + pause(afterServing: pumps.count, in: end - start)
     let hasMore = state.withLock { state in
       state.due = due
       state.isScheduled = !state.waiting.isEmpty

@@ -159,6 +159,8 @@ final class FilterChain: Sendable {
       request.serverSeat = (.renewal, request.user.name)
       return await heartbeats.gatherRenewal()
     }
+    // Every host checks readiness, and the checks of one period share a read barrier.
+    if request.info.path == "/readyz" { await heartbeats.gather() }
     let kind = RequestLimiter.Kind(of: request.info, request.user)
     if kind != .longRunning, let level = request.priorityLevel, let queue = level.queue {
       guard await queue.enter(user: level.flow) else { throw RequestLimiter.tooMany }

@@ -92,14 +92,12 @@ extension HTTPResponse {
       var (first, isEnded) = state.get()
       guard !isEnded else { return nil }
       var output = ByteBuffer()
-      // A few bytes are no piece of their own.
-      while output.readableBytes < ListPieces.smallBytes {
-        guard let piece = first.popFirst() ?? rest.next() else {
-          gzip.finish(to: &output)
-          isEnded = true
-          break
-        }
+      // One chunk at a time, even if it yields no output yet, so that the event loop can move on.
+      if let piece = first.popFirst() ?? rest.next() {
         gzip.compress(piece, to: &output)
+      } else {
+        gzip.finish(to: &output)
+        isEnded = true
       }
       // What is left of nothing holds what there was.
       state.set((first.isEmpty ? [] : first, isEnded))

@@ -23,13 +23,18 @@ extension HTTPResponse {
       var indenter = BoundedIndenter()
       response.body = .bytes(indenter.lines(of: bytes))
     case .pieces(let pieces):
-      let indenter = LockedValue(BoundedIndenter())
+      let shared = LockedValue((indenter: BoundedIndenter(), rest: ByteBuffer()))
       response.body = .pieces(
         ResponsePieces {
-          guard let piece = pieces.next() else { return nil }
-          var state = indenter.get()
-          let output = state.lines(of: piece.readableBytesView)
-          indenter.set(state)
+          var (indenter, rest) = shared.get()
+          if rest.readableBytes == 0 {
+            guard let piece = pieces.next() else { return nil }
+            rest = piece
+          }
+          // Indenting is slow, and a chunk cannot yield the loop.
+          let input = rest.readBytes(length: min(rest.readableBytes, 32 << 10)) ?? []
+          let output = indenter.lines(of: input)
+          shared.set((indenter, rest))
           return ByteBuffer(bytes: output)
         })
     case .stream, .upgraded: break

@@ -21,7 +21,7 @@ final class ListPieces: Sendable {
 
     private var areMany: Bool { pieces.active.load(ordering: .relaxed) > ListPieces.fewLists }
 
-    /// Whether another object, of the size of those before, would be too much for a piece. An object that
+    /// Whether another object would be too much for a piece. An object that
     /// is larger than a piece travels whole.
     func isFull(_ writtenBytes: Int, objectBytes: Int) -> Bool {
       writtenBytes > 0 && writtenBytes + objectBytes >= bytes
@@ -29,13 +29,6 @@ final class ListPieces: Sendable {
 
     /// For the next piece.
     var bytes: Int { areMany ? ListPieces.smallBytes : ListPieces.largeBytes }
-
-    /// How many objects to read next for a piece, when the last ones had `objectBytes` on average.
-    func objects(writtenBytes: Int, objectBytes: Int) -> Int {
-      areMany
-        ? max(1, min(ListPieces.objects, (bytes - writtenBytes) / max(1, objectBytes)))
-        : ListPieces.objects
-    }
   }
 
   static let fewLists = 64

@@ -75,6 +75,9 @@ struct Representation: Sendable, Hashable {
   }
 
   static let protobufType = "application/vnd.kubernetes.protobuf"
+  private static let usualProtobufHeaders: [String] = [",application/json", ", */*", ""].map {
+    protobufType + $0
+  }
 
   static let acceptedTypes =
     "application/json, application/yaml, application/vnd.kubernetes.protobuf"
@@ -100,7 +103,12 @@ struct Representation: Sendable, Hashable {
     guard let header, header != "application/json", header != "application/json, */*",
       header != "*/*", !header.trimmed.isEmpty
     else { return }
-    let (hasProtobuf, hasTable) = (hasProtobuf(), hasTable())
+    let hasProtobuf = hasProtobuf()
+    if hasProtobuf, Self.usualProtobufHeaders.contains(header) {
+      format = .protobuf
+      return
+    }
+    let hasTable = hasTable()
     var isKnown = false
     for accepted in MediaType.preferred(header) {
       switch accepted.type {
@@ -130,6 +138,8 @@ struct Representation: Sendable, Hashable {
       case "Table" where hasTable: transform = .table
       case "PartialObjectMetadata" where hasMetadata: transform = .partial
       case "PartialObjectMetadataList" where hasMetadata:
+        // The v1beta1 message has other field numbers than every other list.
+        if format == .protobuf, version == "v1beta1" { continue }
         transform = .partial
         isOfList = true
       default: continue

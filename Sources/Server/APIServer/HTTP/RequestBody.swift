@@ -25,8 +25,16 @@ enum RequestBody {
     case "", "application/json": break
     case "application/yaml": return try yaml(request.body, kind: kind)
     case "application/vnd.kubernetes.protobuf":
+      let bytes = Array(request.body.readableBytesView)
+      if let text = ProtobufDecoder.text(of: bytes),
+        let result = try? JSONValue.parse(
+          text, findDuplicates: true, mergesDuplicates: isTyped, sharing: ObjectCodec.subtrees),
+        result.duplicates.isEmpty
+      {
+        return Parsed(value: result.value, isSharing: result.isSharing)
+      }
       do throws(ProtobufError) {
-        return Parsed(value: try ProtobufDecoder.decode(Array(request.body.readableBytesView)))
+        return Parsed(value: try ProtobufDecoder.decode(bytes))
       } catch {
         throw unreadable(request.body, kind: kind, "\(error)")
       }

@@ -57,7 +57,8 @@ final class Handlers: Sendable {
     self.history = history.map {
       HistoryHandler(store: $0, registry: registry, authorizer: authorizer, logger: logger)
     }
-    peerViews = PeerViewHandler(registry: registry, metrics: requests, expiry: watchExpiry)
+    peerViews = PeerViewHandler(
+      registry: registry, metrics: requests, expiry: watchExpiry, limiter: limiter)
     aggregation = AggregationHandler(
       apis: aggregatedAPIs,
       client: AggregationClient(

@@ -118,6 +118,7 @@ struct WatchHandler: Sendable {
   ) async throws(APIStatus) -> Bool {
     var position: Key? = start.reader == nil ? nil : start.prefix
     var limit = 1
+    var slice = TimeSlice()
     while let key = position {
       // The client may have disconnected before this task ran.
       if Task.isCancelled { return false }
@@ -133,6 +134,7 @@ struct WatchHandler: Sendable {
           objects.map { WatchChange(kind: .added, source: .object($0)) },
           upTo: next == nil ? start.after : 0))
       position = next
+      if slice.isOver(afterBytes: ListPieces.largeBytes) { try await slice.yield() }
       await stream.waitUntilTaken()
       if stream.isClosed { return false }
     }

@@ -14,6 +14,7 @@ final class WatchSession: Sendable {
   /// Set for a WebSocket, which carries one event per message.
   private let socket: WebSocketOutput?
   private let representation: String
+  private let transcoder: ObjectTranscoder?
   private let registryPrefix: Key
   private let lastRevision: LockedValue<Revision> = LockedValue(0)
   /// Whether the next table must carry the column definitions, as only the first one does.
@@ -32,6 +33,7 @@ final class WatchSession: Sendable {
       name += "/" + (call.request.query["includeObject"] ?? "")
     }
     representation = name
+    transcoder = ObjectTranscoder(call.representation, of: call.resource)
     owesColumns = LockedValue(call.representation.transform == .table)
     registryPrefix = registry.prefix(call.resource, namespace: call.namespace)
   }
@@ -135,13 +137,9 @@ final class WatchSession: Sendable {
     let isStored =
       resource.gvr == resource.storageGVR
       && resource.custom.map { change.revision > $0.schemaRevision } ?? true
-    if call.representation.transform == .none, call.representation.format == .json, isStored {
-      switch change.source {
-      case .object(let object): return frame(change.kind, bytes: object.bytes)
-      case .shared(let event) where change.kind != .deleted:
-        return frame(change.kind, bytes: event.event.value)
-      case .shared: break
-      }
+    if isStored, call.representation.transform != .table, let json = Self.stored(change) {
+      if let bytes = try? transcoder?.object(json) { return frame(change.kind, bytes: bytes) }
+      if call.representation == Representation() { return frame(change.kind, bytes: json) }
     }
     guard var value = change.value else { return nil }
     Conversion.serve(&value, resource, revision: change.revision)
@@ -159,6 +157,14 @@ final class WatchSession: Sendable {
       return nil
     }
     return frame(change.kind, bytes: bytes)
+  }
+
+  /// Returns the object's stored JSON; nil for a deletion, whose resource version differs.
+  private static func stored(_ change: WatchChange) -> [UInt8]? {
+    switch change.source {
+    case .object(let object): object.bytes
+    case .shared(let event): change.kind == .deleted ? nil : event.event.value
+    }
   }
 
   private func encoded(_ value: JSONValue) -> [UInt8]? {

@@ -27,7 +27,7 @@ extension HistoryHandler {
     let deadline =
       ContinuousClock.now
       + .seconds(seconds == 0 ? Self.maximumSeconds : min(seconds, Self.maximumSeconds))
-    let user = call.attributes.user.name
+    let user = call.attributes.user.tenant
     guard await followers.enter(user: user) else { throw RequestLimiter.tooMany }
     return HTTPResponse(contentType: "application/json") { [self, query] stream in
       // A task of its own, so that closing the stream cancels a running query.

@@ -7,7 +7,7 @@ import Logging
 
 /// Serves the history API group.
 ///
-/// Queries have a concurrency limit of their own and share one thread for decoding and diffs, so
+/// Queries have a concurrency limit of their own and decode and diff on their tenant's thread, so
 /// they take no time from the event loops or the cooperative pool.
 final class HistoryHandler: Sendable {
   /// One request, with the attributes by which it was authorized.
@@ -20,12 +20,11 @@ final class HistoryHandler: Sendable {
 
   let registry: Registry
   let authorizer: Authorizer
-  let followers: RequestQueue = RequestQueue(
-    limits: .init(places: 128, placesOfOne: 32, waitingOfOne: 0, waiting: 0), waitMilliseconds: 0)
+  let followers: RequestQueue = RequestQueue(seats: 128, perUser: 32)
 
   private let store: any HistoryStore
   private let logger: Logger
-  private let thread: BlockingQueue = BlockingQueue(label: "taffrail.history.query")
+  private let threads: TenantThreads = TenantThreads()
   private let seats: RequestQueue = RequestQueue(
     limits: .init(places: 4, placesOfOne: 2, waitingOfOne: 64, waiting: 256),
     waitMilliseconds: 10_000)
@@ -56,14 +55,14 @@ final class HistoryHandler: Sendable {
   func run<Value: Sendable>(
     _ call: Call, _ body: @Sendable (HistoryQueries, AuthorizedHistory) async throws -> Value
   ) async throws(APIStatus) -> Value {
-    let user = call.attributes.user.name
+    let user = call.attributes.user.tenant
     guard await seats.enter(user: user) else { throw RequestLimiter.tooMany }
     defer { seats.leave(user: user) }
     do {
       let access = AuthorizedHistory(
         request: call.attributes, wantsSecrets: try call.parameters.flag("secrets") ?? false,
         authorizer: authorizer, registry: registry)
-      return try await withTaskExecutorPreference(thread) {
+      return try await threads.run(for: user) { [store] in
         try await body(
           HistoryQueries(session: try await store.openHistory(), access: access), access)
       }

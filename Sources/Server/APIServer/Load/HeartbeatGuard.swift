@@ -48,14 +48,20 @@ final class HeartbeatGuard: Sendable {
   /// share a Raft round, a sync and the wake-ups of all threads on their way.
   func gatherRenewal() async {
     let now = NIODeadline.now()
-    let isActive = state.withLock { state in
+    state.withLock { state in
       if now >= state.windowEnd {
         (state.renewals, state.windowEnd) = (0, now + Self.renewalInterval)
       }
       state.renewals += 1
       if state.renewals >= Self.fewestRenewals { state.activeUntil = now + Self.activeTime }
-      return now < state.activeUntil
     }
+    await gather()
+  }
+
+  /// Holds a periodic request of a large cluster until the next period begins.
+  func gather() async {
+    let now = NIODeadline.now()
+    let isActive = state.withLock { now < $0.activeUntil }
     // The request's own loop, because the shared thread pool may be busy with controllers.
     guard isActive, let loop = MultiThreadedEventLoopGroup.currentEventLoop else { return }
     try? await loop.scheduleTask(deadline: Self.nextPeriod(after: now)) {}.futureResult.get()

@@ -14,7 +14,22 @@ final class RequestLimiter: Sendable {
     case longRunning
     /// A node's renewal of its own Lease. Each node has one such seat, and there is no queue.
     case renewal
+    /// A large list of a peer view, until it is sent. When hundreds of nodes restart, lists that
+    /// share the bandwidth would all time out and begin again.
+    case largeList
   }
+
+  /// Holds a seat until it is released.
+  final class Seat: Sendable {
+    private let queue: RequestQueue
+    private let user: String
+
+    fileprivate init(_ queue: RequestQueue, user: String) { (self.queue, self.user) = (queue, user) }
+
+    deinit { queue.leave(user: user) }
+  }
+
+  static let maximumLargeLists: Int = 16
 
   /// Enough for 5,000 nodes on one server while a write takes four seconds.
   private static let maximumRenewals: Int = 2_000
@@ -24,12 +39,12 @@ final class RequestLimiter: Sendable {
 
   private let reading: RequestQueue
   private let mutating: RequestQueue
-  private let system: RequestCount
+  private let system: RequestQueue
   private let longRunning: RequestQueue
-  private let renewals: RequestQueue = RequestQueue(
-    limits: FairQueues.Limits(
-      places: RequestLimiter.maximumRenewals, placesOfOne: 1, waitingOfOne: 0, waiting: 0),
-    waitMilliseconds: 0)
+  private let renewals: RequestQueue = RequestQueue(seats: RequestLimiter.maximumRenewals, perUser: 1)
+  /// Has no queue, because a waiting list would keep its seat in flow control.
+  private let largeLists: RequestQueue = RequestQueue(
+    seats: RequestLimiter.maximumLargeLists, perUser: 2)
 
   init(
     reading: FairQueues.Limits, mutating: FairQueues.Limits, maximumSystem: Int = 1_000,
@@ -37,7 +52,7 @@ final class RequestLimiter: Sendable {
   ) {
     self.reading = RequestQueue(limits: reading, waitMilliseconds: waitMilliseconds)
     self.mutating = RequestQueue(limits: mutating, waitMilliseconds: waitMilliseconds)
-    system = RequestCount(maximum: maximumSystem)
+    system = RequestQueue(seats: maximumSystem, perUser: maximumSystem)
     // Nobody waits for one of these to end.
     var limits = FairQueues.Limits(places: maximumLongRunning, waitingOfOne: 0, waiting: 0)
     limits.placesOfOne = min(limits.placesOfOne, Self.maximumLongRunningPerUser)
@@ -52,43 +67,25 @@ final class RequestLimiter: Sendable {
     message: "Too many requests, please try again later.", retryAfterSeconds: 1)
 
   /// Suspends until the request may be worked on. False: it is refused, and must not `leave`.
-  func enter(_ kind: Kind, user: String) async -> Bool {
+  func enter(_ kind: Kind, user: String) async -> Bool { await queue(kind).enter(user: user) }
+
+  func leave(_ kind: Kind, user: String) { queue(kind).leave(user: user) }
+
+  /// Like `enter`, for work that outlives its handler. Returns nil if it is rejected.
+  func seat(_ kind: Kind, user: String) async -> Seat? {
+    await enter(kind, user: user) ? Seat(queue(kind), user: user) : nil
+  }
+
+  private func queue(_ kind: Kind) -> RequestQueue {
     switch kind {
-    case .reading: await reading.enter(user: user)
-    case .mutating: await mutating.enter(user: user)
-    case .system: system.enter()
-    case .longRunning: await longRunning.enter(user: user)
-    case .renewal: await renewals.enter(user: user)
+    case .reading: reading
+    case .mutating: mutating
+    case .system: system
+    case .longRunning: longRunning
+    case .renewal: renewals
+    case .largeList: largeLists
     }
   }
-
-  func leave(_ kind: Kind, user: String) {
-    switch kind {
-    case .reading: reading.leave(user: user)
-    case .mutating: mutating.leave(user: user)
-    case .system: system.leave()
-    case .longRunning: longRunning.leave(user: user)
-    case .renewal: renewals.leave(user: user)
-    }
-  }
-}
-
-/// A bound without a queue.
-final class RequestCount: Sendable {
-  private let count = Mutex(0)
-  private let maximum: Int
-
-  init(maximum: Int) { self.maximum = maximum }
-
-  func enter() -> Bool {
-    count.withLock { count in
-      guard count < maximum else { return false }
-      count += 1
-      return true
-    }
-  }
-
-  func leave() { count.withLock { $0 -= 1 } }
 }
 
 /// The waiting of `FairQueues`: tasks that are suspended until their request may begin.
@@ -110,6 +107,13 @@ final class RequestQueue: Sendable {
   init(limits: FairQueues.Limits, waitMilliseconds: UInt64) {
     state = Mutex(State(queues: FairQueues(limits: limits)))
     self.waitMilliseconds = waitMilliseconds
+  }
+
+  /// Creates a limit that rejects a request instead of queueing it.
+  convenience init(seats: Int, perUser: Int) {
+    self.init(
+      limits: FairQueues.Limits(places: seats, placesOfOne: perUser, waitingOfOne: 0, waiting: 0),
+      waitMilliseconds: 0)
   }
 
   /// Requests that are worked on.

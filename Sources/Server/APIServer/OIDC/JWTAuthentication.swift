@@ -1,5 +1,6 @@
 import ComponentHealth
 import JSONDocument
+import KubernetesCore
 import Logging
 import MetricFamilies
 import Synchronization
@@ -52,7 +53,7 @@ final class JWTAuthentication: Sendable {
   func run() async {
     while !Task.isCancelled {
       for issuer in file.current.byURL.values { issuer.keys.refreshIfDue() }
-      try? await Task.sleep(for: .seconds(1))
+      await Tick.next(.seconds(1))
     }
     for issuer in file.current.byURL.values { await issuer.keys.stop() }
   }

@@ -20,8 +20,9 @@ struct PeerBroadcast {
     var sent: Position = Position()
   }
 
-  private struct RoundPace {
-    var served: Int = 0
+  private struct Tally {
+    /// The number of watches served, by event loop.
+    var served: [ObjectIdentifier?: Int] = [:]
     var paused: Duration = .zero
     /// Whether a watch had more changes than fit in its turn.
     var hasBacklog: Bool = false
@@ -33,16 +34,13 @@ struct PeerBroadcast {
   static let bytesPerTurn: Int = 64 << 10
   static let bytesPerStep: Int = 512 << 10
   private static let blockedPause: Duration = .milliseconds(20)
-  /// The least length of a round for each watch that it serves, up to `longestRest`. It bounds the
-  /// writes per second under constant change, and does not delay a change after a quiet time.
-  static let restPerWatch: Duration = .milliseconds(2)
-  private static let longestRest: Duration = .seconds(4)
-  private static let longestYield: Duration = .milliseconds(250)
+  /// A step's time includes its wait for the event loops, which must not stall the broadcast.
+  static let longestYield: Duration = .milliseconds(250)
 
   private var watches: [ObjectIdentifier: Watch] = [:]
   /// The watches whose turn is still to come in this round.
   private var round: [ObjectIdentifier] = []
-  private var pace: RoundPace = RoundPace()
+  private var tally: Tally = Tally()
   private let lastChange: Position = Position()
   /// The event loops that the last step gave work.
   private(set) var busyLoops: [any EventLoop] = []
@@ -52,13 +50,6 @@ struct PeerBroadcast {
   /// Returns the changes that are still to be sent or skipped, summed over the watches.
   func pendingChanges(_ cache: PeerCache) -> Int {
     watches.values.reduce(0) { $0 + (cache.changes(after: $1.sent.value)?.count ?? 0) }
-  }
-
-  /// Extends the pause after a step, so that steps take at most a quarter of the time.
-  ///
-  /// - Parameter elapsed: The time until the event loops had done the step's writes.
-  static func pause(_ planned: Duration, afterWorking elapsed: Duration) -> Duration {
-    max(planned - elapsed, min(elapsed * 3, longestYield))
   }
 
   /// Adds a watch that has all changes through `revision`.
@@ -109,18 +100,18 @@ struct PeerBroadcast {
       if let loop = watch.output.eventLoop, !busyLoops.contains(where: { $0 === loop }) {
         busyLoops.append(loop)
       }
-      pace.served += 1
-      if events.through < last { pace.hasBacklog = true }
+      tally.served[watch.output.eventLoop.map { ObjectIdentifier($0) }, default: 0] += 1
+      if events.through < last { tally.hasBacklog = true }
       watch.sent.advance(to: events.through)
       spent += events.bytes.readableBytes + Self.bytesPerWrite
     }
     let pause = spent == 0 ? Self.blockedPause : .seconds(spent) / Self.bytesPerSecond
     guard round.isEmpty else {
-      pace.paused += pause
+      tally.paused += pause
       return pause
     }
-    let ended = exchange(&pace, with: RoundPace())
-    let length = min(Self.restPerWatch * ended.served, Self.longestRest)
+    let ended = exchange(&tally, with: Tally())
+    let length = FanOutPace.round(serving: ended.served.values.max() ?? 0)
     return ended.hasBacklog ? pause : max(pause, length - ended.paused)
   }
 }

@@ -191,7 +191,9 @@ actor PeerFeed {
       while let pause = cache.flatMap({ broadcast.step($0) }) {
         let writes: [EventLoopFuture<Void>] = broadcast.busyLoops.map { $0.submit {} }
         for write in writes { try? await write.get() }
-        try? await Task.sleep(for: PeerBroadcast.pause(pause, afterWorking: .now - start))
+        try? await Task.sleep(
+          for: FanOutPace.pause(
+            pause, afterWorking: .now - start, limit: PeerBroadcast.longestYield))
         start = .now
       }
       isBroadcasting = false

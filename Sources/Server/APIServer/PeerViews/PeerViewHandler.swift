@@ -19,9 +19,10 @@ final class PeerViewHandler: Sendable {
   private let metrics: Metrics
   private let expiry: WatchExpiry
   private let feeds: [PeerView: PeerFeed]
-  private let largeLists: LargeLists = LargeLists()
+  private let limiter: RequestLimiter
 
-  init(registry: Registry, metrics: Metrics, expiry: WatchExpiry) {
+  init(registry: Registry, metrics: Metrics, expiry: WatchExpiry, limiter: RequestLimiter) {
+    self.limiter = limiter
     self.expiry = expiry
     self.registry = registry
     self.metrics = metrics
@@ -65,7 +66,7 @@ final class PeerViewHandler: Sendable {
     }
     guard info.verb == "watch" else {
       let list = try await list()
-      let seat = try await largeLists.admit(list.objects, for: user.name)
+      let seat = try await limiter.admit(list.objects, for: user.name)
       return Self.response(list, of: view, holding: seat)
     }
 
@@ -78,7 +79,7 @@ final class PeerViewHandler: Sendable {
       sendsState || after == 0 ? try await list() : ([], after)
     // The closure lives as long as the watch, and must not keep the objects.
     let initial = LockedValue(sendsState ? state.objects : [])
-    let seat = LockedValue(try await largeLists.admit(initial.get(), for: user.name))
+    let seat = LockedValue(try await limiter.admit(initial.get(), for: user.name))
     let start = state.revision
     return HTTPResponse(contentType: "application/json") { [metrics, expiry] stream in
       metrics.watchStarted(info)
@@ -128,7 +129,7 @@ final class PeerViewHandler: Sendable {
   /// Returns a list that is written as the client reads it.
   private static func response(
     _ list: (objects: [PeerObject], revision: Revision), of view: PeerView,
-    holding seat: LargeLists.Seat?
+    holding seat: RequestLimiter.Seat?
   ) -> HTTPResponse {
     let held = LockedValue(seat)
     let head =
@@ -154,5 +155,26 @@ final class PeerViewHandler: Sendable {
         return output
       })
     return response
+  }
+}
+
+extension RequestLimiter {
+  static let largeListBytes: Int = 1 << 20
+
+  /// Returns a seat to keep while `objects` are sent; nil if they are too small to need one.
+  ///
+  /// - Throws: 429 if no seat is free.
+  func admit(_ objects: [PeerObject], for user: String) async throws(APIStatus) -> Seat? {
+    var bytes = 0
+    let isLarge = objects.contains {
+      bytes += $0.fields.count
+      return bytes >= Self.largeListBytes
+    }
+    guard isLarge else { return nil }
+    if let seat = await seat(.largeList, user: user) { return seat }
+    throw APIStatus(
+      code: 429, reason: "TooManyRequests",
+      message: "the server is sending large lists to other nodes; try again later",
+      retryAfterSeconds: .random(in: 2...5))
   }
 }

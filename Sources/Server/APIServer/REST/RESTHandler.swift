@@ -73,6 +73,6 @@ final class RESTHandler: Sendable {
     let request = ResourceRequest(
       resource: call.resource, subresource: call.info.subresource, namespace: call.namespace,
       name: call.info.name, context: call.context)
-    return try encoder.respond(try await resources.perform(operation, endpoint, request), call)
+    return try await encoder.respond(resources.perform(operation, endpoint, request), call)
   }
 }

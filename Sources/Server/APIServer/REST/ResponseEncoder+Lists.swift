@@ -3,9 +3,10 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import KubernetesRules
+import KubernetesSchema
 import NIOCore
 
-// JSON lists, assembled from stored bytes as the client reads them.
+// Lists, assembled from stored bytes as the client reads them.
 extension ResponseEncoder {
   /// Streams an unfiltered list in the storage version from one snapshot of the store.
   ///
@@ -14,8 +15,7 @@ extension ResponseEncoder {
     -> HTTPResponse?
   {
     let resource = call.resource
-    guard call.representation.transform == .none, call.representation.format == .json,
-      !selection.hasSelectors, selection.limit == 0, selection.continueToken.isEmpty,
+    guard !selection.hasSelectors, selection.limit == 0, selection.continueToken.isEmpty,
       selection.resourceVersionMatch != "Exact", resource.gvr == resource.storageGVR,
       // With a conversion webhook, stored objects may be in an older storage version.
       resource.custom?.conversion == nil
@@ -26,87 +26,125 @@ extension ResponseEncoder {
     if resource.isEncryptedAtRest { try APIStatus.requireReadable(prefix: prefix, in: reader) }
     let result = ListResult(
       objects: [], revision: reader.revision, continueToken: "", remainingCount: nil)
-    let end = prefix.prefixEnd
-    let next = LockedValue<Key?>(prefix)
-    let registry = registry
-    return pieces(call, listHead(result, call)) { limit in
-      guard let start = next.get() else { return nil }
-      let entries = reader.range(from: start, to: end, limit: limit)
-      let isLast = entries.count < limit
-      next.set(isLast ? nil : entries.last.map { Key(bytes: $0.key.bytes + [0]) })
-      guard !entries.isEmpty else { return nil }
-      guard resource.custom != nil else { return entries.map(StoredObject.init(listing:)) }
-      return entries.map { entry in
-        let bytes = registry.servedBytes(entry, resource)
-        return StoredObject(key: entry.key, bytes: bytes, revision: entry.modRevision)
+    let items = ListCursor(prefix: prefix, in: reader)
+    guard resource.custom != nil else { return try await list(items, result, call) { $0.value } }
+    return try await list(items, result, call) { [registry] in registry.servedBytes($0, resource) }
+  }
+
+  /// - Parameters:
+  ///   - page: The metadata of the list. Its objects are ignored.
+  ///   - served: Returns the JSON of an item in the requested version.
+  func list(
+    _ items: ListCursor, _ page: ListResult, _ call: ResourceCall,
+    served: @escaping @Sendable (Entry) -> [UInt8]
+  ) async throws(APIStatus) -> HTTPResponse {
+    let (representation, resource) = (call.representation, call.resource)
+    try representation.check(isList: true, resource)
+    let isTable = representation.transform == .table
+    if isTable, TablePrinter.sortsRows(of: resource) {
+      var (items, objects): (ListCursor, [JSONValue]) = (items, [])
+      while let entry = items.current {
+        objects.append(try ObjectCodec.parse(served(entry), key: entry.key))
+        items.advance()
+      }
+      return try Self.encode(Self.table(objects, page, call), representation)
+    }
+    let (document, key) = (emptyList(page, call), isTable ? "rows" : "items")
+    guard items.current != nil else { return try Self.encode(document, representation) }
+    let layout: ListLayout
+    switch (representation.format, ObjectTranscoder(representation, of: resource)) {
+    case (.protobuf, let transcoder):
+      layout = try await protobufLayout(items, page, resource, transcoder, served: served)
+    case (.yaml, _): layout = .yaml(document, itemsKey: key, item: Self.tree(call, served: served))
+    case (.json, let transcoder?):
+      layout = .json(document, itemsKey: key) { $1.writeBytes(try transcoder.item(served($0))) }
+    case (.json, nil) where isTable:
+      let row = Self.tree(call, served: served)
+      layout = .json(document, itemsKey: key) { $1.writeBytes(try row($0).serialized()) }
+    case (.json, nil):
+      let prefix = ObjectCodec.listedPrefix(resource)
+      layout = .json(document, itemsKey: key) {
+        ObjectCodec.writeListItem(served($0), prefix: prefix, to: &$1)
+      }
+    }
+    var response = HTTPResponse(contentType: representation.contentType, bytes: [])
+    response.body = .pieces(layout.body(items, share: listPieces.begin()))
+    return response
+  }
+
+  /// The envelope begins with its length, so a first pass encodes every item and keeps none.
+  private func protobufLayout(
+    _ items: ListCursor, _ page: ListResult, _ resource: ResourceInfo,
+    _ transcoder: ObjectTranscoder?, served: @escaping @Sendable (Entry) -> [UInt8]
+  ) async throws(APIStatus) -> ListLayout {
+    guard let transcoder, let kind = transcoder.protobuf else { throw .notAcceptable }
+    // Decrypted and converted objects are copies, which no later list would find.
+    let isCached =
+      resource.custom == nil && !resource.isEncryptedAtRest && resource.gvr == resource.storageGVR
+    @Sendable func item(_ entry: Entry) throws(APIStatus) -> [UInt8] {
+      func encode() throws(APIStatus) -> [UInt8] { try transcoder.item(served(entry)) }
+      return try isCached
+        ? protobufItems.item(entry, isMetadata: transcoder.isMetadata, encode: encode) : encode()
+    }
+    var (items, total, slice) = (items, 0, TimeSlice())
+    while let entry = items.current {
+      total += try item(entry).count
+      items.advance()
+      if slice.isOver(afterBytes: entry.valueCount) { try await slice.yield() }
+    }
+    do {
+      return ListLayout(
+        head: try kind.listHead(metadata: listMetadata(page, isCustom: false), itemBytes: total),
+        tail: ProtobufKind.trailer
+      ) { $1.writeBytes(try item($0)) }
+    } catch {
+      throw APIStatus(encoding: error)
+    }
+  }
+
+  /// Returns the function that builds an item as a tree.
+  private static func tree(_ call: ResourceCall, served: @escaping @Sendable (Entry) -> [UInt8])
+    -> @Sendable (Entry) throws -> JSONValue
+  {
+    let now = Timestamp(milliseconds: Int64(WallClock.milliseconds()))
+    return { entry in
+      var object = try ObjectCodec.parse(served(entry), key: entry.key)
+      switch call.representation.transform {
+      case .table:
+        return TablePrinter.row(
+          for: object, resource: call.resource, includeObject: call.includeObject, now: now,
+          version: call.representation.metaVersion)
+      case .partial: return partial(object, call)
+      case .none:
+        if call.resource.custom == nil { (object["kind"], object["apiVersion"]) = (nil, nil) }
+        return object
       }
     }
   }
 
-  /// A list of objects that were selected.
-  func selectedList(_ result: ListResult, _ call: ResourceCall) -> HTTPResponse {
-    let objects = result.objects
-    let position = LockedValue(0)
-    return pieces(call, listHead(result, call)) { limit in
-      let start = position.get()
-      guard start < objects.count else { return nil }
-      let end = min(start + limit, objects.count)
-      position.set(end)
-      return Array(objects[start..<end])
+  private func emptyList(_ page: ListResult, _ call: ResourceCall) -> JSONValue {
+    switch call.representation.transform {
+    case .table: Self.table([], page, call)
+    case .partial:
+      [
+        "kind": "PartialObjectMetadataList",
+        "apiVersion": .string("meta.k8s.io/\(call.representation.metaVersion)"),
+        "metadata": listMetadata(page, isCustom: false), "items": .null,
+      ]
+    case .none:
+      [
+        "kind": .string(call.resource.listKind), "apiVersion": .string(call.resource.apiVersion),
+        "metadata": listMetadata(page, isCustom: call.resource.custom != nil), "items": [],
+      ]
     }
   }
 
-  func listHead(_ result: ListResult, _ call: ResourceCall) -> [UInt8] {
-    let resource = call.resource
-    var output = ObjectCodec.typePrefix(
-      kind: resource.listKind, apiVersion: resource.apiVersion)
-    output.append(contentsOf: ",\"metadata\":".utf8)
-    output.append(
-      contentsOf: listMetadata(result, isCustom: resource.custom != nil).serialized())
-    output.append(contentsOf: ",\"items\":[".utf8)
-    return output
-  }
-
-  /// The size estimate for the first chunk.
-  private static let usualObjectBytes = 4_096
-
-  /// - Parameter objects: Returns between 1 and `limit` items, or nil after the last.
-  private func pieces(
-    _ call: ResourceCall, _ head: [UInt8],
-    objects: @escaping @Sendable (_ limit: Int) -> [StoredObject]?
-  ) -> HTTPResponse {
-    let prefix = ObjectCodec.listedPrefix(call.resource)
-    let state = LockedValue<(isFirst: Bool, isEnded: Bool, objectBytes: Int)>(
-      (true, false, Self.usualObjectBytes))
-    let share = listPieces.begin()
-    var response = HTTPResponse(bytes: [])
-    response.body = .pieces(
-      ResponsePieces {
-        var (isFirst, isEnded, objectBytes) = state.get()
-        guard !isEnded else { return nil }
-        var output = ByteBuffer()
-        output.reserveCapacity(share.bytes * 2)
-        if isFirst { output.writeBytes(head) }
-        while !share.isFull(output.readableBytes, objectBytes: objectBytes) {
-          let before = output.readableBytes
-          let limit = share.objects(writtenBytes: before, objectBytes: objectBytes)
-          guard let next = objects(limit) else {
-            output.writeStaticString("]}\n")
-            isEnded = true
-            break
-          }
-          for object in next {
-            if !isFirst { output.writeInteger(UInt8(ascii: ",")) }
-            isFirst = false
-            ObjectCodec.writeListItem(object.bytes, prefix: prefix, to: &output)
-          }
-          objectBytes = (output.readableBytes - before) / next.count
-        }
-        // Nothing was written yet where the list is empty.
-        state.set((isFirst && !isEnded, isEnded, objectBytes))
-        return output
-      })
-    return response
+  private static func table(_ objects: [JSONValue], _ page: ListResult, _ call: ResourceCall)
+    -> JSONValue
+  {
+    table(
+      objects, call, revision: String(page.revision), continueToken: page.continueToken,
+      remainingCount: page.remainingCount)
   }
 }
 

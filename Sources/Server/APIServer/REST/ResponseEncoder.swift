@@ -11,14 +11,17 @@ import YAMLDocument
 struct ResponseEncoder: Sendable {
   let registry: Registry
   let listPieces: ListPieces = ListPieces()
+  let protobufItems: ProtobufCache = ProtobufCache()
 
-  func respond(_ result: ResourceResult, _ call: ResourceCall) throws(APIStatus) -> HTTPResponse {
+  func respond(_ result: ResourceResult, _ call: ResourceCall) async throws(APIStatus)
+    -> HTTPResponse
+  {
     switch result {
     case .object(let object, let isCreated):
       return try respond(object, call, status: isCreated ? .created : .ok)
     case .unstored(let value): return try Self.encode(value, call.representation, status: .created)
     case .scale(let scale): return try respond(scale: scale, call)
-    case .list(let list): return try respond(list, call)
+    case .list(let page): return try await list(ListCursor(page.objects), page, call) { $0.value }
     case .deletion(let deletion, let isAccepted):
       var response = try respond(deletion, call)
       if isAccepted { response.status = .accepted }
@@ -42,6 +45,12 @@ struct ResponseEncoder: Sendable {
   private func respond(
     _ object: StoredObject, _ call: ResourceCall, status: HTTPResponseStatus = .ok
   ) throws(APIStatus) -> HTTPResponse {
+    try call.representation.check(isList: false, call.resource)
+    if let transcoder = ObjectTranscoder(call.representation, of: call.resource) {
+      return HTTPResponse(
+        status: status, contentType: call.representation.contentType,
+        bytes: try transcoder.object(object.bytes))
+    }
     switch call.representation.transform {
     case .none:
       if call.representation.format == .json {
@@ -54,7 +63,6 @@ struct ResponseEncoder: Sendable {
         [try object.value()], call, revision: revision, continueToken: "", remainingCount: nil)
       return try Self.encode(table, call.representation, status: status)
     case .partial:
-      try call.representation.check(isList: false, call.resource)
       return try Self.encode(
         Self.partial(try object.value(), call), call.representation, status: status)
     }
@@ -102,7 +110,7 @@ struct ResponseEncoder: Sendable {
     do throws(ProtobufError) {
       bytes = try ProtobufEncoder().encode(value)
     } catch {
-      throw .internalError("the object cannot be written as protobuf: \(error)")
+      throw APIStatus(encoding: error)
     }
     guard let bytes else { throw .notAcceptable }
     return bytes
@@ -127,41 +135,6 @@ struct ResponseEncoder: Sendable {
     return try Self.encode(status, representation)
   }
 
-  private func respond(_ result: ListResult, _ call: ResourceCall) throws(APIStatus) -> HTTPResponse {
-    switch call.representation.transform {
-    case .table:
-      var objects: [JSONValue] = []
-      for object in result.objects { objects.append(try object.value()) }
-      let table = Self.table(
-        objects, call, revision: String(result.revision), continueToken: result.continueToken,
-        remainingCount: result.remainingCount)
-      return try Self.encode(table, call.representation)
-    case .partial:
-      try call.representation.check(isList: true, call.resource)
-      var items: [JSONValue] = []
-      for object in result.objects {
-        items.append(Self.partial(try object.value(), call))
-      }
-      let list: JSONValue = [
-        "kind": "PartialObjectMetadataList",
-        "apiVersion": .string("meta.k8s.io/\(call.representation.metaVersion)"),
-        "metadata": listMetadata(result, isCustom: false),
-        "items": items.isEmpty ? .null : .array(items),
-      ]
-      return try Self.encode(list, call.representation)
-    case .none:
-      if call.representation.format == .json { return selectedList(result, call) }
-      let bytes = listBytes(result, call)
-      let value: JSONValue
-      do throws(JSONError) {
-        value = try JSONValue(parsing: bytes)
-      } catch {
-        throw .internalError("the list cannot be read: \(error)")
-      }
-      return try Self.encode(value, call.representation)
-    }
-  }
-
   /// - Parameter isCustom: Whether the items are custom resources, whose lists always have `continue`.
   func listMetadata(_ result: ListResult, isCustom: Bool) -> JSONValue {
     var metadata: JSONValue = ["resourceVersion": .string(String(result.revision))]
@@ -174,19 +147,6 @@ struct ResponseEncoder: Sendable {
       metadata["continue"] = ""
     }
     return metadata
-  }
-
-  /// Concatenates the stored bytes of the items.
-  func listBytes(_ result: ListResult, _ call: ResourceCall) -> [UInt8] {
-    let prefix = ObjectCodec.listedPrefix(call.resource)
-    var output = listHead(result, call)
-    output.reserveCapacity(result.objects.reduce(output.count + 2) { $0 + $1.bytes.count + 1 })
-    for (position, object) in result.objects.enumerated() {
-      if position > 0 { output.append(UInt8(ascii: ",")) }
-      ObjectCodec.appendListItem(object.bytes, prefix: prefix, to: &output)
-    }
-    output.append(contentsOf: "]}".utf8)
-    return output
   }
 
   static func partial(_ object: JSONValue, _ call: ResourceCall) -> JSONValue {

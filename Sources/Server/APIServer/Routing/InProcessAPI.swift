@@ -5,6 +5,7 @@ import KubernetesRules
 import KubernetesSchema
 import NIOHTTP1
 import NIOPosix
+import Synchronization
 
 /// The API for a component in the server's process.
 ///
@@ -59,8 +60,19 @@ public struct InProcessAPI: Sendable {
 
   /// The threads on which watchers receive events, for the life of the process. On the HTTP loops a
   /// large batch would delay heartbeats and health checks.
-  private static let watchLoops: MultiThreadedEventLoopGroup = MultiThreadedEventLoopGroup(
-    numberOfThreads: 2)
+  private static let watchGroups: Mutex<[Int: MultiThreadedEventLoopGroup]> = Mutex([:])
+
+  /// As many loops as serve HTTP. The servers of one process share them.
+  private var watchLoops: MultiThreadedEventLoopGroup {
+    let count = Array(registry.loops.makeIterator()).count
+    return Self.watchGroups.withLock { groups in
+      if let group = groups[count] { return group }
+      let group = MultiThreadedEventLoopGroup(numberOfThreads: count)
+      group.nameThreads("informers")
+      groups[count] = group
+      return group
+    }
+  }
 
   let dispatcher: RequestDispatcher
   let registry: Registry
@@ -142,7 +154,7 @@ public struct InProcessAPI: Sendable {
     selection.resourceVersion = resourceVersion
     try await registry.watch(
       request.resource, namespace: target.namespace, request: WatchRequest(selection: selection),
-      loop: Self.watchLoops.next(), progress: progress, receive: receive)
+      loop: watchLoops.next(), progress: progress, receive: receive)
   }
 
   /// Gets the JSON document at any path, such as discovery or metrics.

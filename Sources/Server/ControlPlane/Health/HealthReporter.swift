@@ -70,7 +70,7 @@ final class HealthReporter: Sendable {
       store: store)
     var nodes = NodeFailures()
     var tick = 0
-    while (try? await Task.sleep(for: Self.interval)) != nil {
+    while await Tick.next(Self.interval) {
       api.refreshHealth()
       let status = await status()
       let isLeader = await store.isLeader()

@@ -3,6 +3,7 @@ import ComponentHealth
 import Foundation
 import HostEnrollment
 import KubernetesClient
+import KubernetesCore
 import Logging
 
 extension HostService {
@@ -22,13 +23,17 @@ extension HostService {
     var reported: Set<ComponentFailure> = []
     repeat {
       var servers: [ClusterView.Server] = []
+      var probes: [Probe] = []
       if let members = try? await members(), members.isLeader {
         servers = view(members).servers.filter { members.responsive.contains($0.id) }
+        // The only server gets the traffic in any case.
+        if members.staying.count == 1 {
+          probes = exchange(&servers, with: []).map { Probe(id: $0.id, isReady: true) }
+        }
       }
       for address in clients.keys where !servers.contains(where: { $0.apiAddress == address }) {
         clients.removeValue(forKey: address)?.shutDown()
       }
-      var probes: [Probe] = []
       await withTaskGroup(of: Probe.self) { group in
         for server in servers {
           let client = clients[server.apiAddress] ?? Self.client(of: server.apiAddress)
@@ -45,7 +50,7 @@ extension HostService {
         logger.warning("\(failure.message)")
       }
       reported = Set(failures.values)
-    } while (try? await Task.sleep(for: .seconds(1))) != nil
+    } while await Tick.next(.seconds(1))
   }
 
   /// Returns the reasons for which servers get no traffic, by ID.
@@ -69,13 +74,24 @@ extension HostService {
   }
 
   private static func probe(_ id: Int, with client: HTTPSClient?) async -> Probe {
-    guard let response = try? await client?.raw(method: "GET", path: Wire.authorityPath),
-      let time = try? Wire.decode(AuthorityResponse.self, from: response.body).time
-    else { return Probe(id: id, isReady: false) }
-    let offset = time.timeIntervalSinceNow
-    let readiness = try? await client?.raw(method: "GET", path: "/readyz")
+    let response = try? await client?.raw(method: "GET", path: "/readyz")
+    let time = response?.header("date").flatMap(Self.time(ofDateHeader:))
     // A 429 shows load, which would get worse on the remaining servers.
-    return Probe(id: id, isReady: [200, 429].contains(readiness?.status), offset: offset)
+    return Probe(
+      id: id, isReady: [200, 429].contains(response?.status), offset: time?.timeIntervalSinceNow)
+  }
+
+  /// Parses the form `Sun, 06 Nov 1994 08:49:37 GMT`.
+  static func time(ofDateHeader text: String) -> Date? {
+    let months: [Substring] = [
+      "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
+    ]
+    let words = text.split(separator: " ")
+    guard words.count == 6, let index = months.firstIndex(of: words[2]) else { return nil }
+    let month = "0\(index + 1)".suffix(2)
+    return Timestamp(parsing: "\(words[3])-\(month)-\(words[1])T\(words[4])Z").map {
+      Date(timeIntervalSince1970: TimeInterval($0.seconds))
+    }
   }
 
   /// The certificate is not verified: a wrong clock invalidates it, and nothing secret is sent.

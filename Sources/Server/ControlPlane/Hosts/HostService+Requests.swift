@@ -154,6 +154,12 @@ extension HostService {
   /// A failure does not fail the request; the host's next sync tries again.
   private func labelNode(of host: HostConfiguration, _ objects: HostObjects) async {
     guard host.runsNode, host.serverID != nil, directory.serverID(of: host) != nil else { return }
+    // A read through the API would cost every sync a Raft round.
+    let key = Key(resource: "nodes", group: "", namespace: "", name: host.name)
+    let label = ["metadata", "labels", HostObjects.controlPlaneLabel].map { Array($0.utf8) }
+    if let node = store.base.current().get(key), JSONScan.range(of: label, in: node.value) != nil {
+      return
+    }
     do { try await objects.labelControlPlane(node: host.name) } catch {
       let failure = ComponentFailure(
         cause: "cannot label the Node \(host.name) as control plane: \(error)",

@@ -24,6 +24,13 @@ final class HostService: Sendable {
     var network: NetworkRequirements
   }
 
+  /// The endpoints of the `kubernetes` Service, and the objects with which they were compared.
+  private struct Publication: Equatable {
+    var addresses: [String]
+    var port: Int
+    var stored: [ValueIdentity?]
+  }
+
   let configuration: HostFiles
   let host: HostConfiguration
   let home: TaffrailHome
@@ -40,6 +47,12 @@ final class HostService: Sendable {
   /// Nil until this server has registered itself.
   private let registered: Mutex<HostObjects?> = Mutex(nil)
   private let settings: Mutex<Settings>
+  private let published: Mutex<Publication?> = Mutex(nil)
+  private let storedDirectory: DecodedEntry<ServerDirectory> = DecodedEntry(
+    configMap: ServerDirectory.objectName, decode: ServerDirectory.init)
+  private let storedSettings: DecodedEntry<String?> = DecodedEntry(
+    configMap: ClusterSettingsObject.name
+  ) { $0?.at("data", ClusterSettingsObject.key)?.stringValue }
 
   /// Call it before the API server accepts writes.
   init(configuration: HostFiles, store: any ServerStore, health: ServerHealth, logger: Logger)
@@ -105,7 +118,7 @@ final class HostService: Sendable {
         health.set(failure, of: .servers, source: "list")
         lastError = "\(error)"
       }
-    } while (try? await Task.sleep(for: .seconds(1))) != nil
+    } while await Tick.next(.seconds(1))
   }
 
   /// Adds each member's `name` and `apiAddress` to a `/taffrail/status` response.
@@ -143,7 +156,7 @@ final class HostService: Sendable {
   }
 
   /// The directory as this replica has applied it, which needs no quorum to read.
-  var directory: ServerDirectory { ServerDirectory(object: configMap(ServerDirectory.objectName)) }
+  var directory: ServerDirectory { storedDirectory.value(in: store.base.current()) }
 
   var identity: ClusterIdentity {
     let recovery = RecoveryRecord(reading: store.base.current(), clusterID: store.clusterID)
@@ -156,11 +169,6 @@ final class HostService: Sendable {
       servers: directory.servers.filter { members.staying.contains($0.id) }, cluster: identity)
   }
 
-  private func configMap(_ name: String) -> JSONValue? {
-    let key = Key(resource: "configmaps", group: "", namespace: HostObjects.namespace, name: name)
-    return store.base.current().get(key).flatMap { try? JSONValue(parsing: $0.value) }
-  }
-
   private func networkRequirements() -> NetworkRequirements {
     _ = validSettings()
     return settings.withLock { $0.network }
@@ -168,9 +176,9 @@ final class HostService: Sendable {
 
   /// Returns the settings in the log, or the previous ones if an edit made them invalid.
   private func validSettings() -> String {
-    let stored = configMap(ClusterSettingsObject.name)?.at("data", ClusterSettingsObject.key)
+    let stored = storedSettings.value(in: store.base.current())
     return settings.withLock { settings in
-      guard let text = stored?.stringValue, text != settings.checked else { return settings.text }
+      guard let text = stored, text != settings.checked else { return settings.text }
       settings.checked = text
       let source = "ConfigMap \(HostObjects.namespace)/\(ClusterSettingsObject.name)"
       do {
@@ -239,9 +247,17 @@ final class HostService: Sendable {
     guard let endpoints = live.observe(responsive: usable, servers: view(members).servers) else {
       return
     }
+    let reader = store.base.current()
+    let stored = [("endpoints", ""), ("endpointslices", "discovery.k8s.io")].map {
+      reader.get(Key(resource: $0, group: $1, namespace: "default", name: "kubernetes"))
+        .map(ValueIdentity.init)
+    }
+    let state = Publication(addresses: endpoints.addresses, port: endpoints.port, stored: stored)
+    guard stored.contains(nil) || published.withLock({ $0 != state }) else { return }
     try await objects.publishEndpoints(
       addresses: endpoints.addresses, family: configuration.serviceRanges.primary.family,
       port: endpoints.port)
+    published.withLock { $0 = state }
   }
 
   // MARK: HTTP

@@ -60,7 +60,7 @@ struct ManifestDeployer {
       if $0.kind == .warning { logger.warning("\($0.message)") }
       recorder.record(about: $0.about, $0.kind, reason: $0.reason, message: $0.message)
     }
-    repeat { await deployer.scan() } while (try? await Task.sleep(for: scanInterval)) != nil
+    repeat { await deployer.scan() } while await Tick.next(scanInterval)
     await recording
   }
 

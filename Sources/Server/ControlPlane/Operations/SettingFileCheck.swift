@@ -1,6 +1,7 @@
 import ChildProcesses
 import ClusterBackups
 import ClusterConfiguration
+import KubernetesCore
 import SecretEncryption
 import Synchronization
 
@@ -37,7 +38,7 @@ final class SettingFileCheck: Sendable {
         }
       }
       latest.withLock { $0 = Set(found).sorted() }
-    } while (try? await Task.sleep(for: Self.interval)) != nil
+    } while await Tick.next(Self.interval)
   }
 
   private func errors(of settings: ServerSettings) -> [String] {

@@ -79,7 +79,7 @@ struct NodeLifecycleController: Sendable {
         await context.run(queue, workers: 2, reconcile: reconcile)
       }
       group.addTask {
-        while (try? await Task.sleep(for: period)) != nil {
+        while await Tick.next(period) {
           for node in lookAtAll() {
             queue.add(node.meta.name, cause: UInt64(node.meta.resourceVersion) ?? 0)
           }

@@ -14,6 +14,13 @@ extension ReplicaCore {
   /// Entries by which a learner may be behind and count as having the log.
   private static let caughtUpEntries: LogIndex = 256
 
+  /// Whether `tickMembership` has nothing to propose, however far the learners catch up.
+  var isMembershipSettled: Bool {
+    let membership = raft.membership
+    return (membership.isRecorded || !configuration.recordsMembership) && membership.leaving.isEmpty
+      && membership.successor(isCaughtUp: { _ in true }) == nil
+  }
+
   /// Leader: gives votes to those who have the log, and parts with those who were removed.
   mutating func tickMembership() {
     guard raft.role == .leader else {

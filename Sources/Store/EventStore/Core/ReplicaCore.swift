@@ -92,7 +92,7 @@ public struct ReplicaCore: Sendable {
   public var quietTicks: Int {
     if hasPending || !changes.isEmpty { return 1 }
     guard raft.role == .leader else { return raft.quietTicks }
-    let settle = Self.settleTicks - now % Self.settleTicks
+    let settle = isMembershipSettled ? .max : Self.settleTicks - now % Self.settleTicks
     let compare = StateComparison.intervalTicks - now % StateComparison.intervalTicks
     return min(raft.quietTicks, settle, compare)
   }

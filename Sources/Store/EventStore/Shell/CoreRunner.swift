@@ -54,6 +54,10 @@ final class CoreRunner: @unchecked Sendable {
 
   func join() { thread?.join() }
 
+  /// Longer than the heartbeat interval, so that only heartbeats wake a follower, and far below the
+  /// election timeout, because a paused process counts these ticks.
+  private static let longestSleepTicks: Int = 10
+
   private func run() {
     let tick = UInt64(max(1, configuration.tickMilliseconds)) * 1_000_000
     if !configuration.isReplicated { core.campaign() }
@@ -61,14 +65,21 @@ final class CoreRunner: @unchecked Sendable {
     var nextTick = monotonicNanoseconds() + tick
     // Several at once where they are known to do nothing: most of an idle replica's time is spent on
     // waking up.
+    var quiet: UInt64 = 0
     func deadline() -> UInt64? {
-      guard needsTicks else { return nil }
-      let quiet = min(RaftConfiguration.Lease.ticksAtOnce, Self.quietTicks(of: &core))
-      return nextTick + UInt64(quiet - 1) * tick
+      quiet = needsTicks ? UInt64(min(Self.longestSleepTicks, Self.quietTicks(of: &core)) - 1) : 0
+      return needsTicks ? nextTick + quiet * tick : nil
     }
     while let inputs = mailbox.takeAll(untilNanoseconds: deadline()) {
       // After they were taken: a lease that holds now held after each of them had come.
       if configuration.leaseReads { core.clockMilliseconds = bootTimeMilliseconds() }
+      // The ticks of the sleep precede the inputs, so that they shorten no promise or timeout
+      // that an input begins.
+      let woken = monotonicNanoseconds()
+      for _ in 0..<quiet where woken >= nextTick {
+        core.tick()
+        nextTick += tick
+      }
       for input in inputs { handle(input) }
       let now = monotonicNanoseconds()
       if now >= nextTick {

@@ -26,7 +26,9 @@ final class BodyRoom {
     maximumShortBytes = limits.maximumShortBodyBytes / share
     queues = FairQueues(
       limits: .init(
-        places: (limits.maximumLongBodies + share - 1) / share,
+        // Two at least, so that one user cannot take all those of a loop.
+        places: max(
+          (limits.maximumLongBodies + share - 1) / share, min(2, limits.maximumLongBodies / 2)),
         // Of one connection all may wait.
         waitingOfOne: limits.maximumStreams, waiting: limits.maximumStreams))
   }

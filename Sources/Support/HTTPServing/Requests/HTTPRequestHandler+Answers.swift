@@ -120,25 +120,35 @@ extension HTTPRequestHandler {
   private func write(_ pieces: ResponsePieces, keepAlive: Bool) {
     isKeptAlive = keepAlive
     self.pieces = pieces
-    writeOn()
+    // A burst of responses must not hold the loop for the first slice of each.
+    guard timeouts.turns.isScheduled, let loop = transport?.eventLoop else { return writeOn() }
+    timeouts.turns.enqueue(self, after: .zero, on: loop)
   }
 
   /// Writes a long answer as long as the client takes it; to be called again when it does.
   func writeOn() {
-    guard let pieces, let transport else { return }
+    guard turn == .idle, let pieces, let transport else { return }
+    stallTimer.take()?.cancel()
+    let loop = transport.eventLoop
+    let start = loop.now
     while transport.isWritable {
       guard let piece = pieces.next() else {
         self.pieces = nil
-        stallTimer?.cancel()
         return end(keepAlive: isKeptAlive, transport)
       }
-      transport.write(counted: piece)
-      transport.flush()
+      if piece.readableBytes > 0 {
+        // A flush can call this method again.
+        turn = .writing
+        transport.write(counted: piece)
+        transport.flush()
+        turn = .idle
+      }
       // Writing may have ended the connection.
       if self.pieces == nil { return }
+      let used = loop.now - start
+      if used >= ResponseTurns.slice { return timeouts.turns.enqueue(self, after: used, on: loop) }
     }
     // A client that takes nothing for so long holds a state of the store for nobody.
-    stallTimer?.cancel()
     let bound = NIOLoopBound(transport, eventLoop: transport.eventLoop)
     stallTimer = transport.eventLoop.scheduleTask(in: .seconds(limits.stallSeconds)) {
       bound.value.close()

@@ -50,6 +50,7 @@ final class HTTPRequestHandler {
   var task: Task<Void, Never>?
   var stream: ResponseStream?
   var pieces: ResponsePieces?
+  var turn: ResponseTurns.State = .idle
   var isKeptAlive = false
   /// While pieces wait for the client to take those before.
   var stallTimer: Scheduled<Void>?

@@ -21,6 +21,7 @@ final class RequestTimeouts {
   /// The loop's requests share this as well.
   let stamps = AnswerStamps()
   let streamTimers: StreamTimers
+  let turns: ResponseTurns = ResponseTurns()
   private let loop: any EventLoop
   private var nextLook = NIODeadline.uptimeNanoseconds(0)
   private var waiting: ContiguousArray<HTTPRequestHandler> = []

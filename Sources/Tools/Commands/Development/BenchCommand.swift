@@ -18,7 +18,7 @@ struct BenchCommand: AsyncParsableCommand {
       Run.self, BenchWritesCommand.self,
       BenchClusterCommand.self, BenchServiceProxyCommand.self, BenchTakeoverCommand.self,
       BenchGrowthCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self,
-      BenchImportCommand.self,
+      BenchImportCommand.self, BenchIdleCommand.self,
       BenchPlanCommand.self, BenchNodesCommand.self, BenchResumeCommand.self, BenchPodsCommand.self,
       StoreReplica.self,
     ], defaultSubcommand: Run.self)
@@ -78,6 +78,8 @@ struct BenchCommand: AsyncParsableCommand {
         must be in PATH.
         """)
     var kubeApiserver = false
+    @Flag(help: "In the API suite, only create pods and read them, on one server with its own store.")
+    var readsOnly: Bool = false
 
     func validate() throws {
       guard (1...1_000_000).contains(pods), (0...1_000).contains(failovers),
@@ -88,6 +90,9 @@ struct BenchCommand: AsyncParsableCommand {
         throw ValidationError(
           "--pods and --informed-pods must be 1 to 1000000, --failovers 0 to 1000, --seconds 1 to 600, "
             + "--connections 1 to 1000, --objects 0 to 10000000, --informers 0 to 10000")
+      }
+      guard !readsOnly || servers != .three && informers == 0 else {
+        throw ValidationError("--reads-only cannot be combined with --servers three or --informers")
       }
       _ = try numbersOfWriters()
       _ = try storeParts()
@@ -147,22 +152,24 @@ struct BenchCommand: AsyncParsableCommand {
           into: &report, progress: progress)
       }
       if part != .store, servers != .three {
-        try await StandaloneBench(
+        var bench = StandaloneBench(
           binary: Self.binary, folder: home, pods: pods, connections: connections,
-          objects: objects, informers: informers, informedPods: informedPods
-        ).run(into: &report, progress: { progress($0) })
+          objects: readsOnly ? 0 : objects, informers: informers, informedPods: informedPods)
+        bench.readsOnly = readsOnly
+        try await bench.run(into: &report, progress: { progress($0) })
       }
-      if part != .store, etcd || kubeApiserver {
+      if part != .store, !readsOnly, etcd || kubeApiserver {
         try await ServerOnEtcdBench(
           binary: Self.binary, directory: home + "/on-etcd", pods: pods, connections: connections
         ).run(into: &report, progress: { progress($0) })
       }
       if part != .store, kubeApiserver {
-        try await KubeAPIServerBench(
-          folder: home + "/kube-apiserver", pods: pods, connections: connections
-        ).run(into: &report, progress: { progress($0) })
+        var bench = KubeAPIServerBench(
+          folder: home + "/kube-apiserver", pods: pods, connections: connections)
+        bench.readsOnly = readsOnly
+        try await bench.run(into: &report, progress: { progress($0) })
       }
-      if part != .store, servers != .one {
+      if part != .store, !readsOnly, servers != .one {
         try Self.command("up", "--config", file)
         defer { try? Self.command("down", "--wipe", "--config", file) }
         let clients = try ClusterClients(

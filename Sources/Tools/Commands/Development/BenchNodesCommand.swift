@@ -8,7 +8,7 @@ extension NodeBench.Phase: ExpressibleByArgument {}
 struct BenchNodesCommand: AsyncParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "nodes",
-    abstract: "Measure three servers under hollow nodes with the API traffic of real kubelets.",
+    abstract: "Measure three servers under hollow nodes with the API traffic of joined hosts.",
     discussion: """
       Fills a cluster with nodes, Deployments, their Services and a NetworkPolicy, and measures the \
       servers' cost per node, per pod and per status update. A rollout, a SIGKILL of the leader \
@@ -28,6 +28,8 @@ struct BenchNodesCommand: AsyncParsableCommand {
   var window: Int = 10
   @Option(help: "Nodes that join or restart per second, at most.")
   var joinRate: Int = 100
+  @Option(help: "Nodes that join or restart together.")
+  var groupSize: Int = 500
   @Option(help: "Phase to leave out. Repeatable.")
   var skip: [NodeBench.Phase] = []
   @Option(help: "Also write the results to this file, as JSON.")
@@ -38,7 +40,7 @@ struct BenchNodesCommand: AsyncParsableCommand {
     var size = NodeBench.Size(
       nodes: nodes, deployments: deployments, replicas: (pods ?? 10 * nodes) / deployments,
       updated: rollout ?? max(1, deployments / 10), windowSeconds: window)
-    (size.joinRate, size.skipped) = (joinRate, Set(skip))
+    (size.joinRate, size.groupSize, size.skipped) = (joinRate, groupSize, Set(skip))
     return size
   }
 
@@ -50,6 +52,11 @@ struct BenchNodesCommand: AsyncParsableCommand {
     }
     guard joinRate >= 25 else {
       throw ValidationError("--join-rate must be at least 25, or restarting nodes turn NotReady")
+    }
+    // Each group runs two processes.
+    guard groupSize > (nodes - 1) / 200 else {
+      throw ValidationError(
+        "--group-size must be at least \((nodes + 199) / 200), for at most 200 groups")
     }
     let size = size
     guard size.replicas >= 1 else { throw ValidationError("--pods must be at least --services") }

@@ -10,7 +10,9 @@ extension BenchReport {
     guard !rows.isEmpty else { return }
     let table = table()
     print(ColumnText.render(header: table.header, rows: table.rows) + "\n")
-    print(ColumnText.render(header: BenchTarget.header, rows: targets.map(\.cells)))
+    if !targets.isEmpty {
+      print(ColumnText.render(header: BenchTarget.header, rows: targets.map(\.cells)))
+    }
     guard let jsonPath else { return }
     try (json.text + "\n").write(toFile: jsonPath, atomically: true, encoding: .utf8)
   }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ChildProcesses
+import ClusterConfiguration
 import ClusterTools
 import DevelopmentTools
 import Foundation
@@ -43,12 +44,17 @@ struct TortureCommand: AsyncParsableCommand {
       """)
   var etcd = false
 
+  @Option(help: "Event loops of each API server (default: one per available core).")
+  var apiThreads: Int?
+
   /// Set for the process that has namespaces of its own.
   @Flag(help: .hidden)
   var isolated = false
 
   func validate() throws {
     if !(1...86_400).contains(seconds) { throw ValidationError("--seconds must be 1 to 86400") }
+    var settings = ServerSettings()
+    try settings.override([("--api-threads", "apiThreads", apiThreads.map { String($0) })])
   }
 
   func run() async throws {
@@ -67,6 +73,7 @@ struct TortureCommand: AsyncParsableCommand {
       binary: BenchCommand.Run.binary, folder: folder, seconds: seconds, seed: seed,
       isolated: isolated, leaseReads: leaseReads)
     run.usesEtcd = etcd
+    run.apiThreads = apiThreads
     let outcome = try await run.run { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
     report(outcome)
     let failed = !outcome.violations.isEmpty || outcome.undecided > 0

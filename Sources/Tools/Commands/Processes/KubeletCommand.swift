@@ -4,6 +4,7 @@ import ClusterConfiguration
 import ClusterTools
 import ConnectionSupport
 import Foundation
+import HostAgent
 import Kubelet
 import KubernetesClient
 import KubernetesCore
@@ -69,6 +70,8 @@ struct KubeletCommand: AsyncParsableCommand {
       """)
   var realTraffic: Bool = false
   @Option(help: "Hollow nodes that start per second, with --real-traffic.") var joinRate: Int = 100
+  /// A server's data directory, with which `bench nodes` adds the polling of joined hosts.
+  @Option(help: .private) var hostsOf: String?
 
   @Option(
     help: """
@@ -221,9 +224,21 @@ struct KubeletCommand: AsyncParsableCommand {
         administrator: try KubeConfiguration.load(path: node.kubeconfig), directory: root)
       let names = (1...hollow).map { "\(namePrefix)\($0)" }
       return try await Signals.untilStopped {
-        try await HollowKubelets(
-          nodes: credentials.configurations(for: names), address: hollowAddress, joinRate: joinRate
-        ).run()
+        let kubelets = try await HollowKubelets(
+          nodes: credentials.configurations(for: names), address: hollowAddress, joinRate: joinRate)
+        try await withThrowingDiscardingTaskGroup { group in
+          group.addTask { try await kubelets.run() }
+          guard let hostsOf, let root else { return }
+          let hosts = names.map {
+            HostConfiguration(
+              name: $0, address: HollowAddresses.node($0, configured: hollowAddress))
+          }
+          try await SimulatedHosts(
+            hosts, serverHome: TaffrailHome(path: hostsOf), directory: root
+          ).run(
+            administrator: KubeConfiguration.load(path: node.kubeconfig), rate: joinRate
+          ) { Logger(label: "taffrail.hollow").info("synced the hosts of \(hollow) hollow nodes") }
+        }
       }
     }
     if let hollow {

@@ -33,6 +33,12 @@ struct SettingsOptions: ParsableArguments {
       valueName: "duration"))
   var certificateLifetime: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "Event loops of the API server, from 1 to 64 (default: auto, one per available core).",
+      valueName: "auto|count"))
+  var apiThreads: String?
+
   @OptionGroup var access: AccessOptions
   @OptionGroup var etcd: EtcdOptions
 
@@ -49,6 +55,7 @@ struct SettingsOptions: ParsableArguments {
       ("--disable-admission-plugins", "disableAdmissionPlugins", disableAdmissionPlugins),
       ("--allow-privileged", "allowPrivileged", allowPrivileged.map { String($0) }),
       ("--certificate-lifetime", "certificateLifetime", certificateLifetime),
+      ("--api-threads", "apiThreads", apiThreads),
     ]
     for assignment in set {
       guard let equals = assignment.firstIndex(of: "=") else {

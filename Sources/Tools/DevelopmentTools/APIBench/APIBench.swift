@@ -16,6 +16,8 @@ public struct APIBench: Sendable {
   /// Lists, watched writes and who makes these are this many times fewer: for a server that takes minutes for
   /// them, and ends watches that fall behind.
   var patience = 1
+  /// Whether the run ends after the reads, and leaves its pods.
+  public var readsOnly: Bool = false
 
   public init(
     part: String, kubeconfig: KubeConfiguration, servers: [(host: String, port: Int)],
@@ -61,17 +63,23 @@ public struct APIBench: Sendable {
     ) async throws {
       progress("\(part): \(name)")
       let meter = CPUMeter(processes.joined())
+      let threads = processes.map { ThreadMeter($0) }
       let result = try await connections.run(
         workers: workers, count: count, status: status, request: request)
       report.add(part, "\(name), \(workers) clients", result.latency, per: "requests")
       meter.add(name, count: count, to: &report, part: part)
+      for (number, meter) in threads.enumerated() where ["create", "get"].contains(name) {
+        meter.add("\(name), server \(number + 1)", count: count, to: &report, part: part)
+      }
     }
     try await requests("create", count: pods, status: 201) { objects.pod($0) }
     try await requests("get", count: pods * 4, status: 200) {
       .get("\(objects.podsPath)/pod-\($0 % pods)")
     }
-    try await requests("patch", count: pods * 2, status: 200) { objects.patch($0, of: pods) }
-    try await requests("status patch", count: pods * 2, status: 200) {
+    if !readsOnly {
+      try await requests("patch", count: pods * 2, status: 200) { objects.patch($0, of: pods) }
+    }
+    try await requests("status patch", count: readsOnly ? pods : pods * 2, status: 200) {
       objects.statusPatch($0, of: pods)
     }
     try await lists(objects, connections, into: &report, progress: progress)
@@ -80,11 +88,15 @@ public struct APIBench: Sendable {
         part, "memory of server \(number + 1) with \(pods) pods",
         ProcessFigures.of(processes).residentMegabytes, "MB")
     }
+    try await encodings(objects, connections, into: &report, progress: progress)
+    if readsOnly { return try await connections.close() }
     try await watches(objects, generator, connections, into: &report, progress: progress)
     try await requests("delete", count: pods, status: 200) { objects.delete($0) }
     try await requests("create pods unlike each other", count: pods, status: 201) {
       objects.unlikePod($0)
     }
+    let bodies = try (0..<pods).map { try objects.pod($0).inProtobuf() }
+    try await requests("create, protobuf", count: pods, status: 201) { bodies[$0] }
     _ = try await connections.one(LoadRequest(method: "DELETE", path: objects.podsPath))
     _ = try await connections.one(
       LoadRequest(method: "DELETE", path: "/api/v1/namespaces/\(objects.namespace)"))

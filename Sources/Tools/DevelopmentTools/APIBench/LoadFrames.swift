@@ -6,6 +6,7 @@ struct LoadRequest: Sendable {
   var path: String
   var contentType = ""
   var accept: String = "application/json"
+  var acceptsGzip: Bool = false
   var body = ByteBuffer()
   /// Over plain TCP.
   var isPlain = false
@@ -91,6 +92,7 @@ enum LoadFrames {
     writeField(1, authority, into: &output)
     writeField(4, request.path, into: &output)
     writeField(19, request.accept, into: &output)
+    if request.acceptsGzip { writeField(16, "gzip", into: &output) }
     writeField(58, "taffrail-bench", into: &output)
     if hasBody {
       writeField(31, request.contentType, into: &output)

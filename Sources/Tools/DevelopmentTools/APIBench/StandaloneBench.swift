@@ -12,6 +12,7 @@ public struct StandaloneBench: Sendable {
   /// Informers that list and watch at one time; 0 leaves that out.
   public var informers: Int
   public var informedPods: Int
+  public var readsOnly: Bool = false
 
   public init(
     binary: String, folder: String, pods: Int, connections: Int, objects: Int, informers: Int,
@@ -44,10 +45,12 @@ public struct StandaloneBench: Sendable {
   }
 
   private func bench(_ server: BenchedServer) -> APIBench {
-    APIBench(
+    var bench = APIBench(
       part: Self.part, kubeconfig: server.kubeconfig,
       servers: [(server.kubeconfig.host, server.kubeconfig.port)], processes: [[server.pid]],
       pods: pods, connections: connections)
+    bench.readsOnly = readsOnly
+    return bench
   }
 
   private func startWithObjects(

@@ -10,6 +10,8 @@ final class HollowCluster {
     case standalone
     /// Three servers behind an endpoint.
     case replicated
+    /// The same, set up by `init` and `join`, so that they serve hosts.
+    case hosts
     /// kube-apiserver, etcd, kube-controller-manager and kube-scheduler from PATH.
     case upstream
     /// One server without controllers.
@@ -28,6 +30,8 @@ final class HollowCluster {
   private let binary: String
   private let directory: String
   private var children: [(name: String, process: ChildProcess)] = []
+  /// The data directory of each server that runs on a host, by its ID.
+  private var hostHomes: [Int: String] = [:]
   private var upstream: KubeAPIServer?
   private var etcd: EtcdCluster?
   /// The loopback ports of the API servers behind the endpoint; empty without an endpoint.
@@ -111,8 +115,7 @@ final class HollowCluster {
     let name = "server-\(id)"
     _ = children.first { $0.name == name }?.process.wait()
     children.removeAll { $0.name == name }
-    try spawn(
-      name, [binary, "server", "--config", directory + "/cluster.conf", "--id", String(id)])
+    try startServer(id)
     if let pid = children.last?.process.pid { controlPlaneProcesses[id - 1] = pid }
   }
 
@@ -124,6 +127,7 @@ final class HollowCluster {
       try spawn("server", [binary, "server", "--standalone", "--data", directory] + controllers)
       try await wait(for: "the server") { FileManager.default.fileExists(atPath: kubeconfigPath) }
     case .replicated: try startReplicas()
+    case .hosts: try await startHosts()
     case .upstream: try await startUpstream()
     case .upstreamAPIServer: try startUpstreamAPIServer()
     case .upstreamReplicated: try await startUpstreamReplicas()
@@ -131,26 +135,33 @@ final class HollowCluster {
     controlPlaneProcesses = namedProcesses.map(\.pid) + (upstream?.processes ?? [])
   }
 
-  /// Writes the configuration and the certificates of three servers behind an endpoint.
-  private func configureReplicas() throws -> (file: String, pki: ClusterPKI) {
+  /// Writes `cluster.conf` for three servers behind an endpoint, and returns its path.
+  private func describeReplicas(host: (_ id: Int) -> String = { _ in "127.0.0.1" }) throws -> String
+  {
     let ports = try EtcdCluster.freePorts(7)
     serverPorts = Array(ports[4...])
-    let addresses = ports.map { "\"127.0.0.1:\($0)\"" }
-    let servers = (1...3).map {
-      "  - {id: \($0), peerAddress: \(addresses[$0]), apiAddress: \(addresses[$0 + 3])}"
+    let servers = (1...3).map { id in
+      let (peer, api) = ("\(host(id)):\(ports[id])", "\(host(id)):\(ports[id + 3])")
+      return "  - {id: \(id), peerAddress: \"\(peer)\", apiAddress: \"\(api)\"}"
     }
     let file = directory + "/cluster.conf"
     try """
     name: bench
     servers:
     \(servers.joined(separator: "\n"))
-    endpointAddress: \(addresses[0])
+    endpointAddress: "127.0.0.1:\(ports[0])"
     podRange: 10.224.0.0/11
     serviceRange: 10.98.0.0/16
     nodeNetwork: 172.29.68.0/24
     nodes: []
 
     """.write(toFile: file, atomically: true, encoding: .utf8)
+    return file
+  }
+
+  /// Writes the configuration and the certificates of three servers behind an endpoint.
+  private func configureReplicas() throws -> (file: String, pki: ClusterPKI) {
+    let file = try describeReplicas()
     let home = TaffrailHome(path: directory + "/home")
     try home.prepare()
     kubeconfigPath = home.kubeconfig
@@ -161,10 +172,24 @@ final class HollowCluster {
 
   private func startReplicas() throws {
     let file = try configureReplicas().file
-    for id in 1...3 {
-      try spawn("server-\(id)", [binary, "server", "--config", file, "--id", String(id)])
-    }
+    for id in 1...3 { try startServer(id) }
     try spawn("endpoint", [binary, "endpoint", "--config", file])
+  }
+
+  /// The servers run without their supervisors, so that a killed one stays down.
+  private func startHosts() async throws {
+    let file = try describeReplicas { "127.0.0.\(10 + $0)" }
+    hostHomes = try await LoopbackHosts(binary: binary, directory: directory)
+      .enroll(ClusterConfiguration.load(path: file))
+    kubeconfigPath = TaffrailHome(path: directory + "/home").kubeconfig
+    for id in 1...3 { try startServer(id) }
+    try spawn("endpoint", [binary, "endpoint", "--config", file], home: directory + "/endpoint")
+  }
+
+  private func startServer(_ id: Int) throws {
+    let file = hostHomes[id].map { TaffrailHome(path: $0).hostFile } ?? directory + "/cluster.conf"
+    try spawn(
+      "server-\(id)", [binary, "server", "--config", file, "--id", String(id)], home: hostHomes[id])
   }
 
   private func startUpstream() async throws {
@@ -234,10 +259,10 @@ final class HollowCluster {
     }
   }
 
-  private func spawn(_ name: String, _ command: [String]) throws {
+  private func spawn(_ name: String, _ command: [String], home: String? = nil) throws {
     let options = ChildProcess.Options(
       output: .appended(toFile: "\(directory)/\(name).log"),
-      environment: ["TAFFRAIL_HOME": directory + "/home"])
+      environment: ["TAFFRAIL_HOME": home ?? directory + "/home"])
     children.append((name, try ChildProcess.start(command, options)))
   }
 

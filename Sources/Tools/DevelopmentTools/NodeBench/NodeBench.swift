@@ -21,6 +21,8 @@ public struct NodeBench: Sendable {
     public var windowSeconds: Int
     /// The number of nodes that join or restart per second, at most.
     public var joinRate: Int = 100
+    /// The number of nodes that restart together. They must be back within the grace period.
+    public var groupSize: Int = 500
     public var skipped: Set<Phase> = []
 
     public init(nodes: Int, deployments: Int, replicas: Int, updated: Int, windowSeconds: Int) {
@@ -47,12 +49,13 @@ public struct NodeBench: Sendable {
   /// Runs all phases. After an error, `report` has the results of those that finished.
   public mutating func run(_ size: Size) async throws {
     let (binary, directory, progress) = (binary, directory, progress)
-    try await HollowCluster.run(.replicated, nodes: 0, binary: binary, directory: directory) {
+    try await HollowCluster.run(.hosts, nodes: 0, binary: binary, directory: directory) {
       cluster, client, readiness in
       let clients = try ClusterClients(
         configuration: ClusterConfiguration.load(path: directory + "/cluster.conf"),
         home: TaffrailHome(path: directory + "/home"), userAgent: "taffrail-bench")
-      let fleet = NodeFleet(binary: binary, directory: directory, joinRate: size.joinRate)
+      let fleet = NodeFleet(
+        binary: binary, directory: directory, joinRate: size.joinRate, groupSize: size.groupSize)
       let workload = NodeBenchWorkload(
         BenchWorkload(deployments: size.deployments, replicas: size.replicas), client: client)
       let leases = LeaseRenewals(client: client)

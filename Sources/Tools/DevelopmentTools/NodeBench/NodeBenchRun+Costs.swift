@@ -88,7 +88,8 @@ extension NodeBenchRun {
     // A connection that is being replaced overlaps its successor, so there is a small excess.
     let connections = (100 * Double(fleet.connections) / Double(idle.nodes)).rounded() / 100
     report.add("per node", "connections", connections, "connections")
-    targets.append(BenchTarget(name: "connections per node", value: connections, bound: .atMost(2)))
+    // Two of the kubelet, one for the checks of each server, and one for syncs.
+    targets.append(BenchTarget(name: "connections per node", value: connections, bound: .atMost(6)))
     for (part, few, many) in [
       ("Node status update", small.nodeUpdate, full.nodeUpdate),
       ("pod status update", small.podUpdate, full.podUpdate),

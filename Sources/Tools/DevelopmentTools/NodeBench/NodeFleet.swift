@@ -5,7 +5,8 @@ import Foundation
 
 /// The processes that simulate kubelets for `NodeBench`.
 ///
-/// Each group of nodes has its own endpoint, which stands for the proxies of their hosts.
+/// Each group of nodes has its own endpoint, which relays for the proxies of their hosts. Each node
+/// polls the servers as its host would.
 final class NodeFleet {
   private struct Group {
     var name: String
@@ -18,19 +19,18 @@ final class NodeFleet {
     var log: String { "\(name)-\(restarts)" }
   }
 
-  /// Small enough that the nodes of a killed simulator are back well within the grace period.
-  private static let groupSize: Int = 500
-
   /// Trades the simulators' memory for CPU time, which they take from the servers.
   private static let tunables: String = "glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=127"
 
   private let binary: String
   private let directory: String
   private let joinRate: Int
+  private let groupSize: Int
   private var groups: [Group] = []
 
   /// - Parameter directory: That of a running `HollowCluster` with three servers.
-  init(binary: String, directory: String, joinRate: Int) {
+  init(binary: String, directory: String, joinRate: Int, groupSize: Int) {
+    self.groupSize = groupSize
     self.joinRate = joinRate
     self.binary = binary
     self.directory = directory
@@ -75,7 +75,7 @@ final class NodeFleet {
     let endpoint = try spawn(
       ["endpoint", "--config", "\(directory)/\(name).conf"], log: "\(name)-endpoint")
     groups.append(
-      Group(name: name, count: min(Self.groupSize, total - count), endpoint: endpoint))
+      Group(name: name, count: min(groupSize, total - count), endpoint: endpoint))
     while !log("\(name)-endpoint").contains("listening on") {
       try check(endpoint, log: "\(name)-endpoint")
       try await Task.sleep(for: .milliseconds(20))
@@ -97,7 +97,7 @@ final class NodeFleet {
     try checkProcesses()
     return groups.allSatisfy { group in
       let text = log(group.log)
-      return ["registered", "synced the informers of"].allSatisfy {
+      return ["registered", "synced the informers of", "synced the hosts of"].allSatisfy {
         text.contains("\($0) \(group.count) hollow nodes")
       }
     }
@@ -126,7 +126,8 @@ final class NodeFleet {
       [
         "kubelet", "--hollow", String(group.count), "--real-traffic", "--name-prefix",
         group.name + "-", "--kubeconfig", "\(directory)/\(group.name).kubeconfig", "--root",
-        "\(directory)/\(group.name)", "--join-rate", String(joinRate),
+        "\(directory)/\(group.name)", "--join-rate", String(joinRate), "--hosts-of",
+        directory + "/home",
       ], log: group.log)
   }
 
@@ -135,7 +136,7 @@ final class NodeFleet {
       [binary] + arguments,
       ChildProcess.Options(
         output: .appended(toFile: "\(directory)/\(log).log"),
-        environment: ["TAFFRAIL_HOME": directory + "/home", "GLIBC_TUNABLES": Self.tunables]))
+        environment: ["TAFFRAIL_HOME": directory + "/endpoint", "GLIBC_TUNABLES": Self.tunables]))
   }
 
   private func check(_ process: ChildProcess, log name: String) throws {

@@ -40,6 +40,8 @@ public struct TortureRun: Sendable {
   public var leaseReads: Bool
   /// Whether two servers run on a three-member etcd, which then gets faults too. Not with `isolated`.
   public var usesEtcd: Bool = false
+  /// The event loops of each API server; nil for the default.
+  public var apiThreads: Int?
 
   static let clients = 6
   private static let patience = Duration.seconds(60)
@@ -63,7 +65,7 @@ public struct TortureRun: Sendable {
     defer { etcd?.stop() }
     let servers = try TortureServers(
       binary: binary, folder: folder, network: network, ports: try Self.freePorts(7),
-      leaseReads: leaseReads, etcdServers: etcd?.urls ?? [])
+      leaseReads: leaseReads, apiThreads: apiThreads, etcdServers: etcd?.urls ?? [])
     defer { servers.killAll() }
     var short = HTTPSClient.Options(
       userAgent: "taffrail-torture", requestTimeoutSeconds: 2, retryBudgetMilliseconds: 0)

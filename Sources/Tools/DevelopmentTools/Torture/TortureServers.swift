@@ -28,7 +28,7 @@ final class TortureServers: Sendable {
   /// - Parameter folder: for everything they write; its `home` must not exist yet.
   init(
     binary: String, folder: String, network: TortureNetwork, ports: [Int], leaseReads: Bool,
-    etcdServers: [String]
+    apiThreads: Int?, etcdServers: [String]
   ) throws {
     ids = etcdServers.isEmpty ? Self.ids : [1, 2]
     self.etcdServers = etcdServers
@@ -49,6 +49,7 @@ final class TortureServers: Sendable {
       serviceRange: 10.98.0.0/16
       nodeNetwork: 172.29.68.0/24
       leaseReads: \(leaseReads)
+      apiThreads: \(apiThreads.map { String($0) } ?? "auto")
 
       """
     try text.write(toFile: file, atomically: true, encoding: .utf8)

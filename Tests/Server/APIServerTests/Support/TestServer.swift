@@ -83,6 +83,8 @@ final class TestServer: Sendable {
     configuration.frontProxyCertificatePath = keys.frontProxy.certificate
     configuration.frontProxyKeyPath = keys.frontProxy.key
     configuration.frontProxyCAPath = keys.frontProxyAuthority
+    configuration.threads =
+      ProcessInfo.processInfo.environment["TAFFRAIL_TEST_API_THREADS"].flatMap { Int($0) } ?? 2
     adjust(&configuration)
     let api = try await APIServer.start(
       configuration: configuration, store: store, clusterStatus: { ["replicas": []] },

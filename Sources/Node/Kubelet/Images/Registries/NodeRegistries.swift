@@ -2,6 +2,7 @@ import ChildProcesses
 import ContainerRuntime
 import Foundation
 import JSONDocument
+import KubernetesCore
 import Logging
 import NodeSettings
 import PodNetwork
@@ -55,7 +56,7 @@ actor NodeRegistries {
 
   /// Keeps the node's health up to date between pulls, until cancelled.
   func run() async {
-    repeat { refresh() } while (try? await Task.sleep(for: Self.refreshInterval)) != nil
+    repeat { refresh() } while await Tick.next(Self.refreshInterval)
   }
 
   /// Applies the files as they are now, and returns the logins to try for an image, the mirrors'

@@ -1,0 +1,93 @@
+import ClusterConfiguration
+import Foundation
+import HostEnrollment
+import KubernetesClient
+import KubernetesCore
+import Supervision
+
+/// Sends the health checks, inspections and syncs of joined workers, for hollow nodes.
+public struct SimulatedHosts: Sendable {
+  private let server: ConfiguredHost
+  private let hosts: [HostConfiguration]
+  private let hostCount: HostCountCache
+
+  /// - Parameters:
+  ///   - serverHome: The data directory of a server, which describes the cluster.
+  ///   - directory: An existing directory for the state that outlasts a restart.
+  public init(_ hosts: [HostConfiguration], serverHome: TaffrailHome, directory: String) throws {
+    hostCount = HostCountCache(directory: directory)
+    server = try ConfiguredHost(home: serverHome)
+    self.hosts = hosts
+  }
+
+  /// Starts `rate` hosts per second, and runs until cancelled. The first run stores their records.
+  ///
+  /// - Parameter synced: Called when every host has synced once.
+  /// - Throws: If the cluster rejects a host.
+  public func run(administrator: KubeConfiguration, rate: Int, synced: () -> Void) async throws {
+    try await enroll(administrator)
+    let (firstSyncs, first) = AsyncThrowingStream.makeStream(
+      of: Void.self, bufferingPolicy: .bufferingOldest(hosts.count))
+    try await withThrowingDiscardingTaskGroup { group in
+      for (number, host) in hosts.enumerated() {
+        group.addTask {
+          guard (try? await Task.sleep(for: .seconds(number) / rate)) != nil else { return }
+          do { try await run(host) { first.yield() } } catch { first.finish(throwing: error) }
+        }
+      }
+      var count = 0
+      for try await _ in firstSyncs {
+        count += 1
+        if count == hosts.count { synced() }
+      }
+    }
+  }
+
+  private func secret(of host: HostConfiguration) -> String { "\(server.secret)/\(host.name)" }
+
+  private func enroll(_ administrator: KubeConfiguration) async throws {
+    let client = try HTTPSClient(
+      configuration: administrator, options: .init(userAgent: "taffrail-hollow"))
+    defer { client.shutDown() }
+    let last = HostRecord.objectName(host: hosts.last?.name ?? "")
+    if (try? await client.get(.secrets, namespace: "kube-system", name: last)) != nil { return }
+    for start in stride(from: 0, to: hosts.count, by: 25) {
+      try await withThrowingDiscardingTaskGroup { group in
+        for host in hosts[start...].prefix(25) {
+          group.addTask {
+            let record = HostRecord(
+              host: host, secret: secret(of: host), phase: .configured, joined: Date())
+            do {
+              _ = try await client.create(
+                .secrets, namespace: "kube-system", object: record.object())
+            } catch let status as APIStatus where status.code == 409 {}
+          }
+        }
+      }
+    }
+  }
+
+  private func run(_ host: HostConfiguration, didSync: () -> Void) async throws {
+    let servers = server.view.servers.map(\.apiAddress)
+    let proxy = EndpointProxy(
+      backends: servers, inspection: ServerObservations().inspection(for: server))
+    proxy.pace = hostCount.initialPace
+    let checks = Task { try await proxy.checkServers() }
+    defer { checks.cancel() }
+    let client = EnrollmentClient(servers: servers.shuffled(), authority: server.authority)
+    var request = HostRequest(.sync, name: host.name, secret: secret(of: host))
+    request.cluster = server.cluster
+    while !Task.isCancelled {
+      do {
+        client.timeoutSeconds = proxy.pace.timeout(HostSync.timeoutSeconds)
+        let response = try await client.send(request, retrySeconds: 0)
+        if request.mark == nil { didSync() }
+        request.mark = response.mark
+        proxy.pace = hostCount.record(response.hostCount ?? 1)
+      } catch let error as EnrollmentError where error.code == 503 {}
+      await proxy.pace.sleep(
+        milliseconds: request.mark == nil
+          ? HostSync.startupIntervalMilliseconds : HostSync.intervalMilliseconds)
+    }
+  }
+}
