@@ -7,6 +7,20 @@ import Testing
 struct HostIdentityTests {
   private static let records: String = "/api/v1/namespaces/kube-system/secrets/taffrail-host-"
 
+  @Test func resetStopsAServiceWhosePidFileIsLate() async throws {
+    try await withHosts { folder, running in
+      let original = try LoopbackHost("one", 61, in: folder)
+      try await original.initialize()
+      let copy = try LoopbackHost("one", 61, in: folder, directory: "copy")
+      try await copy.copyDisk(of: original)
+      running.append(try copy.start())
+      try await running[0].printed("is not the machine that joined as one")
+      try FileManager.default.removeItem(atPath: copy.home + "/run/supervisor.pid")
+      try await copy.taffrail(["reset"]).expect("Stopping the host", status: 0)
+      try await running[0].ended().expect(status: 0)
+    }
+  }
+
   @Test func aServersDiskMovesOnlyAfterItsMachineHasStopped() async throws {
     try await withHosts { folder, running in
       let hosts = try ["one", "two", "three"].enumerated().map {

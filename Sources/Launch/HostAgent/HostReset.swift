@@ -9,6 +9,8 @@ import Supervision
 public struct HostReset: Sendable {
   /// The wait for a cluster that responds, which may be electing a leader.
   private static let retrySeconds: Int = 30
+  /// Covers a slow sync of the pid file, and the rewrite of a lost one.
+  private static let pidFileTimeout: Duration = .seconds(30)
 
   private let home: TaffrailHome
   private let progress: ProgressReport
@@ -55,8 +57,7 @@ public struct HostReset: Sendable {
     if case .ask(let question) = fate { try confirm(question) }
 
     try await SystemService(home: home).remove()
-    try await home.stopProcesses(progress: progress)
-    try requireStopped()
+    try await stopService()
     if let configured, !configured.isOnlyServer, failure == nil {
       // After the kubelet has stopped, so that it does not register its Node again.
       failure = await attempt("Removing \(configured.host.name) from the cluster") {
@@ -100,10 +101,18 @@ public struct HostReset: Sendable {
     return standing == .enrolled
   }
 
-  /// Catches a `taffrail run` that could not write its pid file.
-  private func requireStopped() throws {
+  /// Stops `taffrail run`, which holds its lock before it has written its pid file.
+  private func stopService() async throws {
     let path = "\(home.runFolder)/supervisor.lock"
-    guard access(path, F_OK) == 0, try FileLock.attempt(path: path) == nil else { return }
+    func isLocked() throws -> Bool {
+      try access(path, F_OK) == 0 && FileLock.attempt(path: path) == nil
+    }
+    let deadline = ContinuousClock.now + Self.pidFileTimeout
+    while home.supervisor == nil, try isLocked(), ContinuousClock.now < deadline {
+      try await Task.sleep(for: .milliseconds(50))
+    }
+    try await home.stopProcesses(progress: progress)
+    guard try isLocked() else { return }
     throw OperationError("`taffrail run` is still running; stop it and repeat this command")
   }
 

@@ -19,8 +19,9 @@ struct HostHold: Sendable {
     let failure = standing.failure(of: configured)
     health.set(failure, of: .identity, timing: .immediate)
     defer { health.set(nil, of: .identity) }
-    log(failure?.message ?? "")
     await HostRunner(home: home, plans: [], log: { _ in }).run {
+      // After the pid file, by which the commands in this message find the service.
+      log(failure?.message ?? "")
       var hasPods = standing == .disowned
       var count = 0
       while !stop.isSet, !HostPause.isRequested(home) {
