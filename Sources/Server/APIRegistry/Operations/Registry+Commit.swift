@@ -41,10 +41,7 @@ extension Registry {
       }
       if !context.dryRun { try allocator?.claim(in: &attempt, old: old, in: self) }
       let encoded = ObjectCodec.encode(attempt.object, isUnique: plan.isUnique)
-      guard encoded.bytes.count <= Self.maximumObjectBytes else {
-        // Clients know this message.
-        throw .withoutReason("etcdserver: request is too large")
-      }
+      try info.checkStoredSize(of: encoded.bytes)
       if context.dryRun {
         // Nothing is written, but a name that is taken must still be noticed.
         for compare in attempt.compares where compare.key == attempt.key {
