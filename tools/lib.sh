@@ -174,7 +174,9 @@ source_commit() {
 # precompile_headers COMPILER FILE: precompiles tools/build/prefix.h, unless FILE is still usable.
 precompile_headers() {
   local flags=(-std=c++17 -O2 -fPIC -fblocks -w)
-  "$1" "${flags[@]}" -include-pch "$2" -fsyntax-only -x c++ /dev/null 2>/dev/null ||
+  # By default, an upgraded system header is noticed only by a source file that uses it.
+  "$1" "${flags[@]}" -include-pch "$2" -Xclang -fmodules-validate-system-headers \
+    -fsyntax-only -x c++ /dev/null 2>/dev/null ||
     "$1" "${flags[@]}" -fpch-instantiate-templates -x c++-header "$root/tools/build/prefix.h" -o "$2"
 }
 
