@@ -16,7 +16,7 @@ extension APIBench {
       progress("\(part): \(name)")
       let meter = CPUMeter(processes.joined())
       let result = try await connections.run(
-        workers: workers, count: max(8, pods * 4), seconds: 2, status: 200, request: request)
+        workers: workers, count: max(8, pods * 20), seconds: 5, status: 200, request: request)
       report.add(part, name, result.latency.perSecond, "requests/s")
       meter.add(name, count: result.latency.count, to: &report, part: part)
     }
