@@ -4,6 +4,7 @@ import ComponentHealth
 import ContainerRuntime
 import Foundation
 import KubernetesClient
+import KubernetesCore
 import Supervision
 
 /// Runs host plans under one supervisor. Both `taffrail run` and `taffrail up` use it.
@@ -48,7 +49,7 @@ public struct HostRunner: Sendable {
         LogRotation.rotate(folder: home.logsFolder)
         writePidFile()
         for node in plans.compactMap(\.node) { node.replaceLostSpec() }
-      } while (try? await Task.sleep(for: .seconds(Self.rotationSeconds))) != nil
+      } while await Tick.next(.seconds(Self.rotationSeconds))
     }
     let value = await body()
     nodes.cancel()

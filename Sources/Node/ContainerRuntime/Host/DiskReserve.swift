@@ -14,6 +14,9 @@ public struct DiskReserve: Sendable {
   /// Creates a handle for the reserve in the kubelet's root directory.
   public init(kubeletDirectory: String) { directory = kubeletDirectory }
 
+  /// Whether the reserve has its full size.
+  public var isAllocated: Bool { disk.map { size >= Self.size(capacity: $0.capacity) } ?? false }
+
   /// Frees one step if less than half a step is free. A quarter of the reserve is spent this way.
   public func releaseStep() {
     guard let disk, disk.free < Self.stepBytes / 2,

@@ -53,6 +53,7 @@ struct EvictionManager: Sendable {
       node.logger.warning(
         "the disk is full; released the kubelet's reserve. Delete claims or files to free space")
     }
+    guard !reserve.isAllocated else { return }
     let thresholds = node.configuration.evictionThresholds
     await OwnThread.value {
       reserve.allocate {

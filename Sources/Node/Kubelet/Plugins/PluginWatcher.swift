@@ -21,7 +21,7 @@ struct PluginWatcher: Sendable {
   var handlers: [any PluginHandler]
   var logger: Logger
   /// The time between two readings of the directory.
-  var interval: Duration = .milliseconds(500)
+  var interval: Duration = .seconds(1)
 
   /// Runs until cancelled.
   func run() async {
