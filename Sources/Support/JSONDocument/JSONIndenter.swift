@@ -18,7 +18,8 @@ public struct JSONIndenter: Sendable {
   }
 
   public mutating func append(_ text: some Sequence<UInt8>, to output: inout [UInt8]) {
-    for byte in text {
+    // Callers in other modules get no specialization, and a generic iterator allocates per byte.
+    for byte in Array(text) {
       if isInString {
         output.append(byte)
         if isEscaped {
