@@ -67,6 +67,10 @@ import Testing
       let registry = server.api.registry
       let info = try registry.resource(.pods)
       for _ in 0..<40 { _ = try await registry.commit(Self.change(&random)) }
+      // The first read builds the index, and scans if the server writes anything meanwhile.
+      let first = ListSelection(
+        labels: nil, fields: try FieldSelector(parsing: "spec.nodeName=a"), limit: 0)
+      _ = try await registry.list(info, namespace: nil, selection: first)
       for _ in 0..<25 {
         let (node, namespace) = (random.pick(Self.nodes), random.pick([nil, "one"]))
         var selection = ListSelection(
