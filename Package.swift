@@ -60,8 +60,8 @@ func name(of path: String) -> String { String(path.split(separator: "/").last ??
 /// about a third of the time. `tools/build/swift-frontend` has the same list for dependencies.
 let unoptimizedModules: Set<String> = [
   "ClusterConfiguration", "ClusterMessages", "ClusterTools", "CommandSandbox", "Commands",
-  "ComponentHealth", "ContainerRuntime", "HostAgent", "HostEnrollment", "LocalCluster",
-  "NodeSettings", "PluginProtocols", "TestAssets", "TimelineUI", "taffrail",
+  "ComponentHealth", "ContainerRuntime", "FindingAlerts", "HostAgent", "HostEnrollment",
+  "LocalCluster", "NodeSettings", "PluginProtocols", "TestAssets", "TimelineUI", "taffrail",
 ]
 
 /// Large modules whose tests take less time than their optimization. `tools/test --only` compiles
@@ -403,11 +403,21 @@ let modules: [Target] = [
   module(
     "Tools/LogTools",
     [
-      "APIServer", "ClusterChecks", "ClusterConfiguration", "ClusterReader", "EventLog",
-      "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "APIServer", "ChildProcesses", "ClusterChecks", "ClusterConfiguration", "ClusterReader",
+      "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
       "KubernetesRules", "KubernetesSchema", "LogHistory", "SecretEncryption", "StoreHistory",
-      logging,
+      "UserText", logging,
     ]),
+  module(
+    "Tools/ClusterRecorder",
+    [
+      "APIRegistry", "ChildProcesses", "ClusterReader", "EventStore", "HTTPServing", "JSONDocument",
+      "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory", "LogTools",
+      "SecretEncryption", "StoreHistory", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL,
+    ]),
+  module(
+    "Tools/FindingAlerts",
+    ["APIServer", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogTools"]),
   module(
     "Tools/TimelineUI",
     [
@@ -421,8 +431,9 @@ let modules: [Target] = [
     [
       "CBuildCommit", "ChangePlan", "ChildProcesses", "ClusterBackups", "ClusterChecks",
       "ClusterConfiguration", "ClusterFork", "ClusterImport", "ClusterMessages", "ClusterReader",
-      "ClusterTools", "ConnectionSupport", "ContainerRuntime", "ControlPlane", "DevelopmentTools",
-      "EtcdStore", "EventStore", "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace",
+      "ClusterRecorder", "ClusterTools", "ConnectionSupport", "ContainerRuntime", "ControlPlane",
+      "DevelopmentTools", "EtcdStore", "EventStore", "FindingAlerts", "HostAgent", "HostEnrollment",
+      "JSONDocument", "Keyspace",
       "Kubelet", "KubernetesClient", "KubernetesCore", "LocalCluster", "LogRevert", "LogTools",
       "NodeSettings", "Raft", "S3Client", "SecretEncryption", "StoreHistory", "StoreSimulation",
       "Supervision", "TestAssets", "TimelineUI", "UserText", "YAMLDocument", argumentParser,
@@ -597,6 +608,12 @@ let testTargets: [Target] = [
       "ClusterFork", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory",
       "LogTools", logging,
     ]),
+  tests(
+    "Tools/ClusterRecorderTests",
+    [
+      "ClusterChecks", "ClusterReader", "ClusterRecorder", "FindingAlerts", "JSONDocument",
+      "Keyspace", "KubernetesCore", "LogHistory", "LogTools",
+    ]),
   tests("Tools/ClusterReaderTests", ["ClusterReader", "JSONDocument", "KubernetesCore"]),
   tests(
     "Tools/ClusterImportTests",
@@ -639,7 +656,8 @@ let testTargets: [Target] = [
       "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
     ],
     exclude: [
-      "Clients", "Corpus", "KubectlTour", "Monitoring", "Outbound", "Releases", "TimelinePage", "Twin",
+      "Clients", "Corpus", "KubectlTour", "Monitoring", "Outbound", "Recorder", "Releases",
+      "TimelinePage", "Twin",
     ]),
   tests(
     "EndToEnd", ["ChildProcesses"],

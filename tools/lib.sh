@@ -347,6 +347,7 @@ long_tests=(
   benchPrintsItsFigures theClusterBenchmarkRunsAndRemovesItsFiles
   theNodeBenchmarkRestartsItsHostsAndRemovesItsFiles theWriteBenchmarkRunsAndRemovesItsFiles
   scenariosReportARatioAndRemoveTheirFiles theBenchmarkReportsItsRatios
+  theRecordBenchmarkReportsItsTargets
   # Longer forms of tests that tools/test runs.
   outagesOfTheCorpus kubectlVersions
 )
@@ -355,6 +356,7 @@ sampled_tests=(
   certificatesResponsesAndProxiesGetUpstreamsVerdicts
   planReportsOutagesAndPassesSafeChangesAtThePublishedRates
   noWriteDisappearsWithoutConsent
+  aRecordingOfUpstreamEqualsItsSourceAndServesEveryView inferenceAgreesWithTheLogOfTheSource
 )
 
 # any_of WORD...: prints a regular expression that matches each word.

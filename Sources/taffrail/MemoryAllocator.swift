@@ -5,7 +5,7 @@
 /// How the C library serves a process that takes and frees small pieces of memory all the time.
 enum MemoryAllocator {
   /// Those whose processes answer requests, or write events.
-  private static let commands: Set = ["server", "bench"]
+  private static let commands: Set = ["server", "bench", "record"]
   private static let variable = "GLIBC_TUNABLES"
   /// There from the new beginning on, so that there is only one: the system takes the other variable from
   /// a program whose file has capabilities (setcap(8)), e.g. to listen on a low port.

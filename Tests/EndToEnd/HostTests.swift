@@ -108,3 +108,8 @@ struct DualStackTests {
     result.expect("All checks passed.")
   }
 }
+
+@Suite(.needsRuntime(and: "python3", "curl"))
+struct RecorderPodTests {
+  @Test func theManifestRecordsItsClusterAndServesThePage() { runHostScript("recorder") }
+}

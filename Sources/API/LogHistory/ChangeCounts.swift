@@ -35,7 +35,7 @@ public struct ChangeCounts: Sendable, Hashable {
       events: 1, bytes: event.key.bytes.count + event.storedBytes, lastRevision: event.revision)
     let time = event.timeMilliseconds
     total.add(count)
-    users[event.provenance.user, default: Count()].add(count)
+    users[event.evidence == nil ? event.provenance.user : event.who, default: Count()].add(count)
     resources[event.key.resourceName, default: Count()].add(count)
     verbs[event.provenance.verb, default: Count()].add(count)
     if width > 0 { buckets[time - time % width, default: Count()].add(count) }

@@ -85,7 +85,8 @@ struct ChangeGrouper: Sendable {
     let writer = Writer(
       user: ExactString(event.provenance.user),
       impersonator: ExactString(event.provenance.impersonator),
-      agent: event.provenance.agent)
+      // Helm's field managers differ in case.
+      agent: event.evidence == nil ? event.provenance.agent : event.provenance.agent.lowercased())
     var candidates = writers.removeValue(forKey: writer) ?? Candidates()
     defer { writers[writer] = candidates }
     if let session = event.session {
@@ -183,6 +184,8 @@ struct ChangeGrouper: Sendable {
     let isPreparation = Self.isPreparation(change)
     let releaseID = change.helm?.releaseID
     func continues(_ burst: Burst) -> Bool {
+      guard groups[burst.group].changes.last.map({ Self.mayShareBurst($0.event, event) }) ?? true
+      else { return false }
       let isWaiting = burst.isPreparation && isPreparation && event.program == "helm"
       var limit = isWaiting ? Self.preparationPauseMilliseconds : Self.burstPauseMilliseconds
       if event.program == "kubectl" {
@@ -196,15 +199,26 @@ struct ChangeGrouper: Sendable {
       return pause(burst.group, event) <= limit && !burst.targets.contains(target)
         && !isOtherRelease
     }
+    let command = event.evidence != nil && event.program.isEmpty ? event.verb : event.program
     var burst =
       candidates.burst.take().flatMap { continues($0) ? $0 : nil }
-      ?? Burst(group: newGroup(event.program))
+      ?? Burst(group: newGroup(command))
     burst.targets.insert(target)
     burst.releaseID = burst.releaseID ?? releaseID
     burst.isPreparation = burst.isPreparation && isPreparation
     burst.isHookCleanup = burst.isHookCleanup && event.isDeletion && change.helm == nil
     candidates.burst = burst
     return burst.group
+  }
+
+  /// In a recording, writes from a gap have no time of their own, and those without an author have
+  /// only their namespace in common.
+  private static func mayShareBurst(_ last: LoggedEvent, _ next: LoggedEvent) -> Bool {
+    guard let evidence = next.evidence else { return true }
+    guard evidence.sighting == .watched, last.evidence?.sighting == .watched else { return false }
+    return evidence.isAudited || evidence.basis != .unknown
+      || last.isDeletion == next.isDeletion
+        && ObjectReference(key: last.key)?.namespace == ObjectReference(key: next.key)?.namespace
   }
 
   /// Whether Helm makes such a write before the pending record: for `--create-namespace`, the

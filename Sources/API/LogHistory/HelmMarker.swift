@@ -3,7 +3,7 @@ import Keyspace
 import KubernetesCore
 
 /// The part that an object plays in a Helm release, read from its labels and annotations.
-struct HelmMarker: Sendable, Hashable {
+package struct HelmMarker: Sendable, Hashable {
   /// The Secret or ConfigMap in which Helm stores one revision of a release.
   struct Record: Sendable, Hashable {
     var version: Int
@@ -18,7 +18,12 @@ struct HelmMarker: Sendable, Hashable {
   /// Nil for an object that the release manages.
   var record: Record?
 
-  var releaseID: String { "\(namespace)/\(release)" }
+  /// Whether a Helm run is in progress; nil unless this is a release record.
+  package var isRunning: Bool? {
+    record.map { $0.status.hasPrefix("pending") || $0.status == "uninstalling" }
+  }
+
+  package var releaseID: String { "\(namespace)/\(release)" }
 
   /// Whether the key has the name of a release record.
   static func isRecord(_ key: Key) -> Bool {
@@ -29,7 +34,7 @@ struct HelmMarker: Sendable, Hashable {
 
 extension HelmMarker {
   /// Fails for an object that is not part of a release. Helm does not mark hooks and CRDs.
-  init?(key: Key, object: JSONValue?) {
+  package init?(key: Key, object: JSONValue?) {
     guard let metadata = object?["metadata"].map(MetaV1.ObjectMeta.init) else { return nil }
     let labels = metadata.labels
     if Self.isRecord(key), let name = labels["name"], let status = labels["status"],

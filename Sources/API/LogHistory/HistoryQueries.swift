@@ -114,7 +114,9 @@ public struct HistoryQueries: Sendable {
   /// Redacts a Secret. Every value that a query returns passes through here.
   func presented(_ event: LoggedEvent) -> LoggedEvent {
     guard event.isSecret else { return event }
-    return event.presentingSecret(showsValues: access.revealsSecret(event.key, at: event.revision))
+    let hasValues = event.evidence?.hasDigests != true
+    return event.presentingSecret(
+      showsValues: hasValues && access.revealsSecret(event.key, at: event.revision))
   }
 
   private func time(of revision: Revision) async throws -> UInt64? {

@@ -7,7 +7,7 @@ public struct LogFilter: Sendable {
   public var reference: ObjectReference?
   /// Matches the objects in a namespace and the Namespace object itself.
   public var namespace: String?
-  /// A substring of the name of the user or the impersonator.
+  /// A substring of the name of the user, the impersonator or an inferred author.
   public var user: String?
   /// Storage names, such as `deployments.apps`.
   public var resources: Set<String>?
@@ -43,7 +43,8 @@ public struct LogFilter: Sendable {
       return false
     }
     if let user, !event.provenance.user.hasExactSubstring(user),
-      !event.provenance.impersonator.hasExactSubstring(user)
+      !event.provenance.impersonator.hasExactSubstring(user),
+      event.evidence.map({ $0.isAudited || !$0.name.hasExactSubstring(user) }) ?? true
     {
       return false
     }

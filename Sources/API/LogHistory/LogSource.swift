@@ -6,6 +6,9 @@ import Keyspace
 /// A source returns only what its caller may see, and a hidden object looks like an absent one.
 /// Each call does a bounded amount of work. Errors are `LogToolError`s.
 public protocol LogSource: Sendable {
+  /// The only namespace whose history the caller may query; nil if there is no such limit.
+  var restrictedNamespace: String? { get }
+
   /// Resolves a position to a revision, and reports the retained range.
   func moment(_ position: LogPosition) async throws -> LogMoment
   /// Returns one page of changes. A page may be short or empty and still have a successor.

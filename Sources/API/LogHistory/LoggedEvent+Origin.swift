@@ -14,19 +14,27 @@ extension LoggedEvent {
   /// Events, Lease renewals and an operator's status updates. Needs no value.
   public var isExternal: Bool {
     if isBuiltIn || isInternal || Self.eventPrefixes.contains(where: key.hasPrefix) { return false }
-    let isReport = isLeaseUpdate || provenance.subresource == "status" && isByServiceAccount
+    let mayBeOperator = isByServiceAccount || evidence?.isAudited == false
+    let isReport = isLeaseUpdate || provenance.subresource == "status" && mayBeOperator
     return !isReport || session != nil || program == "kubectl" || program == "helm"
   }
 
   /// The client's name in lower case, without its version.
   var program: String {
     let name = Self.shortAgent(provenance.agent).lowercased()
+    // Each of kubectl's commands has its own field manager.
+    if evidence?.isAudited == false, name.hasPrefix("kubectl-") { return "kubectl" }
     return name.hasSuffix(".exe") ? String(name.dropLast(4)) : name
   }
 
   private var isByServiceAccount: Bool { provenance.user.hasPrefix("system:serviceaccount:") }
 
   private var isBuiltIn: Bool {
+    if let evidence {
+      guard evidence.isAudited else { return evidence.isAutomatic }
+      // Distributions differ in the users of their components.
+      if Evidence.isControlPlane(program) { return true }
+    }
     let user = provenance.user
     // The server updates a disruption budget on behalf of the user who evicts a pod.
     if user == "system:apiserver", provenance.agent == "kube-apiserver" { return true }

@@ -17,6 +17,8 @@ public struct LoggedEvent: Sendable, Hashable {
   public var provenance: Provenance
   /// The run of kubectl that made the write; nil for other clients and in logs of earlier releases.
   public var session: ClientSession?
+  /// Set for the writes of a recording, whose provenance is partly inferred.
+  public var evidence: Evidence?
   /// Whether the write started the eviction of a pod. Outside a `Change`, it is set only for the
   /// Eviction API.
   public var isEviction: Bool
@@ -87,7 +89,9 @@ public struct LoggedEvent: Sendable, Hashable {
   }
 
   /// User, and the program behind it: `kubernetes-admin (kubectl)`.
-  public var who: String {
+  public var who: String { evidence?.author(observed: userAndProgram) ?? userAndProgram }
+
+  private var userAndProgram: String {
     var text = provenance.user.isEmpty ? "(unknown)" : Self.shortUser(provenance.user)
     if !provenance.impersonator.isEmpty {
       text = "\(Self.shortUser(provenance.impersonator)) as \(text)"

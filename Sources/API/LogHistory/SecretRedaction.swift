@@ -39,7 +39,7 @@ public enum SecretRedaction {
   }
 
   /// Replaces every value in `secret` by `marker`. Returns the original values by path.
-  static func redact(_ secret: inout JSONValue) -> [[String]: JSONValue] {
+  package static func redact(_ secret: inout JSONValue) -> [[String]: JSONValue] {
     var paths = sensitiveAnnotations(of: secret).map { ["metadata", "annotations", $0] }
     for field in ["data", "stringData"] {
       paths += secret[field]?.objectValue?.keys.map { [field, $0] } ?? [[field]]

@@ -4,6 +4,8 @@ import Keyspace
 public struct StoreLogSource: LogSource {
   private static let followInterval: Duration = .milliseconds(100)
 
+  public var restrictedNamespace: String? { nil }
+
   private let store: any HistoryStore
   private let access: any HistoryAccess
   private let limits: HistoryQueries.Limits

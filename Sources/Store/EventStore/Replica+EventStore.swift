@@ -11,6 +11,16 @@ extension Replica {
     return try result.get()
   }
 
+  /// Proposes `earlier` in order and then `transaction`, so that they can share one sync.
+  ///
+  /// Any of them may fail alone, so each should compare a write of the one before it.
+  public func commit(_ transaction: Transaction, after earlier: [Transaction])
+    async throws(StoreError) -> TransactionResult
+  {
+    guard mailbox.offer(.propose(earlier)) else { throw refusal }
+    return try await commit(transaction)
+  }
+
   public func barrier() async throws(StoreError) -> Revision {
     // Alone, this replica has published whatever anybody was told is done: there is nobody to ask.
     if standsAlone.load(ordering: .relaxed), !mailbox.isClosed {

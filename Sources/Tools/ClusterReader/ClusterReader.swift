@@ -19,9 +19,9 @@ public struct ClusterReader: Sendable {
 
   /// The requests in flight. Few, because the source serves its own users meanwhile.
   private static let concurrency: Int = 4
-  private static let definitions: GroupVersionResource = GroupVersionResource(
+  package static let definitions: GroupVersionResource = GroupVersionResource(
     group: "apiextensions.k8s.io", resource: "customresourcedefinitions")
-  private static let apiServices: GroupVersionResource = GroupVersionResource(
+  package static let apiServices: GroupVersionResource = GroupVersionResource(
     group: "apiregistration.k8s.io", resource: "apiservices")
 
   private let api: any ClusterAPI
@@ -36,6 +36,25 @@ public struct ClusterReader: Sendable {
 
   /// - Throws: `ClusterReadError` if the server is unreachable, too old, or rejects the credentials.
   public func read(progress: @escaping Progress = { _, _ in }) async throws -> ListedCluster {
+    let survey = try await survey(progress: progress)
+    let rest = survey.requests.filter { ![Self.definitions, Self.apiServices].contains($0.source) }
+    let outcomes = try await survey.extensions + Self.map(rest) { try await survey.lister.list($0) }
+    let listed = outcomes.filter { $0.list != nil }
+    let lists = listed.compactMap(\.list)
+    let newest = listed.map(\.revision) + lists.lazy.flatMap(\.entries).map(\.modRevision)
+    var outlines = ObjectConverter(.builtIn(Self.definitions), minor: 0)
+    for outline in survey.outlines { outlines.add(outline) }
+    return ListedCluster(
+      version: survey.version, revision: max(newest.max() ?? 1, 1),
+      isSnapshot: Set(listed.map(\.revision)).count <= 1, namespace: survey.lister.namespace,
+      lists: lists.sorted { $0.resource.description < $1.resource.description },
+      omissions: (survey.omissions + outcomes.compactMap(\.omission))
+        .sorted { $0.resource < $1.resource },
+      served: survey.served, outlines: outlines.list.entries)
+  }
+
+  /// Finds the resources to list. Throws as `read` does.
+  package func survey(progress: @escaping Progress = { _, _ in }) async throws -> ClusterSurvey {
     let version = try await api.version()
     guard version.minor >= ServerVersion.oldestMinor else {
       throw ClusterReadError(
@@ -54,29 +73,18 @@ public struct ClusterReader: Sendable {
         progress(resource, $0)
       }
     }
-    let extensions = [Self.definitions, Self.apiServices]
-    var outcomes = try await Self.map(extensions) { try await lister.list(.builtIn($0)) }
+    let outcomes = try await Self.map([Self.definitions, Self.apiServices]) {
+      try await lister.list(.builtIn($0))
+    }
     let definitions = outcomes[0].list?.objects
     let discovery = try await discover(
       [("", "v1")] + groups, apiServices: outcomes[1].list?.objects ?? [],
       definitions: definitions ?? [])
     let plan = ListPlan(discovered: discovery.resources, definitions: definitions)
-    outcomes += try await Self.map(plan.requests.filter { !extensions.contains($0.source) }) {
-      try await lister.list($0)
-    }
-
-    let listed = outcomes.filter { $0.list != nil }
-    let lists = listed.compactMap(\.list)
-    let newest = listed.map(\.revision) + lists.lazy.flatMap(\.entries).map(\.modRevision)
-    var outlines = ObjectConverter(.builtIn(Self.definitions), minor: 0)
-    for outline in plan.outlines { outlines.add(outline) }
-    return ListedCluster(
-      version: version, revision: max(newest.max() ?? 1, 1),
-      isSnapshot: Set(listed.map(\.revision)).count <= 1, namespace: namespace,
-      lists: lists.sorted { $0.resource.description < $1.resource.description },
-      omissions: (discovery.omissions + plan.omissions + outcomes.compactMap(\.omission))
-        .sorted { $0.resource < $1.resource },
-      served: Set(discovery.resources.map(\.resource)), outlines: outlines.list.entries)
+    return ClusterSurvey(
+      version: version, requests: plan.requests, omissions: discovery.omissions + plan.omissions,
+      served: Set(discovery.resources.map(\.resource)), outlines: plan.outlines, lister: lister,
+      extensions: outcomes)
   }
 
   /// Returns the namespace to which the caller is limited, and the present revision.
@@ -124,7 +132,7 @@ public struct ClusterReader: Sendable {
   }
 
   /// Transforms a bounded number of elements at a time, and keeps their order.
-  private static func map<Element: Sendable, Value: Sendable>(
+  package static func map<Element: Sendable, Value: Sendable>(
     _ elements: [Element], _ transform: @escaping @Sendable (Element) async throws -> Value
   ) async throws -> [Value] {
     try await withThrowingTaskGroup(of: (index: Int, value: Value).self) { group in

@@ -4,18 +4,18 @@ import KubernetesRules
 import KubernetesSchema
 
 /// One resource to list, and the place of its objects in the store.
-struct ListRequest: Sendable {
-  var source: GroupVersionResource
+package struct ListRequest: Sendable, Hashable {
+  package var source: GroupVersionResource
   /// Nil if Taffrail cannot store the objects, which are then only counted.
-  var storage: GroupVersionResource?
-  var kind: String
-  var isNamespaced: Bool
-  var isCustom: Bool = false
+  package var storage: GroupVersionResource?
+  package var kind: String
+  package var isNamespaced: Bool
+  package var isCustom: Bool = false
 
-  var name: String { (storage ?? source).description }
+  package var name: String { (storage ?? source).description }
 
   /// Returns the request for a built-in resource in the version that Taffrail stores.
-  static func builtIn(_ resource: GroupVersionResource) -> ListRequest {
+  package static func builtIn(_ resource: GroupVersionResource) -> ListRequest {
     let info = Catalogue.shared.resource(resource)
     return ListRequest(
       source: resource, storage: resource, kind: info?.kind ?? "",

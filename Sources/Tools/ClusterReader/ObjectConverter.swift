@@ -9,8 +9,8 @@ import KubernetesSchema
 ///
 /// A built-in object of another minor version is decoded and defaulted, as an upgraded API server
 /// reads it. Otherwise a Deployment's next write would differ from its ReplicaSet, and roll.
-struct ObjectConverter: Sendable {
-  private(set) var list: ListedResource
+package struct ObjectConverter: Sendable {
+  package private(set) var list: ListedResource
   /// The number of objects that Taffrail cannot store.
   private(set) var rejected: Int = 0
 
@@ -18,7 +18,7 @@ struct ObjectConverter: Sendable {
   /// Nil if objects are stored as they are.
   private let decoded: ResourceInfo?
 
-  init(_ request: ListRequest, minor: Int) {
+  package init(_ request: ListRequest, minor: Int) {
     self.request = request
     list = ListedResource(resource: request.storage ?? request.source, kind: request.kind)
     let differs = minor != ServerVersion.ownMinor || request.source != request.storage
@@ -29,10 +29,16 @@ struct ObjectConverter: Sendable {
   var count: Int { list.entries.count + rejected }
 
   mutating func add(_ item: JSONValue) {
-    guard let storage = request.storage, !item.meta.name.isEmpty else {
+    guard let object = convert(item) else {
       rejected += 1
       return
     }
+    list.entries.append(Entry(storing: object, in: list.resource))
+  }
+
+  /// Returns an object as Taffrail stores it; nil if it cannot.
+  package mutating func convert(_ item: JSONValue) -> JSONValue? {
+    guard let storage = request.storage, !item.meta.name.isEmpty else { return nil }
     var object = item
     object["kind"] = .string(request.kind)
     object["apiVersion"] = .string(storage.apiVersion)
@@ -40,8 +46,7 @@ struct ObjectConverter: Sendable {
       let findings = FieldValidation.normalize(&object, typeName: decoded.typeName)
       // Another version of a resource can be relabeled only where it has the same fields.
       guard findings.mismatch == nil, request.source == storage || findings.unknown.isEmpty else {
-        rejected += 1
-        return
+        return nil
       }
       for path in findings.unknown {
         list.droppedFields[path.replacing(/\[\d+\]/, with: "[]"), default: 0] += 1
@@ -49,7 +54,7 @@ struct ObjectConverter: Sendable {
       Defaulting.apply(to: &object, resource: decoded)
       if request.source != storage { relabelManagedFields(of: &object, as: storage) }
     }
-    list.entries.append(Entry(storing: object, in: storage))
+    return object
   }
 
   /// Field managers compare versions that the server knows.
@@ -83,7 +88,7 @@ extension Entry {
 
 extension Revision {
   /// Returns nil unless a resource version is a number that leaves room for later writes.
-  init?(listed text: String) {
+  package init?(listed text: String) {
     guard let number = Revision(text), number < 1 << 62 else { return nil }
     self = number
   }

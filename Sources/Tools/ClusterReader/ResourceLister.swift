@@ -4,33 +4,37 @@ import KubernetesClient
 import KubernetesCore
 
 /// Lists single resources in pages, at one revision of the cluster where the server can.
-struct ResourceLister: Sendable {
-  struct Outcome: Sendable {
+package struct ResourceLister: Sendable {
+  package struct Outcome: Sendable {
     var list: ListedResource?
-    var omission: Omission?
-    var revision: Revision = 0
+    package var omission: Omission?
+    package var revision: Revision = 0
   }
+
+  /// Takes the items of a page as the server sent them. A first page starts the list again.
+  package typealias Receiver = (_ items: [JSONValue], _ isFirstPage: Bool) async throws -> Void
 
   private static let pageSize: Int = 500
   /// The attempts at a list whose continue token expires, or whose server is briefly unavailable.
   private static let attempts: Int = 4
 
   let api: any ClusterAPI
-  let minor: Int
+  package let minor: Int
   /// Limits the namespaced resources.
-  let namespace: String?
-  let revision: Revision?
+  package var namespace: String?
+  package var revision: Revision?
   let retryDelay: Duration
   /// Receives the change in the number of objects that are read.
   let progress: @Sendable (_ resource: String, _ objects: Int) -> Void
 
+  /// - Parameter receiver: Takes the objects in place of the outcome.
   /// - Throws: If the server does not respond, or keeps failing the list of a built-in resource.
-  func list(_ request: ListRequest) async throws -> Outcome {
+  package func list(_ request: ListRequest, receiver: Receiver? = nil) async throws -> Outcome {
     var (exact, attempt) = (revision, 0)
     while true {
       var converter = ObjectConverter(request, minor: minor)
       let status: APIStatus
-      switch try await pages(of: request, at: exact, into: &converter) {
+      switch try await pages(of: request, at: exact, into: &converter, or: receiver) {
       case .failure(let failure): status = failure
       case .success(let revision):
         let cause = Omission.Cause.unsupported(
@@ -61,7 +65,8 @@ struct ResourceLister: Sendable {
 
   /// Returns the revision of the list.
   private func pages(
-    of request: ListRequest, at exact: Revision?, into converter: inout ObjectConverter
+    of request: ListRequest, at exact: Revision?, into converter: inout ObjectConverter,
+    or receiver: Receiver?
   ) async throws -> Result<Revision, APIStatus> {
     var position =
       exact.map { [("resourceVersion", String($0)), ("resourceVersionMatch", "Exact")] } ?? []
@@ -79,7 +84,11 @@ struct ResourceLister: Sendable {
         throw ClusterReadError("\(api.address) returned an invalid list of \(request.name)")
       }
       let items = page["items"]?.arrayValue ?? []
-      for item in items { converter.add(item) }
+      if let receiver {
+        try await receiver(items, position.first?.0 != "continue")
+      } else {
+        for item in items { converter.add(item) }
+      }
       progress(request.name, items.count)
       if token.isEmpty { return .success(Revision(listed: page.meta.resourceVersion) ?? 0) }
       position = [("continue", token)]

@@ -11,7 +11,8 @@ package struct Taffrail: AsyncParsableCommand {
     discussion: """
       To form a cluster, run `taffrail init` on the first host and `taffrail join` on the others. \
       `taffrail check` finds what is broken, `why` names the change behind it, and `revert` undoes \
-      that change. `plan` shows what a change would break before you make it.
+      that change. `plan` shows what a change would break before you make it. `record` gives \
+      any other Kubernetes cluster the log that they need.
       """,
     version: "taffrail \(BuildVersion.release) (Kubernetes 1.36, commit \(build.commit))",
     // Internal and development commands, which the help does not show.
@@ -28,7 +29,7 @@ package struct Taffrail: AsyncParsableCommand {
         subcommands: [
           ClusterCommand.Status.self, CheckCommand.self, LogCommand.Why.self,
           LogCommand.Revert.self, PlanCommand.self, LogCommand.self, UICommand.self,
-          ForkCommand.self,
+          ForkCommand.self, RecordCommand.self,
         ]),
       CommandGroup(
         name: "Backup and migration", subcommands: [BackupCommand.self, ImportCommand.self]),

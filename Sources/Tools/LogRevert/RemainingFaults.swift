@@ -35,7 +35,7 @@ public struct RemainingFaults: Sendable {
 
 extension RevertRequest {
   /// The revision that the request restores, and its namespace; nil if it has several or none.
-  fileprivate var checkedScope: (revision: Revision, namespace: String?) {
+  package var checkedScope: (revision: Revision, namespace: String?) {
     switch self {
     case .restore(let selection, let revision): return (revision, selection.namespace)
     case .undo(let changes):

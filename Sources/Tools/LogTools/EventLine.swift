@@ -22,7 +22,8 @@ public struct EventLine: Sendable {
     var cells = [
       String(event.revision), wide ? time.rfc3339Milli() : Self.clock(event.timeMilliseconds),
       event.who, event.verb, event.objectName, summary,
-      event.provenance.cause == 0 ? "-" : String(event.provenance.cause),
+      event.provenance.cause == 0
+        ? "-" : String(event.provenance.cause) + (event.hasInferredCause ? " (inferred)" : ""),
     ]
     if wide { cells.append(event.provenance.agent) }
     return cells
@@ -52,6 +53,7 @@ public struct EventLine: Sendable {
       object["impersonator"] = .string(event.provenance.impersonator)
     }
     if !event.provenance.reason.isEmpty { object["reason"] = .string(event.provenance.reason) }
+    object["evidence"] = event.evidenceJSON
     if event.isEviction { object["eviction"] = true }
     if let session = event.session { object["command"] = .string(session.command) }
     if includeObject, let value = event.object { object["value"] = value }

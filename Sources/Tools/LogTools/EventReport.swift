@@ -18,14 +18,16 @@ public enum EventReport {
     }
     field("Revision", String(event.revision))
     field("Time", time)
+    if event.evidence != nil { field("Author", event.who) }
     field("User", event.provenance.user)
     field("Impersonated by", event.provenance.impersonator)
-    field("Agent", event.provenance.agent)
+    if event.evidence?.isAudited != false { field("Agent", event.provenance.agent) }
     field("Command", event.session?.command ?? "")
     field("Verb", event.verb)
     field("Object", event.objectName)
     field("Before", event.previousRevision == 0 ? "absent" : "revision \(event.previousRevision)")
-    field("Cause", event.provenance.cause == 0 ? "none" : "revision \(event.provenance.cause)")
+    let cause = event.provenance.cause == 0 ? "none" : "revision \(event.provenance.cause)"
+    field("Cause", cause + (event.evidence == nil ? "" : " (inferred)"))
     field("Reason", event.provenance.reason)
     field("Change", change.summary)
     output += "\n"

@@ -217,6 +217,7 @@ extension LoggedEvent {
       "time": .string(Timestamp(milliseconds: Int64(clamping: timeMilliseconds)).rfc3339Milli()),
       "user": .string(provenance.user),
     ]
+    result["evidence"] = evidenceJSON
     if !provenance.impersonator.isEmpty {
       result["impersonator"] = .string(provenance.impersonator)
     }

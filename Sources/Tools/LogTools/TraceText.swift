@@ -65,6 +65,7 @@ public enum TraceText {
       var text = "\(event.revision)  \(EventLine.clock(event.timeMilliseconds)) UTC  \(event.who)"
       text += "  \(event.verb)  \(event.objectName)"
       if !change.summary.isEmpty { text += ": \(change.summary)" }
+      if event.hasInferredCause { text += " (cause inferred)" }
       if withReason, !event.provenance.reason.isEmpty { text += " (\(event.provenance.reason))" }
       return TerminalText.escaped(text)
     }

@@ -4,6 +4,8 @@ upstream.py DIRECTORY [FEATURE_GATE...]
 
 Writes DIRECTORY/kubeconfig, prints `ready`, and runs until it is killed. Its processes end with it.
 DIRECTORY/audit.log has the requests of all users but the administrator.
+If DIRECTORY/restart appears, it compacts etcd, restarts kube-apiserver with the further flags in that file,
+and prints `ready` again.
 """
 import json
 import os
@@ -87,6 +89,19 @@ def provision():
             request(f"/api/v1/persistentvolumes/{volume['metadata']['name']}", "DELETE")
 
 
+def restart():
+    revision = request("/api/v1/namespaces")["metadata"]["resourceVersion"]
+    processes[1].kill()
+    processes[1].wait()
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+        ETCD + "/v3/kv/compaction", json.dumps({"revision": revision}).encode()).close()
+    with open(f"{DIRECTORY}/restart") as flags, open(f"{DIRECTORY}/kube-apiserver.log", "a") as log:
+        processes[1] = subprocess.Popen(processes[1].args + flags.read().split(), cwd=DIRECTORY, stdout=log, stderr=log)
+    os.remove(f"{DIRECTORY}/restart")
+    wait_for("/readyz")
+    print("ready", flush=True)
+
+
 os.makedirs(DIRECTORY, mode=0o700, exist_ok=True)
 CLIENT, PEER, PORT = free_ports(3)
 URL, ETCD, CERTIFICATE = f"https://127.0.0.1:{PORT}", f"http://127.0.0.1:{CLIENT}", f"{DIRECTORY}/apiserver.crt"
@@ -122,4 +137,6 @@ wait_for("/api/v1/namespaces/default/configmaps/kube-root-ca.crt")
 print("ready", flush=True)
 while True:
     provision()
+    if os.path.exists(f"{DIRECTORY}/restart"):
+        restart()
     time.sleep(0.3)

@@ -2,12 +2,15 @@ import HTTPRelay
 import KubernetesCore
 import NIOCore
 import NIOHTTP1
+import NIOPosix
 import Outbound
 
 /// Sends requests to URLs that an administrator has configured, on one connection each.
-struct URLClient: Sendable {
+package struct URLClient: Sendable {
   struct Failure: Error, CustomStringConvertible {
     var description: String
+    /// The description without the URL.
+    var cause: String = "invalid URL"
   }
 
   struct Response: Sendable {
@@ -57,7 +60,25 @@ struct URLClient: Sendable {
     } catch {
       // The query and the user information may hold credentials.
       throw Failure(
-        description: "\(method.rawValue) \(address.scheme)://\(address.host)\(path): \(error)")
+        description: "\(method.rawValue) \(address.scheme)://\(address.host)\(path): \(error)",
+        cause: "\(error)")
+    }
+  }
+}
+
+extension URLClient {
+  /// Posts JSON to a URL whose path is a secret, and verifies the server with the system's CAs.
+  package static func post(json: [UInt8], to url: String) async throws
+    -> (status: Int, retryAfterSeconds: Int?)
+  {
+    do {
+      let head = try await URLClient(group: MultiThreadedEventLoopGroup.singleton).send(
+        .POST, url, headers: ["Content-Type": "application/json"], body: json, peer: .init(),
+        timeout: .seconds(15)
+      ).head
+      return (Int(head.status.code), head.headers.first(name: "Retry-After").flatMap { Int($0) })
+    } catch {
+      throw Failure(description: error.cause)
     }
   }
 }

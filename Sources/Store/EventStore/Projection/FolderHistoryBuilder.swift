@@ -168,8 +168,8 @@ struct FolderHistoryBuilder {
 }
 
 /// Asks whether a process holds the lock of a folder, without waiting for it or changing it.
-enum FolderLock {
-  static func isHeld(_ folder: String) -> Bool {
+package enum FolderLock {
+  package static func isHeld(_ folder: String) -> Bool {
     let descriptor = Glibc.open("\(folder)/lock", O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return false }
     defer { close(descriptor) }

@@ -9,6 +9,8 @@ enum CoreInput: Sendable {
   typealias Change = UnsafeContinuation<Result<Membership, StoreError>, Never>
 
   case commit(Transaction, Commit)
+  /// Transactions whose results nobody awaits, in order.
+  case propose([Transaction])
   case barrier(Barrier)
   case received([PeerMessage], from: ReplicaID)
   case connectionLost(ReplicaID)

@@ -111,6 +111,11 @@ final class CoreRunner: @unchecked Sendable {
   private func handle(_ input: CoreInput) {
     switch input {
     case .commit(let transaction, let continuation): commit(transaction, continuation)
+    case .propose(let transactions):
+      for transaction in transactions where !surroundings.projector.isFull {
+        figures.proposals += 1
+        core.propose(id: takeID(), transaction: transaction)
+      }
     case .barrier(let continuation):
       let id = takeID()
       figures.barriers += 1

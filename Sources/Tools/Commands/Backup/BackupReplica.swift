@@ -1,6 +1,7 @@
 import ClusterBackups
 import ClusterConfiguration
 import EventStore
+import LogTools
 import SecretEncryption
 import StoreHistory
 
@@ -18,6 +19,10 @@ struct BackupReplica {
   /// Gives the database of a running server time to catch up with its log. It may never: without a
   /// quorum, the log's last entries are not committed.
   static func caughtUp(directory: String) async throws -> BackupReplica {
+    guard !RecordingFiles(directory: directory).exists else {
+      throw LogToolError(
+        "\(directory) is a recording, from which no cluster can be restored; use `taffrail import`")
+    }
     let newest = max(1, try DirectoryHistory(directory: directory).session.newestRevision)
     let deadline = ContinuousClock.now + logTimeout
     while StoreRestore.isInUse(directory), storedRevision(directory) < newest, .now < deadline {

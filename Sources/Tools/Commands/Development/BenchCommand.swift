@@ -18,7 +18,7 @@ struct BenchCommand: AsyncParsableCommand {
       Run.self, BenchWritesCommand.self,
       BenchClusterCommand.self, BenchServiceProxyCommand.self, BenchTakeoverCommand.self,
       BenchGrowthCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self,
-      BenchImportCommand.self, BenchIdleCommand.self,
+      BenchImportCommand.self, BenchIdleCommand.self, BenchRecordCommand.self,
       BenchPlanCommand.self, BenchNodesCommand.self, BenchResumeCommand.self, BenchPodsCommand.self,
       StoreReplica.self,
     ], defaultSubcommand: Run.self)

@@ -18,18 +18,26 @@ struct CheckCommand: AsyncParsableCommand {
       context's namespace, or the whole cluster if that is `default`.
 
       Exits with 0 if it finds no fault, with 2 if it finds one or cannot rule one out, and with 1 \
-      on an error.
+      on an error. With --follow it runs until it is interrupted, on Taffrail or a recording, and \
+      names the change behind each fault.
       """)
 
   @OptionGroup var source: StateOptions
   @OptionGroup var scope: NamespaceOptions
   @OptionGroup var accepted: AcceptOptions
+  @OptionGroup var following: FollowOptions
 
   @Option(name: [.customShort("o"), .long], help: "Output format.")
   var output: Format = .text
 
+  func validate() throws {
+    guard following.follow, source.at != nil || source.backup != nil else { return }
+    throw ValidationError("--follow cannot be combined with --at or --backup")
+  }
+
   func run() async throws {
     let gate = try accepted.gate()
+    if following.follow { return try await Signals.untilStopped { try await follow(gate: gate) } }
     // Certificates are in Secrets. Values that the caller may not read stay redacted.
     let (state, context) = try await source.load(
       namespace: nil, showsSecrets: source.backup == nil || source.passphrase.passphraseFile != nil,
@@ -37,13 +45,8 @@ struct CheckCommand: AsyncParsableCommand {
     if state.foreign != nil {
       for note in state.notes { LogOutput.note(TerminalText.escaped(note)) }
     }
-    let namespace =
-      scope.allNamespaces ? nil : scope.namespace ?? (context == "default" ? nil : context)
-    if let namespace, !state.mayContain(namespace: namespace) {
-      throw LogToolError(
-        "namespace \(TerminalText.escaped(namespace)) does not exist at revision "
-          + "\(state.revision); name another one with -n, or pass -A")
-    }
+    let namespace = namespace(inContext: context)
+    if let namespace { try require(namespace, in: state) }
     let report = CheckReport(state, namespace: namespace, gate: gate)
     switch output {
     case .text: print(report.lines.joined(separator: "\n"))
@@ -53,5 +56,17 @@ struct CheckCommand: AsyncParsableCommand {
       print(indented.trimmingCharacters(in: .newlines))
     }
     if report.exitStatus != 0 { throw ExitCode(report.exitStatus) }
+  }
+
+  /// Returns nil for the whole cluster.
+  func namespace(inContext context: String) -> String? {
+    scope.allNamespaces ? nil : scope.namespace ?? (context == "default" ? nil : context)
+  }
+
+  func require(_ namespace: String, in state: PastState) throws {
+    guard !state.mayContain(namespace: namespace) else { return }
+    throw LogToolError(
+      "namespace \(TerminalText.escaped(namespace)) does not exist at revision "
+        + "\(state.revision); name another one with -n, or pass -A")
   }
 }

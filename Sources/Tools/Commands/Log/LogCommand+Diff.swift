@@ -45,6 +45,9 @@ extension LogCommand {
       var (start, end): (Revision, Revision) = (0, retained.upperBound)
       do {
         start = try await Position.resolve(from, in: source).revision
+      } catch let error as LogToolError where error.kind == .compacted && source.recording != nil {
+        LogOutput.note("FROM is before the recording; comparing with its oldest state.")
+        start = retained.lowerBound
       } catch let error as LogToolError where error.kind == .compacted && retained.lowerBound == 1 {
         LogOutput.note("FROM is before the first event; comparing with an empty cluster.")
       }

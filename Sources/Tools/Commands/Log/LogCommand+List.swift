@@ -33,6 +33,17 @@ extension LogCommand {
     }
 
     func run() async throws {
+      let (source, filter, covered) = try await showPast()
+      guard follow else { return }
+      try await source?.follow(filter, after: covered) { show($0) }
+      guard let recording = log.recording else { return }
+      try await RecordingReader(recording, showsSecrets: redaction.showSecrets).follow(
+        filter, after: covered, notice: { LogOutput.note(TerminalText.escaped($0)) },
+        receive: { show($0) })
+    }
+
+    /// Returns no source for a recording, whose view must not stay open.
+    private func showPast() async throws -> ((any LogSource)?, LogFilter, covered: Revision) {
       let opened = try await log.open(
         showsSecrets: redaction.showSecrets, namespace: filters.namedNamespace(resources))
       let source = opened.source
@@ -62,7 +73,7 @@ extension LogCommand {
           return true
         }
       }
-      if follow { try await source.follow(filter, after: covered) { show($0) } }
+      return (source.recording == nil ? source : nil, filter, covered)
     }
 
     private func show(_ changes: [Change]) {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterChecks
+import ClusterReader
 import Foundation
 import KubernetesClient
 import KubernetesCore
@@ -23,6 +24,9 @@ extension LogCommand {
         every difference, every pod that still holds a reverted value or a dead token, and every \
         check that fails and passed at the target. Volume data is not in the log. Exits with 0 if \
         the objects are restored, and with 1 otherwise; running it again plans only what is left.
+
+        With --data it reads a running recorder's directory, and writes with your kubeconfig once \
+        that is shown to reach the recorded cluster.
         """)
 
     /// The longest wait for restored workloads to become ready.
@@ -45,8 +49,10 @@ extension LogCommand {
     var timeout: String = "2m"
 
     func validate() throws {
-      guard log.data == nil else {
-        throw ValidationError("a revert writes to a running cluster; use --kubeconfig, not --data")
+      guard log.data == nil || log.recording != nil else {
+        throw ValidationError(
+          "a revert writes to a running cluster; use --kubeconfig, not --data, unless that is a "
+            + "recording")
       }
       guard TimeExpression.durationMilliseconds(timeout) != nil else {
         throw ValidationError("--timeout \"\(timeout)\" is not a duration; write e.g. 30s or 5m")
@@ -54,7 +60,7 @@ extension LogCommand {
     }
 
     func run() async throws {
-      let opened = try await open()
+      var opened = try await open()
       guard let kubeconfig = opened.kubeconfig else {
         throw LogToolError("this cluster has no kubeconfig on this machine; pass --kubeconfig")
       }
@@ -62,7 +68,15 @@ extension LogCommand {
         configuration: kubeconfig, options: .init(userAgent: RevertExecutor.userAgent))
       defer { client.shutDown() }
       do {
+        if opened.source.recording != nil { opened = try await refreshed(opened) }
         let resolved = try await target.resolve(in: opened)
+        if let recording = opened.source.recording {
+          try await recording.requireSource(
+            client, namespace: resolved.request.checkedScope.namespace ?? kubeconfig.namespace)
+          if recording.cluster.minor > ServerVersion.ownMinor {
+            Self.say("Fields that Kubernetes 1.\(ServerVersion.ownMinor) lacks cannot be restored.")
+          }
+        }
         let plan = try await reverter(opened, client).plan(resolved.request, overwrites: overwrite)
         Self.say(resolved.heading)
         if let remainder = resolved.remainder { Self.say(remainder) }
@@ -91,13 +105,22 @@ extension LogCommand {
     }
 
     private func open() async throws -> OpenedLog {
-      try await log.open(showsSecrets: true, namespace: target.namedNamespace)
+      var opened = try await log.open(showsSecrets: true, namespace: target.namedNamespace)
+      guard opened.source.recording != nil else { return opened }
+      opened.kubeconfig = try ClusterTarget.load(
+        kubeconfig: log.cluster.kubeconfig, context: log.cluster.context)
+      return opened
     }
 
     /// Returns a history with every write so far. A data directory shows the time at which it was
     /// opened; an API client is kept, so that a credential plugin runs only once.
     private func refreshed(_ opened: OpenedLog) async throws -> OpenedLog {
-      opened.directory == nil ? opened : try await open()
+      guard let recording = opened.source.recording else {
+        return opened.directory == nil ? opened : try await open()
+      }
+      var present = opened
+      present.source = try await recording.caughtUp()
+      return present
     }
 
     private func reverter(_ opened: OpenedLog, _ client: HTTPSClient) -> Reverter {
@@ -153,7 +176,11 @@ extension LogCommand {
       }
       for failure in outcome.failures { Self.say("failed: \(failure)") }
       if let conflict = outcome.conflict { Self.say("conflict: \(conflict)") }
-      let comparison = try await reverter(refreshed(opened), client).compare(resolved.request)
+      var comparison = try await reverter(refreshed(opened), client).compare(resolved.request)
+      // The watches of a busy cluster lag behind its responses.
+      for _ in 0..<3 where opened.source.recording != nil && !comparison.steps.isEmpty {
+        comparison = try await reverter(refreshed(opened), client).compare(resolved.request)
+      }
       for line in comparison.comparisonLines { Self.say(line) }
       guard outcome.applied == plan.steps.count else {
         throw LogToolError(

@@ -21,6 +21,13 @@ extension LogCommand {
       filter.namespace = namespace
       filter.includesInternal = true
       print(try await LogStatistics.text(of: opened.source, filter: filter), terminator: "")
+      guard let recording = opened.source.recording else { return }
+      let withheld = recording.cluster.withheld.sorted(by: <).map {
+        "Not recorded: \($0.key): \($0.value.isEmpty ? "forbidden" : $0.value)"
+      }
+      for line in try await [""] + withheld + recording.gaps().map(\.text) {
+        print(TerminalText.escaped(line))
+      }
     }
   }
 }

@@ -28,7 +28,8 @@ extension LogCommand {
       }
       guard !diagnosis.withheldResources.isEmpty else { return }
       LogOutput.note(
-        "There may be more reasons: you may not list "
+        "There may be more reasons: "
+          + (source.recording == nil ? "you may not list " : "the recording lacks ")
           + diagnosis.withheldResources.sorted().joined(separator: ", ") + ".")
     }
   }

@@ -20,7 +20,7 @@ struct LogFilterOptions: ParsableArguments {
       With -n, TYPE/NAME is one object.
       """)
   var object: String?
-  @Option(help: "Filter by a substring of the user name.")
+  @Option(help: "Filter by a substring of the user name, or of an inferred author.")
   var user: String?
   @Option(help: "Filter by resource, kind or category; a comma-separated list.")
   var kind: String?

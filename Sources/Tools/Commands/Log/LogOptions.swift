@@ -18,18 +18,24 @@ struct OpenedLog: Sendable {
   /// The only namespace whose history the caller may query; nil if there is no such limit.
   var restrictedNamespace: String?
 
-  var contextNamespace: String { kubeconfig?.namespace ?? "default" }
+  var contextNamespace: String { kubeconfig?.namespace ?? restrictedNamespace ?? "default" }
 }
 
 /// The flags that select the history of a log command.
 struct LogOptions: ParsableArguments {
   @OptionGroup var cluster: ClusterTarget
-  @Option(name: .long, help: "A server's data directory. The server need not be running.")
+  @Option(name: .long, help: "A recording, or a server's data directory. Its writer need not run.")
   var data: String?
 
+  /// Set if `--data` names a recording.
+  var recording: RecordingFiles? {
+    data.map(RecordingFiles.init).flatMap { $0.exists ? $0 : nil }
+  }
+
   func validate() throws {
-    guard data == nil || !cluster.namesKubeconfig else {
-      throw ValidationError("--data cannot be combined with --kubeconfig or --context")
+    guard data == nil || !cluster.namesKubeconfig || recording != nil else {
+      throw ValidationError(
+        "--data cannot be combined with --kubeconfig or --context, unless it is a recording")
     }
   }
 
@@ -38,6 +44,11 @@ struct LogOptions: ParsableArguments {
   /// - Parameter namespace: The scope for a caller without cluster-wide permission; by default
   ///   the context's namespace.
   func open(showsSecrets: Bool = false, namespace: String? = nil) async throws -> OpenedLog {
+    if let recording {
+      let source = try await Recording.open(recording, showsSecrets: showsSecrets)
+      for line in try await source.notices() { LogOutput.note(TerminalText.escaped(line)) }
+      return OpenedLog(source: source, restrictedNamespace: source.restrictedNamespace)
+    }
     if let data {
       guard try EtcdDirectory.record(in: data) == nil else {
         throw LogToolError(
@@ -65,6 +76,13 @@ struct LogOptions: ParsableArguments {
       let address = await clients.status().leader.flatMap { HostPort($0.address) }
       kubeconfig = address.map(local.connecting) ?? local
     }
+    return try await Self.connect(kubeconfig, showsSecrets: showsSecrets, namespace: namespace)
+  }
+
+  /// Opens the history API of a running cluster.
+  static func connect(_ kubeconfig: KubeConfiguration, showsSecrets: Bool, namespace: String?)
+    async throws -> OpenedLog
+  {
     let source = try await RemoteLogSource.connect(
       try HTTPSClient(
         configuration: kubeconfig,
@@ -157,7 +175,7 @@ struct RedactionOptions: ParsableArguments {
     guard showSecrets, isRedacted else { return }
     LogOutput.note(
       "Secret values stay redacted: they need the ClusterRole taffrail:history-secret-reader and "
-        + "permission to get and list those Secrets")
+        + "permission to get and list those Secrets, or a recording made with --secret-values")
   }
 }
 
@@ -177,7 +195,7 @@ struct NamespaceOptions: ParsableArguments {
   /// The namespace as kubectl chooses it; nil for all that the caller may query.
   func selected(in log: OpenedLog) -> String? {
     guard allNamespaces else { return namespace ?? log.contextNamespace }
-    if let only = log.restrictedNamespace {
+    if let only = log.restrictedNamespace, log.source.recording == nil {
       LogOutput.note("You may not read the history of all namespaces; showing namespace \(only).")
     }
     return log.restrictedNamespace
@@ -191,7 +209,8 @@ enum LogOutput {
   /// Writes a line to standard error.
   static func note(_ text: String) {
     fflush(nil)
-    FileHandle.standardError.write(Data((text + "\n").utf8))
+    // A closed terminal or a full disk must not end a long-running command.
+    try? FileHandle.standardError.write(contentsOf: Data((text + "\n").utf8))
   }
 
   /// Reports a usage error that is found only after the history is open.

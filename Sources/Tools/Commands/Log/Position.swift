@@ -23,6 +23,10 @@ enum Position {
     let moment = try await source.moment(position)
     if case .time(let time) = position {
       LogOutput.note("At \(TimeExpression.text(time)) the revision was \(moment.revision).")
+      let gaps = try await source.recording?.gaps() ?? []
+      for gap in gaps where gap.from < time && time < gap.to ?? .max {
+        LogOutput.note("That time was not seen. " + TerminalText.escaped(gap.text))
+      }
       if time > now {
         LogOutput.note("That time is in the future; add a date or a zone, or write yesterday.")
       }

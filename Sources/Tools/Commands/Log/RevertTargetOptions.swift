@@ -121,7 +121,8 @@ struct RevertTargetOptions: ParsableArguments {
     return "This is only part of change \(set.firstRevision) (\(set.title)), which also wrote "
       + names.prefix(3).joined(separator: ", ")
       + (names.count > 3 ? " and \(names.count - 3) more" : "")
-      + ". `taffrail log revert --change \(set.firstRevision)` undoes all of it."
+      + ". `taffrail log revert --change \(set.firstRevision)\(log.source.commandFlags)` undoes "
+      + "all of it."
   }
 
   /// Returns the selection and its description.

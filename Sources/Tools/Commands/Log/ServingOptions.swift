@@ -10,7 +10,7 @@ struct ServingOptions: ParsableArguments {
   func redactionAdvice(command: String) -> String {
     showSecrets
       ? "reading them needs the ClusterRole taffrail:history-secret-reader and permission to "
-        + "get and list those Secrets"
+        + "get and list those Secrets, or a recording made with --secret-values"
       : "restart `taffrail \(command)` with --show-secrets"
   }
 

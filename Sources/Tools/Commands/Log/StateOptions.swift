@@ -67,7 +67,11 @@ struct StateOptions: ParsableArguments {
     var state = try await PastState(
       reading: opened.source, at: moment.revision, namespace: namespace,
       scope: scope ?? opened.contextNamespace)
-    if at != nil { state.time = moment.time }
+    if at != nil {
+      state.time = moment.time
+    } else if let gap = opened.source.recording?.interruption {
+      state.time = Timestamp(milliseconds: Int64(clamping: gap.from))
+    }
     if at == nil, let kubeconfig = opened.kubeconfig {
       await Self.addNamespace(namespace ?? scope ?? opened.contextNamespace, to: &state, kubeconfig)
     }

@@ -3,6 +3,7 @@ import ChildProcesses
 import ClusterConfiguration
 import ControlPlane
 import Foundation
+import LogTools
 import Logging
 
 struct ServerCommand: AsyncParsableCommand {
@@ -18,6 +19,9 @@ struct ServerCommand: AsyncParsableCommand {
   var id: Int?
 
   func validate() throws {
+    if let data = standalone.data, RecordingFiles(directory: data).exists {
+      throw ValidationError("\(data) is a recording; serve it with `taffrail fork --data`")
+    }
     if !standalone.standalone, id == nil {
       throw ValidationError(
         "--id is required; give a server ID from cluster.conf, or use --standalone. To set up a "

@@ -4,6 +4,7 @@ import ClusterConfiguration
 import ClusterTools
 import Foundation
 import HostAgent
+import JSONDocument
 import KubernetesClient
 
 /// The flags that select the cluster of `cluster`, `secrets` and `backup`.
@@ -56,6 +57,39 @@ struct ClusterTarget: ParsableArguments {
         "no cluster found: cluster.conf is missing and KUBECONFIG is not set; pass --kubeconfig "
           + "FILE or --config FILE, or run this command as root on a server host")
     }
+  }
+
+  /// Loads the kubeconfig that kubectl would use, whatever Taffrail cluster is on this machine.
+  static func load(kubeconfig: String?, context: String?) throws -> KubeConfiguration {
+    let home = ProcessInfo.processInfo.environment["HOME"] ?? ""
+    let listed = listedKubeconfigs.isEmpty ? [home + "/.kube/config"] : listedKubeconfigs
+    if kubeconfig == nil, context == nil,
+      !listed.contains(where: FileManager.default.fileExists(atPath:)), let pod = try inCluster()
+    {
+      return pod
+    }
+    return try KubeConfiguration.load(paths: kubeconfig.map { [$0] } ?? listed, context: context)
+      .followingProxyVariables()
+  }
+
+  /// Returns the service account of the pod in which this process runs; nil outside a pod.
+  private static func inCluster() throws -> KubeConfiguration? {
+    let environment = ProcessInfo.processInfo.environment
+    guard let host = environment["KUBERNETES_SERVICE_HOST"],
+      let port = environment["KUBERNETES_SERVICE_PORT"].flatMap({ Int($0) })
+    else { return nil }
+    let directory = "/var/run/secrets/kubernetes.io/serviceaccount"
+    let server = JSONValue.string("https://\(HostPort(host: host, port: port))")
+    let file: JSONValue = [
+      "clusters": [
+        ["name": "a", "cluster": ["server": server, "certificate-authority": "ca.crt"]]
+      ],
+      "users": [["name": "a", "user": ["tokenFile": "token"]]],
+      "contexts": [["name": "a", "context": ["cluster": "a", "user": "a"]]],
+    ]
+    var pod = try KubeConfiguration.parse(file.text, path: directory + "/account", context: "a")
+    pod.namespace = try AtomicFile.read(directory + "/namespace") ?? pod.namespace
+    return pod
   }
 
   /// The files in `KUBECONFIG`, as absolute paths.

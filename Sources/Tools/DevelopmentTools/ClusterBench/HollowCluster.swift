@@ -259,7 +259,7 @@ final class HollowCluster {
     }
   }
 
-  private func spawn(_ name: String, _ command: [String], home: String? = nil) throws {
+  func spawn(_ name: String, _ command: [String], home: String? = nil) throws {
     let options = ChildProcess.Options(
       output: .appended(toFile: "\(directory)/\(name).log"),
       environment: ["TAFFRAIL_HOME": home ?? directory + "/home"])

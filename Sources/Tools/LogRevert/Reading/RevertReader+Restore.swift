@@ -76,6 +76,7 @@ extension RevertReader {
   )
     async throws -> RevertSubject
   {
+    try await requireRecorded(reference, at: revision)
     var candidates = all
     if reference.namespace == nil {
       candidates = try await subjects(ObjectQuery(revision: revision, resource: reference.resource))

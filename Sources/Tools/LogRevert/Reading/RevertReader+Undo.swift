@@ -2,6 +2,7 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import LogHistory
+import LogTools
 
 // Reads the subjects of `RevertRequest.undo`.
 extension RevertReader {
@@ -26,7 +27,16 @@ extension RevertReader {
       var subject = Self.subject(reference, target: changes[0].previous, current: current)
       (subject.target, subject.scope) = (net.before, .write(net.after))
       subject.role = writes.count == 1 ? .named : .member
-      subject.isWrittenBySystem = changes[0].event.provenance.user.hasPrefix("system:")
+      let first = changes[0].event
+      subject.isWrittenBySystem =
+        first.provenance.user.hasPrefix("system:")
+        || first.evidence != nil && (!first.isExternal || first.hasInferredCause)
+      try await requireRecorded(reference, at: first.revision)
+      guard first.evidence?.sighting != .existing else {
+        throw LogToolError(
+          "revision \(first.revision) only notes that \(reference) existed when the recorder first "
+            + "read it; choose a change from `taffrail log changes`")
+      }
       subject.withheldReason =
         subject.withheldReason ?? changes.compactMap { Self.withheldReason(of: $0.event) }.first
       input.subjects.append(subject)

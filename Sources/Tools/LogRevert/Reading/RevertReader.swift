@@ -3,6 +3,7 @@ import Keyspace
 import KubernetesClient
 import KubernetesCore
 import LogHistory
+import LogTools
 
 /// Reads the versions that a revert needs from the history and the live cluster.
 struct RevertReader: Sendable {
@@ -30,7 +31,22 @@ struct RevertReader: Sendable {
     var latest = query
     latest.revision = .max
     let (past, present) = (try await source.allObjects(query), try await source.allObjects(latest))
-    return (Self.subjects(targets: past.objects, current: present.objects), past.withheldResources)
+    let all = Self.subjects(targets: past.objects, current: present.objects)
+    guard source.recording != nil else { return (all, past.withheldResources) }
+    // An object that was not recorded at one of the two times is not known to have been absent.
+    let withheld = Set(past.withheldResources + present.withheldResources)
+    return (all.filter { !withheld.contains($0.reference.resource) }, withheld.sorted())
+  }
+
+  /// Throws if a recording lacks the object's resource, at a revision or now.
+  func requireRecorded(_ reference: ObjectReference, at revision: Revision) async throws {
+    guard let recording = source.recording,
+      try await [recording.cluster, recording.cluster(at: revision)]
+        .contains(where: { $0.withheld[reference.resource] != nil })
+    else { return }
+    throw LogToolError(
+      "the recorder could not read \(reference.resource) at revision \(revision), or cannot now, so "
+        + "\(reference) cannot be restored; check the recorder's permissions")
   }
 
   /// Adds the objects that were deleted with the subjects, and those that would be.
@@ -136,6 +152,7 @@ struct RevertReader: Sendable {
   static func withheldReason(of event: LoggedEvent) -> String? {
     if let reason = event.unreadableReason { return "its values cannot be decrypted: \(reason)" }
     guard event.isRedacted else { return nil }
+    if event.evidence != nil { return "its values were not recorded; see `record --secret-values`" }
     return "you may not read its past values; that needs the ClusterRole "
       + "taffrail:history-secret-reader and permission to get and list Secrets"
   }

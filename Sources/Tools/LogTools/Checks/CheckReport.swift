@@ -11,6 +11,8 @@ public struct CheckReport: Sendable {
   private let revision: Revision
   private let namespace: String?
   private let hasHistory: Bool
+  private let historyFlags: String
+  private let gaps: [RecordingGap]?
   private let gate: FindingGate
 
   /// - Parameter namespace: Limits the subjects; nil for the whole cluster.
@@ -19,7 +21,8 @@ public struct CheckReport: Sendable {
     self.namespace = namespace ?? state.namespace
     findings = Checks.findings(in: state.checked, namespace: self.namespace)
     revision = state.revision
-    hasHistory = state.foreign == nil
+    hasHistory = state.foreign == nil || state.gaps != nil
+    (historyFlags, gaps) = (state.historyFlags, state.gaps)
   }
 
   /// The values of a plan's verdict.
@@ -48,7 +51,7 @@ public struct CheckReport: Sendable {
       ("Accepted", findings.filter(gate.accepts).map(\.acceptedLine)),
       ("Matches no finding", gate.unmatched(among: findings).map(\.flag)),
       (
-        "Not checked, because you may not read them",
+        "Not checked, because " + (gaps == nil ? "you may not read them" : "they are not recorded"),
         unreadable.isEmpty
           ? [] : [unreadable.map { $0.prefix { $0 != "." } }.joined(separator: ", ")]
       ),
@@ -68,7 +71,7 @@ public struct CheckReport: Sendable {
       + " (\(namespace.map { "namespace \($0)" } ?? "all namespaces"), revision \(revision))"
     let broken = findings.filter { $0.severity == .harm && !gate.accepts($0) }
     if let first = broken.first?.subject {
-      let command = "taffrail log why \(ShellWord.quoted(first.description))"
+      let command = "taffrail log why \(ShellWord.quoted(first.description))\(historyFlags)"
       return "Check: \(counted(broken.count, "fault"))\(scope)."
         + (hasHistory ? " For the cause, run: \(command)" : "")
     }
@@ -77,12 +80,14 @@ public struct CheckReport: Sendable {
   }
 
   public var json: JSONValue {
-    [
+    var json: JSONValue = [
       "verdict": .string(verdict), "findings": .array(findings.map(gate.json)),
       "passed": .bool(exitStatus == 0),
       "unreadable": .array(unreadable.map(JSONValue.string)),
       "revision": .int(Int64(clamping: revision)),
     ]
+    json["gaps"] = gaps.map { .array($0.map(\.json)) }
+    return json
   }
 }
 

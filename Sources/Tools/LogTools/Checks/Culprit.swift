@@ -12,24 +12,36 @@ public struct Culprit: Sendable {
   public var isSuspect: Bool
   /// Whether a later change altered the same object, so that a revert may conflict with it.
   var isOverwritten: Bool = false
+  private let commandFlags: String
 
-  /// The change of a person or an outside tool at the start of the chain. A status write reports a
-  /// failure instead of causing it.
-  public var change: Change? {
-    trace.links.compactMap(\.change).first {
-      $0.event.isExternal && $0.event.provenance.subresource != "status"
-    }
+  init(trace: CausalTrace, isSuspect: Bool, in source: any LogSource) {
+    self.trace = trace
+    self.isSuspect = isSuspect
+    commandFlags = source.commandFlags
   }
+
+  public var change: Change? { trace.externalChange }
 
   /// The command that undoes `change`; nil for the deletion of a pod, which a controller replaces.
   public var revertCommand: String? {
     guard let event = change?.event, !isPodDeletion else { return nil }
     return "taffrail log revert --change \(event.revision)" + (isOverwritten ? " --overwrite" : "")
+      + commandFlags
   }
 
   /// Such a deletion often only reveals the fault of an earlier change.
   var isPodDeletion: Bool {
     change.map { $0.event.isDeletion && Subject($0.event.key)?.isOne(of: .pods) == true } ?? false
+  }
+}
+
+extension CausalTrace {
+  /// The change of a person or an outside tool at the start of the chain. A status write reports a
+  /// failure instead of causing it.
+  public var externalChange: Change? {
+    links.compactMap(\.change).first {
+      $0.event.isExternal && $0.event.provenance.subresource != "status"
+    }
   }
 }
 
@@ -84,7 +96,7 @@ extension PastChecks {
     let passesPodStatus = trace.links.compactMap(\.change).contains {
       $0.event.provenance.subresource == "status" && Subject($0.event.key)?.resource == "pods"
     }
-    var culprit = Culprit(trace: trace, isSuspect: finding.isSymptom || passesPodStatus)
+    var culprit = Culprit(trace: trace, isSuspect: finding.isSymptom || passesPodStatus, in: source)
     guard let guilty = culprit.change?.event else { return culprit }
     culprit.isOverwritten = try await isOverwritten(guilty, by: suspects)
     return culprit
@@ -144,7 +156,7 @@ extension PastChecks {
     }
     guard let found else { return nil }
     return try await retained { try await source.causes(of: found.revision, key: found.key) }
-      .map { Culprit(trace: $0, isSuspect: true) }
+      .map { Culprit(trace: $0, isSuspect: true, in: source) }
   }
 
   /// Returns the newest changes of people and outside tools that satisfy `isWanted`.

@@ -7,7 +7,7 @@ extension LogSource {
   func coverage(at revision: Revision) async throws -> Coverage {
     Coverage(
       withheld: try await withheldResources(in: nil, at: revision),
-      namespace: (self as? RemoteLogSource)?.restrictedNamespace)
+      namespace: restrictedNamespace)
   }
 
   /// Adds the caller's permissions in single namespaces. One that it may not query stays out.

@@ -39,7 +39,7 @@ extension PastChecks {
           try await source.causes(of: event.revision, key: event.key)
         })
       else { continue }
-      var culprit = Culprit(trace: trace, isSuspect: false)
+      var culprit = Culprit(trace: trace, isSuspect: false, in: source)
       culprit.isOverwritten = try await isOverwritten(event, by: candidates)
       seen += lost
       found += lost.map { ($0, culprit) }

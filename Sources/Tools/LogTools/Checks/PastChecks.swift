@@ -16,7 +16,12 @@ struct PastChecks {
   /// The objects of the newer state, which consecutive comparisons share.
   private var cache: (revision: Revision, events: [Subject: [LoggedEvent]]) = (0, [:])
 
-  init(source: any LogSource) { self.source = source }
+  private let isForeign: Bool
+
+  init(source: any LogSource) {
+    self.source = source
+    isForeign = source.recording?.cluster.foreign != nil
+  }
 
   /// Returns the findings about some objects; with `base`, those that this revision did not have.
   ///
@@ -61,9 +66,11 @@ struct PastChecks {
       }
       let (value, reads) = body(
         entries.map {
-          ClusterState(
+          var state = ClusterState(
             entries: Array($0.values), coverage: coverage,
             time: Timestamp(milliseconds: Int64(clamping: time)))
+          state.isForeign = isForeign
+          return state
         })
       wanted = Set(reads)
       guard wanted.allSatisfy({ $0.isCovered(by: loaded) }) else { continue }

@@ -78,7 +78,7 @@ private struct Diagnoser {
     }
     guard let request = try await deletionRequest(before: last.event) else { return }
     let trace = try await origin(request)
-    let command = trace.flatMap { Culprit(trace: $0, isSuspect: false).revertCommand }
+    let command = trace.flatMap { Culprit(trace: $0, isSuspect: false, in: source).revertCommand }
     let isInChain = [last.event.revision, last.event.provenance.cause].contains(request.revision)
     guard !isInChain || command != nil && request.isExternal else { return }
     diagnosis.findings.append(
@@ -106,7 +106,8 @@ private struct Diagnoser {
       return .init(
         key: removal.key,
         reason: StatusReason(reason: "Deleted", message: "with \(container), by \(request.who)"),
-        origin: trace, revertCommand: Culprit(trace: trace, isSuspect: false).revertCommand)
+        origin: trace,
+        revertCommand: Culprit(trace: trace, isSuspect: false, in: source).revertCommand)
     }
     return nil
   }

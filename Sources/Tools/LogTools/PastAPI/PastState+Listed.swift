@@ -29,7 +29,7 @@ public struct NoHistoryError: Error, CustomStringConvertible {
   public var description: String {
     TerminalText.escaped("\(configuration.server) runs Kubernetes \(version)")
       + ", not Taffrail, so it has no history. `taffrail check`, `plan` and `fork` work on its "
-      + "present state, and `taffrail import` copies it"
+      + "present state, and `taffrail record` starts a history that --data reads"
   }
 }
 

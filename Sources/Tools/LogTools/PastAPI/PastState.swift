@@ -11,6 +11,10 @@ public struct PastState: Sendable {
   public var time: Timestamp?
   /// Set if the state comes from a cluster that does not run Taffrail.
   public package(set) var foreign: ForeignCluster?
+  /// The gaps of the recording from which the state comes; nil for other sources.
+  package private(set) var gaps: [RecordingGap]?
+  /// The `LogSource.commandFlags` of its history.
+  private(set) var historyFlags: String = ""
   /// Warnings about omitted objects, for the user. May contain text from objects.
   public internal(set) var notes: [String] = []
   package private(set) var entries: [Entry] = []
@@ -43,9 +47,12 @@ public struct PastState: Sendable {
   public init(
     reading source: any LogSource, at revision: Revision, namespace: String?, scope: String? = nil
   ) async throws {
-    let namespace = namespace ?? (source as? RemoteLogSource)?.restrictedNamespace
+    let namespace = namespace ?? source.restrictedNamespace
     let page = try await source.allObjects(ObjectQuery(revision: revision, namespace: namespace))
     self.init(revision: revision, withheldResources: page.withheldResources, namespace: namespace)
+    foreign = try await source.recording?.cluster(at: revision).foreign
+    gaps = try await source.recording?.gaps()
+    historyFlags = source.commandFlags
     for event in page.objects {
       if let reason = event.unreadableReason {
         omit(event.key, reason: reason)
@@ -72,7 +79,7 @@ public struct PastState: Sendable {
           key: key, value: definition.object.serialized(), createRevision: revision,
           modRevision: revision))
     }
-    noteForbidden(page.withheldResources)
+    if gaps == nil { noteForbidden(page.withheldResources) }
     noteOmittedSecrets()
   }
 

@@ -2,7 +2,7 @@
 struct Asset: Sendable {
   /// By path, relative to the page.
   static let all: [String: Asset] = [
-    "": index, "icon.svg": icon, "style.css": style, "app.js": app, "dom.js": dom,
+    "": index, "icon.svg": icon, "style.css": style, "app.js": app, "gaps.js": gaps, "dom.js": dom,
     "query.js": query, "state.js": state, "replicas.js": replicas, "timeline.js": timeline,
     "table.js": table, "lists.js": lists, "inspector.js": inspector, "tabs.js": tabs,
     "lanes.js": lanes, "incident.js": incident, "events.js": events, "lanes.css": laneStyle,

@@ -32,7 +32,8 @@ extension Asset {
     function cause({ key, incident: { start, reason, suspect, isExamined, finding, revert } }) {
       if (!start.time) return element("p", "It was already broken at the oldest revision read.");
       if (!isExamined) {
-        return element("p", "For the cause, run ", element("code", `taffrail log why ${shellWord(key)}`));
+        const command = `taffrail log why ${shellWord(key)}${cluster.range.flags}`;
+        return element("p", "For the cause, run ", element("code", command));
       }
       if (!suspect) {
         return element("p", "No change by a person or tool was found that explains it.");

@@ -24,6 +24,7 @@ extension Asset {
       </header>
       <noscript><p class="notice">This page needs JavaScript.</p></noscript>
       <p id="connection" class="notice" role="alert"></p>
+      <p id="gap-notice" class="notice" role="status"></p>
 
       <main>
         <section id="timeline" class="card" aria-label="Timeline">
@@ -47,6 +48,7 @@ extension Asset {
           <p id="moment-notice" class="notice" role="alert"></p>
           <div id="slider" role="slider" tabindex="0" aria-label="Revision">
             <svg id="bars" preserveAspectRatio="none" aria-hidden="true"></svg>
+            <div id="gaps"></div>
             <div id="marks"></div>
             <div id="thumb"></div>
           </div>

@@ -93,10 +93,11 @@ extension Asset {
         element("span.line", element("span.grow", link.change),
           element("span.muted", link.revision)),
         link.reason && element("span.reason", link.reason),
+        link.isCauseInferred && element("span.muted", "cause inferred"),
       );
       content.dataset.id = `${link.revision} ${link.key}`;
       content.title = dom.printable(
-        `${dom.fullTime(link.time)}\n${link.verb} by ${link.user}\n${link.change}`);
+        `${dom.fullTime(link.time)}\n${link.verb} by ${link.user || link.who}\n${link.change}`);
       if (isCurrent) content.ariaCurrent = "true";
       node.append(content);
       return node;

@@ -91,7 +91,7 @@ extension Asset {
     header .title { margin-right: auto; font-size: 12px; line-height: 1.25; }
     header .quiet { padding: 0 4px; }
     h1 { font-size: 15px; font-weight: 600; }
-    #connection { border-radius: 8px; }
+    #connection, #gap-notice { border-radius: 8px; }
     #replicas { display: flex; flex-wrap: wrap; gap: 8px; }
     #replicas li {
       display: grid; grid-template-columns: auto 1fr; align-items: center;
@@ -106,6 +106,10 @@ extension Asset {
 
     /* Timeline */
     #timeline { position: relative; padding: 12px 16px 6px; }
+    #gaps div {
+      position: absolute; top: 0; bottom: 0; min-width: 3px; opacity: 0.5;
+      background: repeating-linear-gradient(135deg, var(--warn) 0 2px, transparent 2px 6px);
+    }
     .moment { font-size: 17px; font-weight: 600; }
     #revision {
       field-sizing: content; min-width: 5ch; max-width: 60vw; padding: 0 6px;

@@ -5,6 +5,7 @@ extension Asset {
     // The chart of writes over time, and the slider on it.
 
     import * as dom from "./dom.js";
+    import { drawGaps } from "./gaps.js";
     import { Loader, get, scanWrites } from "./query.js";
     import { cluster, notify, revision, update, view, writeFilters } from "./state.js";
 
@@ -151,6 +152,7 @@ extension Asset {
 
     function drawThumb() {
       if (!chart) return;
+      drawGaps(chart);
       const position = dragged ?? (view.at ? clamp(positionOf(cluster.time), 0, 1) : 1);
       byID("thumb").style.left = percent(position);
       [...byID("bars").children].forEach((bar, index) =>

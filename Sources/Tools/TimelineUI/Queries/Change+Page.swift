@@ -16,7 +16,7 @@ extension Change {
       "verb": .string(event.verb), "deleted": .bool(event.kind == .delete),
       "who": .string(event.who), "user": .string(event.provenance.user),
       "change": .string(summary), "reason": .string(event.provenance.reason),
-      "external": .bool(self.event.isExternal),
+      "isCauseInferred": .bool(event.hasInferredCause), "external": .bool(self.event.isExternal),
     ]
   }
 

@@ -7,7 +7,7 @@ import LogTools
 extension PageQueries {
   /// Returns the lanes from `since` to `until`. While `isPartial` is set, they begin at
   /// `knownSince`, and another request reads further back.
-  func lanes(_ parameters: PageParameters, _ history: RemoteLogSource) async throws -> JSONValue {
+  func lanes(_ parameters: PageParameters, _ history: any LogSource) async throws -> JSONValue {
     let (filter, since) = (try parameters.filter(), try parameters.number("since"))
     let until = try parameters.number("until")
     guard since < until else { throw PageError(400, "until must be later than since") }

@@ -9,7 +9,7 @@ extension PageQueries {
   private static let maximumEvents: Int = 200
 
   /// Returns the rows of a tab at a revision, unless they are the version that is `known`.
-  func objects(_ parameters: PageParameters, _ history: RemoteLogSource) async throws -> JSONValue {
+  func objects(_ parameters: PageParameters, _ history: any LogSource) async throws -> JSONValue {
     let (filter, revision) = (try parameters.filter(), try parameters.number("at"))
     let key = ["tab", "kind", "namespace", "selector"].map { parameters[$0] }
     let snapshot = try await snapshot(for: key, at: revision, from: history) {
@@ -30,7 +30,7 @@ extension PageQueries {
   }
 
   /// Returns the resources that `objects` can list, including those of deleted CRDs.
-  func kinds(_ history: RemoteLogSource) async throws -> JSONValue {
+  func kinds(_ history: any LogSource) async throws -> JSONValue {
     let builtIn = Catalogue.shared.groups.flatMap { group in
       group.versions.flatMap { Catalogue.shared.resources(group: group.group, version: $0) }
     }
@@ -41,7 +41,7 @@ extension PageQueries {
   }
 
   /// Returns the newest Events of an object of `kind` among those that existed at a revision.
-  func events(_ parameters: PageParameters, _ history: RemoteLogSource) async throws -> JSONValue {
+  func events(_ parameters: PageParameters, _ history: any LogSource) async throws -> JSONValue {
     let (object, revision) = (try parameters.object(), try parameters.number("at"))
     var filter = LogFilter()
     // Kubernetes records the Events of cluster-scoped objects in the default namespace.
@@ -61,7 +61,7 @@ extension PageQueries {
 
   /// Moves the cached snapshot to `revision`, or else calls `list`.
   private func snapshot(
-    for key: [String?], at revision: Revision, from history: RemoteLogSource,
+    for key: [String?], at revision: Revision, from history: any LogSource,
     list: () async throws -> ObjectSnapshot
   ) async throws -> ObjectSnapshot {
     let snapshot: ObjectSnapshot
@@ -75,7 +75,7 @@ extension PageQueries {
   }
 
   private static func tab(
-    _ parameters: PageParameters, at revision: Revision, from history: RemoteLogSource
+    _ parameters: PageParameters, at revision: Revision, from history: any LogSource
   ) async throws -> ObjectTab {
     if let tab = parameters["tab"].flatMap(ObjectTab.init(rawValue:)) { return tab }
     guard parameters["tab"] == "resources", let kind = parameters["kind"] else {

@@ -14,7 +14,7 @@ enum PageQuery: String, Sendable {
 
 /// Runs the page's queries. Times in parameters and responses are Unix milliseconds.
 struct PageQueries: Sendable {
-  private let cluster: ClusterConnection
+  private let cluster: PageSource
   private let histograms: RecentValues<[String?], WriteHistogram> = RecentValues(capacity: 16)
   let snapshots: RecentValues<[String?], ObjectSnapshot> = RecentValues(capacity: 8)
   /// By namespace.
@@ -22,7 +22,7 @@ struct PageQueries: Sendable {
   /// By workload and the revision at which its incident began.
   let incidentCauses: RecentValues<String, IncidentCause> = RecentValues(capacity: 256)
 
-  init(cluster: ClusterConnection) { self.cluster = cluster }
+  init(cluster: PageSource) { self.cluster = cluster }
 
   func run(_ query: PageQuery, _ parameters: PageParameters) async throws -> JSONValue {
     switch query {
@@ -41,6 +41,9 @@ struct PageQueries: Sendable {
   }
 
   private func replicas() async throws -> JSONValue {
+    guard let cluster = cluster.connection else {
+      return ["notice": "A recording: causes and unaudited authors are inferred."]
+    }
     let status: ClusterStatus?
     do { status = try await cluster.replicas() } catch let error as APIStatus
       where error.code == 403
@@ -69,11 +72,14 @@ struct PageQueries: Sendable {
     return .object(response)
   }
 
-  private func range(_ history: RemoteLogSource) async throws -> JSONValue {
+  private func range(_ history: any LogSource) async throws -> JSONValue {
     let moment = try await history.moment(.latest)
     let now = Self.now(moment)
+    let server = history.recording?.cluster.server ?? cluster.connection?.kubeconfig.server
+    let gaps = try await history.recording?.gaps() ?? []
     return [
-      "server": .string(cluster.kubeconfig.server),
+      "server": .string(server ?? ""), "gaps": .array(gaps.map(\.json)),
+      "flags": .string(history.commandFlags),
       "namespace": .string(history.restrictedNamespace ?? ""),
       "first": .unsigned(moment.retained.lowerBound), "last": .unsigned(moment.retained.upperBound),
       "firstTime": .unsigned(moment.oldestMilliseconds ?? now), "now": .unsigned(now),
@@ -87,7 +93,7 @@ struct PageQueries: Sendable {
 
   /// Converts a `revision` to its time, or a `time` to the revision that was current then. `when`
   /// is a time as typed, in the IANA `zone` unless it names its own.
-  private func moment(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
+  private func moment(_ parameters: PageParameters, _ history: any LogSource) async throws
     -> JSONValue
   {
     if let text = parameters["when"] {
@@ -107,7 +113,7 @@ struct PageQueries: Sendable {
     return ["time": .unsigned(moment.timeMilliseconds ?? moment.oldestMilliseconds ?? 0)]
   }
 
-  private func histogram(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
+  private func histogram(_ parameters: PageParameters, _ history: any LogSource) async throws
     -> JSONValue
   {
     let window = WriteHistogram.Window(
@@ -128,7 +134,7 @@ struct PageQueries: Sendable {
 
   /// Returns one page of the writes in `after + 1...until`, and the first revision of the next.
   /// With `search`, a page of the largest size is examined, whatever the `limit`.
-  private func writes(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
+  private func writes(_ parameters: PageParameters, _ history: any LogSource) async throws
     -> JSONValue
   {
     let limit = Int(try parameters.number("limit", in: 1...500))
@@ -144,7 +150,7 @@ struct PageQueries: Sendable {
   }
 
   /// Returns the last write of an object at or before a revision, with its diff.
-  private func version(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
+  private func version(_ parameters: PageParameters, _ history: any LogSource) async throws
     -> JSONValue
   {
     let (key, revision) = (try parameters.object().prefix, try parameters.number("at"))
@@ -152,7 +158,7 @@ struct PageQueries: Sendable {
       ?? ["absence": "The object did not exist at this revision, or you may not list it."]
   }
 
-  private func tree(_ parameters: PageParameters, _ history: RemoteLogSource) async throws
+  private func tree(_ parameters: PageParameters, _ history: any LogSource) async throws
     -> JSONValue
   {
     let (key, revision) = (try parameters.object().prefix, try parameters.number("revision"))

@@ -1,3 +1,4 @@
+import LogTools
 import NIOHTTP1
 
 /// The target of a request that passed the Host, token and method checks.
@@ -20,7 +21,7 @@ enum PageRoute: Sendable {
     }
     let target = head.uri.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
     let path = target[0].split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
-    guard path.count > 1, path[0].isEmpty, Self.matchesInConstantTime(path[1], token) else {
+    guard path.count > 1, path[0].isEmpty, AccessToken.matches(path[1], token) else {
       throw PageError(
         401, "the token is missing or wrong; open the address that taffrail ui printed")
     }
@@ -45,10 +46,5 @@ enum PageRoute: Sendable {
       return hosts.contains(host[...])
     }
     return hosts.contains(host[..<colon])
-  }
-
-  private static func matchesInConstantTime(_ given: Substring, _ token: String) -> Bool {
-    given.utf8.count == token.utf8.count
-      && zip(given.utf8, token.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
   }
 }

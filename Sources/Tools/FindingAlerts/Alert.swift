@@ -1,0 +1,68 @@
+import ClusterChecks
+import JSONDocument
+import KubernetesCore
+import LogTools
+
+/// One message of `check --follow`.
+public struct Alert: Sendable {
+  enum State: String, Sendable {
+    case appeared, cleared
+    /// The checks cannot see the present, so silence means nothing.
+    case interrupted, resumed
+  }
+
+  /// Slack cuts a longer text.
+  private static let textLimit: Int = 4_000
+
+  var state: State
+  var cluster: String
+  var time: Timestamp = .now
+  var finding: Finding?
+  /// The cause of an interruption.
+  var detail: String = ""
+  var change: Change?
+  var isSuspect: Bool = false
+  var revertCommand: String?
+
+  /// Lines with control characters escaped.
+  private var lines: [String] {
+    let subject = finding.map { "\($0.subject): \($0.message)" } ?? detail
+    var lines =
+      switch state {
+      case .appeared: ["\(finding?.severity == .harm ? "Broken" : "Possibly broken"): \(subject)"]
+      case .cleared: ["Cleared: \(subject)"]
+      case .interrupted: ["Not checking: \(subject)"]
+      case .resumed: ["Checking again."]
+      }
+    if let change {
+      let event = change.event
+      lines.append(
+        "  \(isSuspect ? "Suspect" : "Cause"): \(event.revision)  \(event.who)  \(event.verb)  "
+          + "\(event.objectName): \(change.summary)")
+    } else if state == .appeared {
+      lines.append("  " + (detail.isEmpty ? "No recorded change explains it." : detail))
+    }
+    if let revertCommand { lines.append("  Undo: \(revertCommand)") }
+    return lines.map(TerminalText.escaped)
+  }
+
+  public var text: String { "\(time.rfc3339()) " + lines.joined(separator: "\n") }
+
+  /// A message for Slack's incoming webhooks, which read `text`, with members for other receivers.
+  public var json: JSONValue {
+    let shown = lines.map { String($0.unicodeScalars.prefix(Self.textLimit / 4)) }
+    // These three characters start Slack's links and mentions.
+    let text = (shown + ["  Cluster: \(TerminalText.escaped(cluster))"]).joined(separator: "\n")
+      .unicodeScalars.map { ["&": "&amp;", "<": "&lt;", ">": "&gt;"][$0] ?? String($0) }.joined()
+    var json: JSONValue = [
+      "text": .string(text), "mrkdwn": false, "unfurl_links": false,
+      "state": .string(state.rawValue), "time": .string(time.rfc3339()),
+      "cluster": .string(cluster),
+    ]
+    json["finding"] = finding?.json
+    json["change"] = change.map { EventLine($0).json(includeObject: false) }
+    if isSuspect { json["suspect"] = true }
+    json["revert"] = revertCommand.map(JSONValue.string)
+    return json
+  }
+}

@@ -1,0 +1,69 @@
+import Keyspace
+import LogHistory
+
+extension Recording: LogSource {
+  public var restrictedNamespace: String? { cluster.namespace }
+
+  /// Reports the resources that were not recorded at the revision, and hides their stale objects.
+  public func objects(_ query: ObjectQuery) async throws -> ObjectPage {
+    try requireRecorded(query.namespace)
+    var page = try await queries.objects(query)
+    let withheld = try await cluster(at: page.revision).withheld
+    guard !withheld.isEmpty else { return page }
+    page.objects.removeAll { withheld[ObjectReference(key: $0.key)?.resource ?? ""] != nil }
+    page.withheldResources = withheld.keys.filter { $0 == query.resource ?? $0 }.sorted()
+    return page
+  }
+
+  public func changes(_ query: ChangeQuery) async throws -> ChangePage {
+    try requireRecorded(query.filter.namespace)
+    return try await queries.changes(query)
+  }
+
+  public func moment(_ position: LogPosition) async throws -> LogMoment {
+    try await queries.moment(position)
+  }
+
+  public func changes(at revision: Revision) async throws -> [Change] {
+    try await queries.changes(at: revision)
+  }
+
+  public func lastChange(of key: Key, notAfter revision: Revision) async throws -> Change? {
+    try await queries.lastChange(of: key, notAfter: atLeastFirstState(revision))
+  }
+
+  public func causes(of revision: Revision, key: Key?) async throws -> CausalTrace {
+    try await queries.causes(of: revision, key: key)
+  }
+
+  public func effects(of revision: Revision) async throws -> CausalTrace {
+    try await queries.effects(of: revision)
+  }
+
+  public func counts(_ query: ChangeQuery, bucketMilliseconds: UInt64) async throws -> ChangeCounts
+  {
+    try await queries.counts(query, bucketMilliseconds: bucketMilliseconds)
+  }
+
+  public func definitions(at revision: Revision, after name: String?) async throws -> DefinitionPage
+  {
+    try await queries.definitions(at: revision, after: name)
+  }
+
+  public func follow(
+    _ filter: LogFilter, after revision: Revision, receive: ([Change]) async throws -> Void
+  ) async throws {
+    try await RecordingReader(files, showsSecrets: showsSecrets)
+      .follow(filter, after: revision, notice: { _ in }, receive: receive)
+  }
+
+  /// The first list writes each object once, so its revisions stand for the state at its end.
+  private func atLeastFirstState(_ revision: Revision) -> Revision { max(revision, session.start) }
+
+  private func requireRecorded(_ namespace: String?) throws {
+    guard let namespace, let only = cluster.namespace, namespace != only else { return }
+    throw LogToolError(
+      TerminalText.escaped("this recording has only namespace \(only); pass -n \(only)"),
+      kind: .forbidden)
+  }
+}

@@ -1,0 +1,45 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// Runs the scripts in `Recorder` against upstream's control plane.
+@Suite(
+  .serialized,
+  .enabled(
+    if: [
+      "kubectl", "python3", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler",
+    ]
+    .allSatisfy(Command.exists), "needs upstream's control plane"))
+struct RecorderTests {
+  private func start(_ script: String, launcher: [String] = []) throws -> ServerProcess {
+    try ServerProcess(
+      command: launcher + ["python3", "-B", Repository.path("Tests/Process/Recorder/\(script)")],
+      environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()])
+  }
+
+  /// As root it gets a network namespace, so that Chromium can reach only loopback.
+  @Test(.enabled(if: ["chromium", "curl"].allSatisfy(Command.exists), "needs chromium and curl"))
+  func aRecordingOfUpstreamEqualsItsSourceAndServesEveryView() async throws {
+    let network = PrivateNetwork.isAvailable ? try await PrivateNetwork() : nil
+    defer { network?.close() }
+    let tests = try start("test_recorder.py", launcher: network?.launcher ?? [])
+    // Each wait has its own time limit, which the whole script may exceed on a loaded machine.
+    for stage in ["a_broken", "a_gap", "b_", "b_secrets", "c_follow", "d_", "e_", "f_"] {
+      try await tests.printed("test_" + stage)
+    }
+    try await tests.ended().expect("\nOK", status: 0)
+  }
+
+  @Test func inferenceAgreesWithTheLogOfTheSource() async throws {
+    let corpus = try start("inference.py")
+    let count = ProcessInfo.processInfo.environment["TAFFRAIL_TEST_EVERY_CASE"] == nil ? 6 : 54
+    for done in 1...count { try await corpus.printed("\(done) done") }
+    try await corpus.ended().expect("why on upstream", status: 0)
+  }
+
+  @Test func theRecordBenchmarkReportsItsTargets() async throws {
+    let flags = ["--workload", "2x2", "--idle-seconds", "1"]
+    try await ServerProcess(command: [try TaffrailBinary.path(), "bench", "record"] + flags).ended()
+      .expect("CPU / kube-apiserver's", "write until visible", status: 0)
+  }
+}
