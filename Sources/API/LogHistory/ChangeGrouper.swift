@@ -196,7 +196,12 @@ struct ChangeGrouper: Sendable {
       }
       let isOtherRelease =
         event.program == "helm" && releaseID != nil && burst.releaseID ?? releaseID != releaseID
-      return pause(burst.group, event) <= limit && !burst.targets.contains(target)
+      // A recording has no sessions. A revert writes an object twice, and so may a deletion.
+      let mayRepeat =
+        event.evidence != nil
+        && (event.program == "taffrail-revert"
+          || event.isDeletion && groups[burst.group].changes.last?.event.isDeletion == true)
+      return pause(burst.group, event) <= limit && (mayRepeat || !burst.targets.contains(target))
         && !isOtherRelease
     }
     let command = event.evidence != nil && event.program.isEmpty ? event.verb : event.program

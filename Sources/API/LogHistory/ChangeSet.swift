@@ -76,6 +76,7 @@ public struct ChangeSet: Sendable, Hashable {
         result.append(change)
         continue
       }
+      if !event.isDeletion, change.summary == "touched" { continue }
       if result[index].event.previousRevision > 0 || event.isDeletion { result[index] = change }
     }
     return result

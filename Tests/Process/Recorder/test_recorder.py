@@ -106,6 +106,8 @@ class RecorderTests(unittest.TestCase):
         self.assertEqual(recording.lines("log changes"), [])
         self.assertEqual(recording.stop(signal.SIGTERM), 0)
         self.assertIn("the recorder is not running", recording.run("revert --to 0s service/web --yes", 1).stderr)
+        for flags in "", "--at 0s":
+            self.assertIn("in a gap", recording.run(f"check {flags}", 2).stdout)
         ns.do("label service/web step=1", "label service/web step=2 --overwrite")
         recording.start().stop()
         # Without its positions, the recorder can only relist.
@@ -170,6 +172,31 @@ class RecorderTests(unittest.TestCase):
         self.assertEqual(recording.lines("log list role/kept")[0]["evidence"]["seen"], "existing")
         # The role was there all the time, although the recording lacks it at the target.
         self.assertNotIn("kept", recording.run(f"revert --to {start} -n tenant --dry-run --kubeconfig {path}").stdout)
+
+    def test_b_a_revert_deletes_a_secret_without_values_but_nothing_unrecorded(self):
+        path = account("viewer", "view")
+        until("the role", lambda: cluster.run(f"kubectl --kubeconfig {path} get pods -A").returncode == 0)
+        narrow = self.record("narrow", "--kubeconfig", path)
+        ns = Namespace(cluster, "unseen")
+        ns.do("create secret generic kept --from-literal a=b")
+        creation = until("the namespace", lambda: narrow.lines("log list namespace/unseen"))[0]["revision"]
+        self.assertIn("which are not recorded", narrow.run(f"revert {creation} --yes", 1).stdout)
+        creation = until("the Secret", lambda: main.lines("log list secrets/unseen/kept"))[0]["revision"]
+        fork = self.serve(main, "fork")
+        self.assertIn("is not the cluster", main.run(f"revert {creation} --yes --kubeconfig {fork}", 1).stderr)
+        self.assertEqual(len(ns.list("secrets")), 1)
+        self.assertNotIn("in a fork", main.run(f"revert {creation} --yes").stdout)
+        self.assertEqual(ns.list("secrets"), [])
+
+    def test_c_a_recording_of_the_first_format_opens(self):
+        archive = pathlib.Path(__file__).resolve().parents[1] / "Releases/737b57c6/recording.tar.xz"
+        cluster.run(f"mkdir stored; tar -C stored -xf {archive}").check_returncode()
+        stored = Recording(cluster, "stored/recording")
+        self.assertEqual(
+            [(each["change"], each["evidence"]["seen"], each["evidence"]["fieldManager"])
+             for each in stored.lines("log list configmaps/demo/settings")],
+            [("created", "watched", "kubectl-create"), ("data.color red→blue", "relisted", "kubectl-patch")])
+        self.assertIn("the recorder was not running", stored.run("log changes").stderr)
 
     def test_b_a_revert_still_protects_volumes(self):
         ns = Namespace(cluster, "volume")

@@ -25,7 +25,7 @@ struct InferenceTests {
     let managers = data.keys.sorted().map { key -> JSONValue in
       [
         "manager": .string(key), "operation": "Update", "time": "2030-01-01T00:00:00Z",
-        "fieldsV1": ["f:data": .object(JSONObject([("f:" + key, [:])]))],
+        "fieldsV1": ["f:data": .object(JSONObject([("f:" + key, JSONValue.object([:]))]))],
       ]
     }
     return ["metadata": ["managedFields": .array(managers)], "data": JSONValue(strings: data)]

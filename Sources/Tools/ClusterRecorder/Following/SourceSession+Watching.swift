@@ -91,7 +91,8 @@ extension SourceSession {
       let began = unixTime()
       let (reached, error) = await watch(request, in: lister.namespace, after: after, late: late)
       try Task.checkCancellation()
-      let hasWorked = reached != after || unixTime() > began + Self.delayMilliseconds
+      let hasWorked =
+        reached != after || unixTime() > began + (error == nil ? 1_000 : Self.delayMilliseconds)
       if hasWorked {
         (gap, failedWatches) = (nil, 0)
         backoff.reset()
@@ -100,7 +101,14 @@ extension SourceSession {
       let (since, cause) = (gap?.from ?? unixTime(), error?.message ?? "its watch ended at once")
       gap = RecordingGap(from: since, to: nil, cause: String(cause.prefix(300)), resource: name)
       delays.withLock { $0[name] = since }
-      if error?.code == 401 || error?.code == 503 { try await probe() }
+      if error?.code == 401 || error?.code == 503 {
+        // A connection that was dropped in silence has been dead for an unknown time.
+        let start = delays.withLock { $0[""] } ?? unixTime()
+        try await probe()
+        guard unixTime() < start + Self.delayMilliseconds else {
+          throw Interruption(description: "the connection to the API server was lost")
+        }
+      }
       if error?.code == 404 { needsSurvey.store(true, ordering: .relaxed) }
       if !hasWorked && error?.code != 410 || error?.code == 429 {
         try await Task.sleep(for: .milliseconds(500))

@@ -16,7 +16,7 @@ final class SourceSession: Sendable {
   private static let probeInterval: Duration = .seconds(5)
   /// Longer delays make the times of the next events wrong enough to be a gap.
   private static let pauseMilliseconds: UInt64 = 5_000
-  private static let probeMilliseconds: UInt64 = 15_000
+  private static let probeMilliseconds: UInt64 = 10_000
 
   let client: HTTPSClient
   let writer: RecordingWriter
@@ -55,6 +55,8 @@ final class SourceSession: Sendable {
   func run(gapCause: String, audit: AuditInbox, started: () -> Void) async throws {
     defer { for each in [client, prober] { each.shutDown() } }
     let start = try await synchronize(gapCause: gapCause)
+    // Only a connection that is already open shows a silent drop.
+    try await probe()
     started()
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in

@@ -67,9 +67,15 @@ struct StateOptions: ParsableArguments {
     var state = try await PastState(
       reading: opened.source, at: moment.revision, namespace: namespace,
       scope: scope ?? opened.contextNamespace)
-    if at != nil {
+    if let at {
       state.time = moment.time
+      if case .time(let time) = try Position.parse(at) {
+        state.isStale = (state.gaps ?? []).contains {
+          $0.resource == nil && $0.from < time && time < $0.to ?? .max
+        }
+      }
     } else if let gap = opened.source.recording?.interruption {
+      state.isStale = true
       state.time = Timestamp(milliseconds: Int64(clamping: gap.from))
     }
     if at == nil, let kubeconfig = opened.kubeconfig {

@@ -8,7 +8,10 @@ extension RevertExecutor {
   /// has passed once. The comparison with the target reports what remains.
   func awaitCompletion(of plan: RevertPlan, except failed: Set<ObjectReference>) async throws {
     var deleted = plan.steps.compactMap { step -> (ObjectReference, JSONValue)? in
-      guard case .delete(let object) = step.action, !failed.contains(step.reference) else {
+      // A fork does not serve a Secret without its values.
+      guard case .delete(let object) = step.action, step.requiredVersion == nil,
+        !failed.contains(step.reference)
+      else {
         return nil
       }
       return (step.reference, object)

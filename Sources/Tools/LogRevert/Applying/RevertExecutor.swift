@@ -269,6 +269,21 @@ public struct RevertExecutor: Sendable {
     let reference = step.reference
     let resource = reference.apiResource(for: planned)
     let content = { Manifest.content(of: $0, resource: reference.resource) }
+    func delete(version: String) async throws {
+      try await client.delete(
+        resource, namespace: reference.namespace, name: planned.meta.name,
+        options: DeleteOptions(
+          propagationPolicy: step.orphansDependents ? "Orphan" : "Background",
+          preconditionUID: planned.meta.uid, preconditionResourceVersion: version))
+    }
+    if let version = step.requiredVersion {
+      do { try await delete(version: version) } catch let error as APIStatus
+        where [404, 409].contains(error.code)
+      {
+        if error.code == 409 { throw Conflict(text: "it changed after the plan was made") }
+      }
+      return
+    }
     try await retryingStaleVersions {
       guard let present = try await get(reference, resource) else { return }
       let version = present.meta.resourceVersion
@@ -276,11 +291,7 @@ public struct RevertExecutor: Sendable {
         step.isOrphan || version == planned.meta.resourceVersion
           || content(present) == content(planned)
       else { throw Conflict(text: "it changed after the plan was made") }
-      try await client.delete(
-        resource, namespace: reference.namespace, name: present.meta.name,
-        options: DeleteOptions(
-          propagationPolicy: step.orphansDependents ? "Orphan" : "Background",
-          preconditionUID: present.meta.uid, preconditionResourceVersion: version))
+      try await delete(version: version)
     }
   }
 

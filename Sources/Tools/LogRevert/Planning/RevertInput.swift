@@ -32,6 +32,8 @@ struct RevertSubject: Sendable {
   var current: JSONValue?
   /// Why one of the versions lacks its Secret values. Such a subject is never written.
   var withheldReason: String?
+  /// The cluster's resource version of `current`, if a recording lacks its values.
+  var unseenVersion: String?
   /// Whether a service account or a component made the write of `scope`, rather than a person.
   var isWrittenBySystem: Bool = false
   var role: Role = .member
@@ -71,6 +73,8 @@ struct RevertInput: Sendable {
   var immutableFields: [ObjectReference: [String]] = [:]
   /// The resources that the caller may not list.
   var withheldResources: [String] = []
+  /// The resources that a recording lacks, and that a namespace or CRD may contain.
+  var unrecordedResources: [String] = []
 
   /// The names of the volumes to which the claims were bound at the target.
   var volumeNames: Set<String> {
@@ -83,6 +87,10 @@ struct RevertInput: Sendable {
     var input = self
     for index in subjects.indices where subjects[index].withheldReason == nil {
       input.subjects[index].current = object(subjects[index].reference)
+    }
+    for index in subjects.indices
+    where subjects[index].unseenVersion != nil && object(subjects[index].reference) == nil {
+      input.subjects[index].current = nil
     }
     for name in volumeNames where volumes[name] != .null {
       input.volumes[name] = object(.volume(name))

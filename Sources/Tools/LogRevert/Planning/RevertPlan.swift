@@ -24,6 +24,8 @@ public struct RevertPlan: Sendable {
     var orphansDependents: Bool = false
     /// Whether the step deletes a dependent in place of the garbage collector, whatever its content.
     var isOrphan: Bool = false
+    /// The only version that the step deletes, of an object whose content cannot be compared.
+    var requiredVersion: String?
     /// Whether later steps would destroy data if this one failed.
     var isSafeguard: Bool = false
     /// The objects that must be gone before the step.

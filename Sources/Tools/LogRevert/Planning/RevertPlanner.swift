@@ -195,7 +195,25 @@ struct RevertPlanner {
       let names = Self.list(contents.map(\.reference.description))
       return conflict(subject, "deleting it would also delete \(names)")
     }
-    append(subject, .delete(current))
+    let unrecorded = input.unrecordedResources.filter {
+      subject.reference.contains(
+        ObjectReference(resource: $0, namespace: current.meta.name, name: ""))
+    }
+    if !unrecorded.isEmpty {
+      let names = unrecorded.map { $0.prefix { $0 != "." } }.joined(separator: ", ")
+      let text = "deleting it would also delete any \(names), which are not recorded"
+      guard input.overwrites else { return conflict(subject, text) }
+      note(subject, text)
+    }
+    // The record before it cannot be restored, so the release would have no deployed revision.
+    if subject.unseenVersion != nil, CoreV1.Secret(current).type == "helm.sh/release.v1",
+      current.meta.label("version") != "1"
+    {
+      return skip(subject, "its values were not recorded; run `helm rollback` to reset the release")
+    }
+    var deletion = step(subject, .delete(current))
+    deletion.requiredVersion = subject.unseenVersion
+    plan.steps.append(deletion)
   }
 
   /// Describes a change that deleting the object created as `written` would discard.

@@ -49,6 +49,12 @@ struct Rehearsal: Sendable {
     let executor = RevertExecutor(
       client: client, waiting: .untilIdle { await fork.settle(timeout: settleTimeout) },
       report: { _ in })
+    // A fork of a recording has the recording's resource versions.
+    var plan = plan
+    for (index, step) in plan.steps.enumerated() where step.requiredVersion != nil {
+      guard case .delete(let object) = step.action else { continue }
+      plan.steps[index].requiredVersion = object.meta.resourceVersion
+    }
     let applied = try await executor.apply(plan)
     let hasSettled = await fork.settle(timeout: settleTimeout)
     var rehearsal = Rehearsal(plan, input, applied, fork.outcome(), hasSettled: hasSettled)

@@ -23,6 +23,8 @@ struct RevertReader: Sendable {
       }
     try await addLastVersions(to: &input)
     try await addLiveFacts(to: &input)
+    input.unrecordedResources = Set((source.recording?.cluster.withheld ?? [:]).keys)
+      .subtracting(BuiltInResources.all.filter { !$0.namespaced }.map(\.groupResource)).sorted()
     return input
   }
 
@@ -146,7 +148,9 @@ struct RevertReader: Sendable {
   {
     RevertSubject(
       reference: reference, scope: .allChanges, target: target?.object, current: current?.object,
-      withheldReason: [target, current].lazy.compactMap { $0.flatMap(withheldReason) }.first)
+      withheldReason: [target, current].lazy.compactMap { $0.flatMap(withheldReason) }.first,
+      unseenVersion: current?.isRedacted == true
+        ? current?.evidence.map { String($0.sourceVersion) } : nil)
   }
 
   static func withheldReason(of event: LoggedEvent) -> String? {

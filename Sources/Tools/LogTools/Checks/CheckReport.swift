@@ -13,6 +13,7 @@ public struct CheckReport: Sendable {
   private let hasHistory: Bool
   private let historyFlags: String
   private let gaps: [RecordingGap]?
+  private let isStale: Bool
   private let gate: FindingGate
 
   /// - Parameter namespace: Limits the subjects; nil for the whole cluster.
@@ -22,7 +23,7 @@ public struct CheckReport: Sendable {
     findings = Checks.findings(in: state.checked, namespace: self.namespace)
     revision = state.revision
     hasHistory = state.foreign == nil || state.gaps != nil
-    (historyFlags, gaps) = (state.historyFlags, state.gaps)
+    (historyFlags, gaps, isStale) = (state.historyFlags, state.gaps, state.isStale)
   }
 
   /// The values of a plan's verdict.
@@ -30,11 +31,11 @@ public struct CheckReport: Sendable {
     switch findings.first?.severity {
     case .harm: "harmful"
     case .unknown: "unknown"
-    default: "harmless"
+    default: isStale ? "unknown" : "harmless"
     }
   }
 
-  public var exitStatus: Int32 { findings.contains(where: gate.fails) ? 2 : 0 }
+  public var exitStatus: Int32 { isStale || findings.contains(where: gate.fails) ? 2 : 0 }
 
   private var unreadable: [String] {
     findings.filter { $0.kind == .unreadable }.map(\.subject.resource).sorted()
@@ -74,6 +75,9 @@ public struct CheckReport: Sendable {
       let command = "taffrail log why \(ShellWord.quoted(first.description))\(historyFlags)"
       return "Check: \(counted(broken.count, "fault"))\(scope)."
         + (hasHistory ? " For the cause, run: \(command)" : "")
+    }
+    if isStale {
+      return "Check: a fault cannot be ruled out, because that time is in a gap\(scope)."
     }
     if exitStatus != 0 { return "Check: a fault cannot be ruled out\(scope)." }
     return "Check: no fault found\(unreadable.isEmpty ? "" : " in what you may read")\(scope)."

@@ -13,6 +13,8 @@ public struct PastState: Sendable {
   public package(set) var foreign: ForeignCluster?
   /// The gaps of the recording from which the state comes; nil for other sources.
   package private(set) var gaps: [RecordingGap]?
+  /// Whether the requested time is in one of them, so that the state is an older one.
+  package var isStale: Bool = false
   /// The `LogSource.commandFlags` of its history.
   private(set) var historyFlags: String = ""
   /// Warnings about omitted objects, for the user. May contain text from objects.

@@ -60,7 +60,8 @@ extension Recording {
     let isSource = try await cluster.isReached(by: client, namespace: namespace) {
       try await session.lastEvent(of: $0, notAfter: .max)?.object
     }
-    guard !isSource else { return }
+    // A fork and an import have the UIDs of their source.
+    if isSource, try await client.version().isTaffrail == (cluster.foreign == nil) { return }
     throw LogToolError(
       TerminalText.escaped(
         "\(client.configuration.server) is not the cluster that \(files.directory) records "

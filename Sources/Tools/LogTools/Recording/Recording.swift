@@ -114,8 +114,10 @@ public struct Recording: Sendable {
       let more = withheld.count > 3 ? " and \(withheld.count - 3) more" : ""
       lines.append("Not recorded: \(withheld.prefix(3).joined(separator: ", "))\(more).")
     }
-    if earlier > 0 { lines.append("Earlier gaps: \(earlier); `taffrail log stats` lists all.") }
-    return lines + gaps.suffix(Self.mentionedGaps).map(\.text)
+    if earlier > 0 { lines.append("Other gaps: \(earlier); `taffrail log stats` lists all.") }
+    // Gaps of single resources must not displace those of the whole cluster.
+    let ranked = gaps.filter { $0.resource != nil } + gaps.filter { $0.resource == nil }
+    return lines + ranked.suffix(Self.mentionedGaps).sorted { $0.from < $1.from }.map(\.text)
   }
 
   package func cluster(at revision: Revision) async throws -> RecordedCluster {
