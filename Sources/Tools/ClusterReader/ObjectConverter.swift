@@ -10,6 +10,13 @@ import KubernetesSchema
 /// A built-in object of another minor version is decoded and defaulted, as an upgraded API server
 /// reads it. Otherwise a Deployment's next write would differ from its ReplicaSet, and roll.
 package struct ObjectConverter: Sendable {
+  /// The fields of beta versions that have another name in the stored one, by storage name.
+  private static let renamedFields: [String: [(path: [String], name: String)]] = [
+    "prioritylevelconfigurations.flowcontrol.apiserver.k8s.io": [
+      (["spec", "limited", "assuredConcurrencyShares"], "nominalConcurrencyShares")
+    ]
+  ]
+
   package private(set) var list: ListedResource
   /// The number of objects that Taffrail cannot store.
   private(set) var rejected: Int = 0
@@ -43,6 +50,11 @@ package struct ObjectConverter: Sendable {
     object["kind"] = .string(request.kind)
     object["apiVersion"] = .string(storage.apiVersion)
     if let decoded {
+      for (path, name) in Self.renamedFields[storage.description] ?? [] {
+        guard let value = object.at(path: path) else { continue }
+        object.set(nil, path: path[...])
+        object.set(value, path: path.dropLast() + [name])
+      }
       let findings = FieldValidation.normalize(&object, typeName: decoded.typeName)
       // Another version of a resource can be relabeled only where it has the same fields.
       guard findings.mismatch == nil, request.source == storage || findings.unknown.isEmpty else {

@@ -129,7 +129,9 @@ public struct CustomCatalogue: Sendable {
     } else {
       for version in definition.versions {
         guard let source = version.schema else { continue }
-        let schema = StructuralSchema(source)
+        let prunes =
+          ApiextensionsV1.CustomResourceDefinition(object).spec.preserveUnknownFields != true
+        let schema = StructuralSchema(prunes ? source : LegacySchema.withoutPruning(source))
         schemas[version.name] = schema
         rules[version.name] = RuleValidator(schema)
       }

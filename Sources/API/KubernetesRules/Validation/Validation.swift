@@ -43,6 +43,12 @@ public enum Validation {
     }
     guard !checker.hasOnlyNewMetadata(old) else { return checker.errors }
     rules[checker.kindKey]?(&checker)
+    if !checker.errors.isEmpty {
+      // Ratcheting: an imported object may break a rule that its source did not have.
+      var stored = Checker(resource: resource, object: old, old: old, allowsPrivileged: true)
+      rules[checker.kindKey]?(&stored)
+      checker.errors.removeAll(where: Set(stored.errors).contains)
+    }
     updateRules[checker.kindKey]?(&checker, old)
     return checker.errors
   }
