@@ -9,6 +9,8 @@ struct DNSFailover: Sendable, Hashable {
   private static let mark: String = "0x2000"
   /// Matches these queries and their responses.
   static let match: String = "ct mark & \(mark) != 0 ct status dnat"
+  /// The name of the set of `addresses`.
+  static let serverSet: String = "dns-servers"
   private static let port: Int = 53
 
   let family: IPFamily
@@ -16,6 +18,8 @@ struct DNSFailover: Sendable, Hashable {
   let local: ServiceTable.Endpoint?
   /// The servers of the other ready nodes, sorted.
   let remote: [ServiceTable.Endpoint]
+  /// The addresses of all servers, ready or not.
+  private(set) var addresses: Set<String> = []
 
   /// Returns nil unless the slices are those of the `clusterdns` controller and have an endpoint.
   init?(
@@ -31,6 +35,7 @@ struct DNSFailover: Sendable, Hashable {
       else { return nil }
       for endpoint in slice.endpoints {
         guard let address = endpoint.addresses.first.flatMap(family.address) else { continue }
+        addresses.insert(address)
         if endpoint.nodeName == nodeName {
           local = .init(address: address, port: Self.port, isLocal: true)
         } else if endpoint.conditions.ready ?? true {
@@ -57,6 +62,31 @@ struct DNSFailover: Sendable, Hashable {
       rules.append("\(dnat) numgen random mod \(remote.count) map { \(map) } : \(Self.port)")
     }
     return rules
+  }
+
+  /// Returns the rule that keeps the cluster's own queries from a Service that is published on port
+  /// 53 of the nodes.
+  static func exemption(_ family: IPFamily) -> String {
+    "th dport \(port) \(family.nftName) daddr @\(serverSet) jump cluster-dns"
+  }
+
+  /// Returns the declarations that `exemption` needs.
+  ///
+  /// Each node translates its own clients' packets to such a Service, so any packet that arrives
+  /// untranslated from another node was sent to `kube-dns`. The last rule passes the lease.
+  static func exemptionDeclarations(_ settings: Ruleset.Settings) -> String {
+    let ip = settings.family.nftName
+    let remote = settings.nodePodRange.map { "\(ip) saddr != \($0) " } ?? ""
+    return """
+      set \(serverSet) { type \(settings.family.nftAddressType); }
+
+      chain cluster-dns {
+        \(match) accept
+        \(ip) saddr @\(serverSet) fib saddr type != local accept
+        \(ip) saddr \(settings.podRange) \(remote)accept
+        udp sport \(port) fib saddr type local accept
+      }
+      """
   }
 
   /// An expression whose value is the unspecified address for every packet.

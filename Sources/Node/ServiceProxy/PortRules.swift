@@ -52,6 +52,9 @@ struct PortRules {
     for endpoint in port.endpoints {
       claim(.element(of: "hairpins", key: "\(endpoint.address) . \(endpoint.address)"))
     }
+    for address in port.dnsFailover?.addresses.sorted() ?? [] {
+      claim(.element(of: DNSFailover.serverSet, key: address))
+    }
     addSourceRanges()
   }
 

@@ -94,6 +94,7 @@ struct Ruleset: Sendable {
         set cluster-ips { type \(address); }
         set hairpins { type \(address) . \(address); }
       \(DNSFailover.declarations(family))
+      \(DNSFailover.exemptionDeclarations(settings))
 
         chain prerouting {
           type nat hook prerouting priority dstnat; policy accept;
@@ -114,11 +115,13 @@ struct Ruleset: Sendable {
 
         chain arriving {
           type filter hook prerouting priority dstnat - 10; policy accept;
+          ct state new \(DNSFailover.exemption(family))
           ct state new \(ip) daddr . meta l4proto . th dport vmap @guarded
         }
 
         chain leaving {
           type filter hook output priority -110; policy accept;
+          ct state new \(DNSFailover.exemption(family))
           ct state new \(ip) daddr . meta l4proto . th dport vmap @guarded
         }
 
@@ -138,6 +141,7 @@ struct Ruleset: Sendable {
         }
 
         chain unanswered {
+          \(DNSFailover.exemption(family))
           \(ip) daddr . meta l4proto . th dport vmap @refused-services
           \(toNode) meta l4proto . th dport vmap @refused-node-ports
           # What comes as far as this goes to a port that the service does not have.
@@ -151,6 +155,7 @@ struct Ruleset: Sendable {
         }
 
         chain destinations {
+          \(DNSFailover.exemption(family))
           \(ip) daddr . meta l4proto . th dport vmap @services
           \(toNode) meta l4proto . th dport vmap @node-ports
         }

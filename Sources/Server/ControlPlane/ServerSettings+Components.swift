@@ -76,6 +76,7 @@ extension ControllerManager.Options {
     // Without the built-in service proxy, its replacement forwards the published addresses.
     servesLoadBalancers = settings.loadBalancer && !settings.network.externalCloudProvider
     servesDNS = !settings.network.disabled.contains(.dns)
+    usesServiceProxy = !settings.network.disabled.contains(.serviceProxy)
     usesWireGuard = settings.network.encryption == .wireguard
   }
 }

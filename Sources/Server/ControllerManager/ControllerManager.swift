@@ -31,6 +31,8 @@ public struct ControllerManager: Sendable {
     public var servesDNS: Bool = true
     /// Whether the nodes use WireGuard, whose port no load balancer may take.
     public var usesWireGuard: Bool = false
+    /// Whether the nodes run the built-in service proxy.
+    public var usesServiceProxy: Bool = true
     /// Whether the cluster is a fork: it has one API server and no aggregated APIs.
     public var isFork: Bool = false
 

@@ -124,6 +124,29 @@ import Testing
     #expect(settle(&planner) == ["1 NodesAssigned"])
   }
 
+  @Test func aReservedPortIsOmittedUnlessTheProxyWouldForwardIt() {
+    let ports: JSONValue = [["port": 22], ["port": 53, "protocol": "UDP"], ["port": 80]]
+    var planner = planner([Self.service("a", port: 0, ["ports": ports])])
+    #expect(settle(&planner) == ["12 NodesAssigned"])
+    let status = planner.services[0].status
+    #expect(status.loadBalancer.ingress.map { $0.ports.map(\.port) } == [[53, 80], [53, 80]])
+    #expect(status.conditions[0].message.contains("TCP/22"))
+    planner.canOmitPorts = false
+    #expect(settle(&planner) == [" PortConflict"])
+  }
+
+  @Test(arguments: [(nil, true), ("TCP/53,UDP/53", true), ("TCP/80", false)] as [(String?, Bool)])
+  func port53IsReservedUntilTheKubeletSharesIt(listening: String?, isReserved: Bool) {
+    var node: JSONValue = [
+      "status": [
+        "addresses": [["type": "InternalIP", "address": "192.0.2.1"]],
+        "conditions": [["type": "Ready", "status": "True"]],
+      ]
+    ]
+    node.meta.annotations[NodeAnnotation.listeningPorts] = listening
+    #expect(LoadBalancerNode(node)?.reservedPorts.contains(TransportPort("UDP/53")) == isReserved)
+  }
+
   @Test func publishesTheNodesThatCanServe() {
     let local: JSONObject = ["externalTrafficPolicy": "Local"]
     let nodePort: JSONObject = ["type": "NodePort", "ports": [["port": 1, "nodePort": 30_000]]]

@@ -22,6 +22,7 @@ struct NodeNetworkAgent: Sendable {
   private let customTunnelPort: Int?
   private let nodePorts: ClosedRange<Int>
   private let servesDNS: Bool
+  private let sharedPorts: Set<String>
   private let client: any KubernetesClient
   private let slices: Informer
   /// The whole object of this node, which has annotations that its peers do not receive.
@@ -53,6 +54,7 @@ struct NodeNetworkAgent: Sendable {
     customTunnelPort = configuration.settings.network.customTunnelPort
     nodePorts = configuration.settings.network.nodePorts
     servesDNS = configuration.servesDNS
+    sharedPorts = configuration.sharedPorts
     self.client = client
     slices = informers.slices
     ownNode = informers.node
@@ -191,6 +193,7 @@ struct NodeNetworkAgent: Sendable {
   /// controller.
   private func annotate(_ node: JSONValue, as own: OverlayPlan.Node) async throws {
     var ports = try await host.listeningPorts(addresses: settings.addresses)
+    ports.removeAll(where: sharedPorts.contains)
     // The controller reserves only the default ports of the tunnels by itself.
     if let tunnel = customTunnelPort.map({ "UDP/\($0)" }), !ports.contains(tunnel) {
       ports.insert(tunnel, at: 0)

@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -12,6 +13,7 @@ struct HostAnnotationService: NodeService {
   private static let maximumReportedPorts: Int = 1_000
 
   var addresses: IPAddresses
+  var sharedPorts: Set<String>
   var client: any KubernetesClient
   var knownNode: @Sendable () -> JSONValue?
   var logger: Logger
@@ -21,6 +23,7 @@ struct HostAnnotationService: NodeService {
     await logger.repeating("update the node's network annotations") {
       guard let node = knownNode()?.meta else { return }
       let ports = try await OverlayHost().listeningPorts(addresses: addresses)
+        .filter { !sharedPorts.contains($0) }
       let wanted: [String: String?] = [
         NodeAnnotation.listeningPorts:
           ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
@@ -36,6 +39,13 @@ struct HostAnnotationService: NodeService {
         .nodes, namespace: nil, name: node.name, patch: ["metadata": ["annotations": changes]],
         type: .merge, subresource: nil)
     }
+  }
+}
+
+extension KubeletConfiguration {
+  /// The ports on which the kubelet listens, and that a load balancer can have nevertheless.
+  var sharedPorts: Set<String> {
+    servesDNS && !settings.network.disabled.contains(.serviceProxy) ? ["TCP/53", "UDP/53"] : []
   }
 }
 

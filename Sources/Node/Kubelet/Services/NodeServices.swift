@@ -64,7 +64,8 @@ struct NodeServices: Sendable {
       guard let settings = configuration.network else { return }
       enabled.append(
         HostAnnotationService(
-          addresses: settings.addresses, client: client, knownNode: informers.ownNode,
+          addresses: settings.addresses, sharedPorts: self.configuration.sharedPorts,
+          client: client, knownNode: informers.ownNode,
           logger: logger))
       if server != nil {
         enabled.append(DNSGuardService(settings: settings, client: client, logger: logger))

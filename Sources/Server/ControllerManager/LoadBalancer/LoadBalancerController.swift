@@ -131,6 +131,7 @@ struct LoadBalancerController: Sendable {
       isEnabled: context.options.servesLoadBalancers, services: selected,
       nodes: nodes.list().compactMap(LoadBalancerNode.init),
       hostPortPods: pods.list(index: Self.index, value: "").map { CoreV1.Pod($0) }, now: .now)
+    planner.canOmitPorts = context.options.usesServiceProxy
     if context.options.usesWireGuard { planner.reservedPorts = [LoadBalancerNode.wireGuardPort] }
     for key in relevant.map(\.json.key) {
       planner.endpoints[key] = slices.list(index: Self.index, value: "\(key)")

@@ -15,10 +15,14 @@ struct TransportPort: Sendable, Hashable, CustomStringConvertible {
 
 /// A node whose addresses can serve as those of a load balancer.
 struct LoadBalancerNode: Sendable, Hashable {
-  /// SSH, DNS, the API server, the service proxy's health check and VXLAN. They are never given
+  /// SSH, the API server, the service proxy's health check and VXLAN. They are never given
   /// away, even while their process is down.
   private static let systemPorts: [String] = [
-    "TCP/22", "TCP/53", "UDP/53", "TCP/6443", "TCP/7101", "TCP/10250", "TCP/10256", "UDP/8472",
+    "TCP/22", "TCP/6443", "TCP/7101", "TCP/10250", "TCP/10256", "UDP/8472",
+  ]
+  /// Reserved unless the kubelet reports them as free, which it does if it can share them.
+  private static let dnsPorts: Set<TransportPort> = [
+    TransportPort("TCP/53"), TransportPort("UDP/53"),
   ]
   /// Reserved while the cluster encrypts its traffic.
   static let wireGuardPort: TransportPort = TransportPort("UDP/51820")
@@ -42,7 +46,10 @@ struct LoadBalancerNode: Sendable, Hashable {
     name = metadata.name
     addresses = Dictionary(routable.map { ($0.family, $0.description) }) { first, _ in first }
     reservedPorts = Set(Self.systemPorts.map { TransportPort($0) })
-    let listening = metadata.annotation(NodeAnnotation.listeningPorts) ?? ""
-    listeningPorts = Set(listening.split(separator: ",").map { TransportPort(String($0)) })
+    let listening = metadata.annotation(NodeAnnotation.listeningPorts)
+    listeningPorts = Set((listening ?? "").split(separator: ",").map { TransportPort(String($0)) })
+    if listening == nil || !listeningPorts.isDisjoint(with: Self.dnsPorts) {
+      reservedPorts.formUnion(Self.dnsPorts)
+    }
   }
 }

@@ -4,8 +4,8 @@ import KubernetesCore
 /// Decides which node addresses each Service of type LoadBalancer gets.
 ///
 /// Service proxies forward every address in a Service's status, so publishing an address is what
-/// opens its ports. A node serves a Service only if all of its ports are free there.
-/// Each of the Service's families is decided separately.
+/// opens its ports. A node serves a Service only if all of its ports are free there, apart from
+/// reserved ones, which the status then omits. Each of the Service's families is decided separately.
 struct LoadBalancerPlanner: Sendable {
   /// The class that selects this implementation explicitly.
   static let className: String = "taffrail.dev/node"
@@ -39,6 +39,9 @@ struct LoadBalancerPlanner: Sendable {
   var hostPortPods: [CoreV1.Pod] = []
   /// The ports that every node needs in addition to its own `reservedPorts`.
   var reservedPorts: Set<TransportPort> = []
+  /// Whether the service proxies forward only the ports that a status lists. kube-proxy forwards
+  /// all ports of a Service, and would capture the reserved ones.
+  var canOmitPorts: Bool = true
   var now: Timestamp
 
   /// Whether a Service may need a new status, or to lose a finalizer.
@@ -182,11 +185,17 @@ struct LoadBalancerPlanner: Sendable {
     let title = Self.title(of: service)
     let endpoints = endpoints[service.json.key] ?? []
     var addresses: [String] = []
+    var ingress: [CoreV1.LoadBalancerIngress] = []
     var conflict: String?
     for (node, address) in candidates(for: service, endpoints: endpoints) {
       // The listener of a hostNetwork pod is the Service's own backend.
       let isBackend = endpoints.contains { $0.addresses.contains(address) }
-      let slots = Self.ports(of: service).map { Slot(address: address, port: $0) }
+      let reserved = node.reservedPorts.union(reservedPorts)
+      var ports = service.spec.ports.filter {
+        !reserved.contains(TransportPort($0.protocol, $0.port))
+      }
+      if ports.isEmpty || !canOmitPorts { ports = service.spec.ports }
+      let slots = ports.map { Slot(address: address, port: TransportPort($0.protocol, $0.port)) }
       let taken = slots.compactMap { slot -> String? in
         let listens = listeners[address]?.contains(slot.port) == true && !isBackend
         guard let holder = holders[slot] ?? (listens ? "the host" : nil), holder != title else {
@@ -198,13 +207,18 @@ struct LoadBalancerPlanner: Sendable {
       guard taken.isEmpty, !addresses.contains(address) else { continue }
       addresses.append(address)
       for slot in slots { holders[slot] = title }
+      if conflict == nil, let port = Self.ports(of: service).first(where: reserved.contains) {
+        conflict = "Port \(port) of node \(node.name) is reserved; the other ports are served"
+      }
+      let listed = ports.map { port -> JSONValue in
+        ["port": .int(port.port ?? 0), "protocol": .string(port.protocol)]
+      }
+      ingress.append(
+        CoreV1.LoadBalancerIngress([
+          "ip": .string(address), "ipMode": "VIP", "ports": .array(listed),
+        ]))
     }
-    let ports = service.spec.ports.map { port -> JSONValue in
-      ["port": .int(port.port ?? 0), "protocol": .string(port.protocol)]
-    }
-    status.loadBalancer.ingress = addresses.map {
-      CoreV1.LoadBalancerIngress(["ip": .string($0), "ipMode": "VIP", "ports": .array(ports)])
-    }
+    status.loadBalancer.ingress = ingress
     var (reason, message) = ("NodesAssigned", conflict ?? "The Service is available on its nodes")
     if addresses.isEmpty {
       (reason, message) =
