@@ -141,7 +141,9 @@ struct SimulationGaps {
     case "persistentvolumeclaims":
       let claim = CoreV1.PersistentVolumeClaim(object)
       let name = claim.spec.volumeName
-      if let provisioner = claim.metadata.annotation(VolumeAnnotation.provisioner),
+      let volume = after.object(.persistentVolumes, name: name)?.meta
+      if let provisioner = volume?.annotation(VolumeAnnotation.provisionedBy)
+        ?? claim.metadata.annotation(VolumeAnnotation.provisioner),
         provisioner != LocalPath.provisioner, name.isEmpty || created.contains(name)
       {
         gaps.append(

@@ -16,6 +16,7 @@ struct LocalPathController: Sendable {
   private let volumes: Informer
   private let classes: Informer
   private let nodes: Informer
+  private let deployments: Informer
   private let queue = WorkQueue<Item>()
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
@@ -32,7 +33,14 @@ struct LocalPathController: Sendable {
     volumes = context.informers.informer(.persistentVolumes)
     classes = context.informers.informer(.storageClasses)
     nodes = context.informers.informer(.nodes)
+    deployments = context.informers.informer(.deployments)
     let queue = queue
+    deployments.addHandler { [claims] delta in
+      guard let old = delta.old, delta.new?.meta.generation != old.meta.generation,
+        RancherLocalPath.isRun(by: old)
+      else { return }
+      for claim in claims.list() { queue.add(.claim(claim.key), cause: delta.revision) }
+    }
     claims.addHandler { delta in
       guard let claim = delta.new, LocalPathPlanner.isAsked(by: claim) else { return }
       queue.add(.claim(delta.key), for: delta)
@@ -72,6 +80,11 @@ struct LocalPathController: Sendable {
       volumes.get(name: LocalPathPlanner.volumeName(for: claim)) == nil,
       let storageClass = classes.get(name: ClaimFacts(claim).className)
     else { return nil }
+    if claim.meta.annotation(VolumeAnnotation.provisioner) == RancherLocalPath.provisioner,
+      deployments.list().contains(where: RancherLocalPath.isRun)
+    {
+      return nil
+    }
     var node: JSONValue?
     if let name = ClaimFacts(claim).selectedNode {
       node = nodes.get(name: name)

@@ -26,7 +26,8 @@ enum LocalPathPlanner {
   static func isAsked(by claim: JSONValue) -> Bool {
     let facts = ClaimFacts(claim)
     return facts.volumeName.isEmpty && !claim.meta.isBeingDeleted
-      && claim.meta.annotation(VolumeAnnotation.provisioner) == LocalPath.provisioner
+      && [LocalPath.provisioner, RancherLocalPath.provisioner]
+        .contains(claim.meta.annotation(VolumeAnnotation.provisioner))
   }
 
   /// - Parameters:
