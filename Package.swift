@@ -374,9 +374,12 @@ let modules: [Target] = [
   module(
     "Tools/ClusterImport",
     [
-      "APIRegistry", "ClusterBackups", "ClusterConfiguration", "ClusterReader", "ClusterTools",
-      "ControllerManager", "EventStore", "HostEnrollment", "JSONDocument", "Keyspace",
-      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "SecretEncryption", "YAMLDocument",
+      "APIRegistry", "APIServer", "ChildProcesses", "ClusterBackups", "ClusterChecks",
+      "ClusterConfiguration", "ClusterFork", "ClusterReader", "ClusterTools", "ControllerManager",
+      "EventStore",
+      "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
+      "KubernetesRules", "KubernetesSchema", "LogTools", "NodeSettings", "SecretEncryption",
+      "YAMLDocument", logging,
     ]),
   module("Tools/Linearizability"),
   module(
@@ -618,8 +621,8 @@ let testTargets: [Target] = [
   tests(
     "Tools/ClusterImportTests",
     [
-      "ClusterImport", "ClusterReader", "ClusterTools", "ControllerManager", "JSONDocument",
-      "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogTools",
+      "ClusterChecks", "ClusterImport", "ClusterReader", "ClusterTools", "ControllerManager",
+      "JSONDocument", "Keyspace", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogTools",
     ]),
   tests("Tools/CommandSandboxTests", ["ChildProcesses", "CommandSandbox", "TestSupport"]),
   tests(

@@ -26,11 +26,11 @@ extension ConfiguredHost {
       hosts: addresses.map(\.description) + configuration.servers.map(\.apiAddress.host),
       kubeconfig: credentials.kubeconfig, serving: credentials.serving,
       authority: home.authorityFile)
-    let reserved = host.serverID == nil ? "cpu=100m,memory=256Mi" : "cpu=250m,memory=768Mi"
     plan.configureRegistries(home: home)
     plan.kubelet.port = host.ports.kubelet
     plan.kubelet.hostHealthFile = home.hostHealthFile
-    plan.kubelet.defaults.kubeReserved = try ResourceReservation(parsing: reserved)
+    plan.kubelet.defaults.kubeReserved = try ResourceReservation.standard(
+      isServer: host.serverID != nil)
     plan.kubelet.overrides.kubeReserved = try host.kubeReserved.map { try .init(parsing: $0) }
     plan.kubelet.overrides.systemReserved = try host.systemReserved.map { try .init(parsing: $0) }
     plan.kubelet.overrides.evictionThresholds = try host.evictionHard.map { try .init(parsing: $0) }

@@ -45,6 +45,7 @@ public enum Checks {
     AdmissionCheck.self,
     SchedulingCheck.self,
     ReferenceCheck.self,
+    VolumeTypeCheck.self,
     ProbeCheck.self,
     ContainerCheck.self,
     ValueCheck.self,

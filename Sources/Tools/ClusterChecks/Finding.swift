@@ -19,7 +19,7 @@ public struct Finding: Sendable, Hashable {
     case serviceWithoutEndpoints, serviceDeleted, serviceInterrupted, objectsDeleted
     case podsNotReplaced, denied, invalid, evictionBlocked, podsPending, podsNotReady
     case rolloutIncomplete, jobFailed, referenceMissing, podRejected, podUnschedulable
-    case containerInvalid, endpointsLost, nameUnresolved
+    case volumeUnavailable, containerInvalid, endpointsLost, nameUnresolved
     case portWithoutEndpoints, portNotDeclared, portRemoved, foreignPods, routeBroken
     case certificateInvalid, connectionDenied, connectionBroken, permissionLost, valueUnintended
     case autoscalerBroken, statusFailed, budgetBlocksDrain

@@ -34,6 +34,8 @@ public struct ImportReport: Sendable {
 
   /// The objects that the text names for one item.
   private static let shownObjects: Int = 10
+  /// The items for which it names all.
+  private static let completeItems: Set<String> = ["flags", "additions"]
 
   /// The source's Kubernetes version.
   public let version: String
@@ -59,8 +61,9 @@ public struct ImportReport: Sendable {
       lines += ["", section.title]
       for item in items where item.section == section {
         lines.append("  - \(item.message)")
-        lines += item.objects.prefix(Self.shownObjects).map { "      \($0)" }
-        let rest = item.objects.count - Self.shownObjects
+        let shown = Self.completeItems.contains(item.id) ? Int.max : Self.shownObjects
+        lines += item.objects.prefix(shown).map { "      \($0)" }
+        let rest = item.objects.count - shown
         if rest > 0 { lines.append("      and \(rest) more; -o json lists all") }
       }
     }

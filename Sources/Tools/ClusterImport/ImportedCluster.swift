@@ -1,8 +1,10 @@
+import ClusterChecks
 import ClusterConfiguration
 import ClusterReader
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import NodeSettings
 
 /// The state of another cluster, converted so that Taffrail can continue from it. Pure.
 public struct ImportedCluster: Sendable {
@@ -16,6 +18,12 @@ public struct ImportedCluster: Sendable {
     public var leftOut: Set<String> = []
     /// The issuer in the source's OpenID configuration.
     public var issuer: String?
+    /// The path of the `HostDirectory`, for the report.
+    public var hostDirectory: String = "hosts"
+    /// The configuration that each running kubelet reports, by Node.
+    var kubelets: [String: JSONValue] = [:]
+    /// The chart archives that k3s serves, by path.
+    var charts: [String: [UInt8]] = [:]
 
     public init() {}
   }
@@ -25,7 +33,17 @@ public struct ImportedCluster: Sendable {
   /// At least every resource version that the source had issued.
   public let revision: Revision
   public let settings: ClusterSettings
-  public let report: ImportReport
+  public internal(set) var report: ImportReport
+  let hosts: [PlannedHost]
+  /// The files to apply after the move, by name.
+  let manifests: [String: String]
+  /// The keys of the source's objects that the restored cluster creates or completes by itself.
+  let recreated: Set<Key>
+  let retiredPaths: [String]
+  /// The losses that need no rehearsal.
+  let knownFindings: [Finding]
+  /// The configuration of each host, once a `HostDirectory` has it.
+  var kubelets: [String: KubeletConfigurationFile] = [:]
 
   /// - Throws: If `cluster` is incomplete, or its ranges or settings are not valid in Taffrail.
   public init(_ cluster: ListedCluster, options: Options, now: Timestamp) throws {
@@ -44,6 +62,12 @@ public struct ImportedCluster: Sendable {
     settings = try detector.detect(options, usesServiceLB: usesServiceLB)
     conversion.report = detector.report
 
+    hosts = try PlannedHost.all(
+      original, source: source, families: settings.podRanges.families, live: options.kubelets)
+    retiredPaths = source.retiredPaths(nodes: hosts.map(\.node), kubelets: options.kubelets)
+    conversion.reportHosts(hosts, options: options)
+    conversion.reportUnusedFlags(source, hosts: hosts)
+    manifests = conversion.convertCharts(original: original, options: options)
     conversion.convertNodes(source)
     conversion.convertServices(usesServiceLB: usesServiceLB)
     conversion.convertVolumes()
@@ -52,6 +76,8 @@ public struct ImportedCluster: Sendable {
     conversion.exemptControlPlaneFromWebhooks()
     conversion.dropFinalizers()
     conversion.detachFromMissingOwners(omissions: cluster.omissions)
+    conversion.findRemovedVersions(served: cluster.served)
+    conversion.findRiskyTasks()
     try conversion.addClusterObjects(settings)
 
     var revision = cluster.revision
@@ -61,6 +87,7 @@ public struct ImportedCluster: Sendable {
     self.revision = revision
     conversion.report.objectCount = conversion.objects.count
     report = conversion.report
+    (recreated, knownFindings) = (conversion.recreated, conversion.findings)
   }
 }
 
@@ -68,11 +95,18 @@ public struct ImportedCluster: Sendable {
 struct Conversion {
   var objects: ObjectSet
   var report: ImportReport
+  var recreated: Set<Key> = []
+  var findings: [Finding] = []
   let now: Timestamp
 
   init(_ cluster: ListedCluster, now: Timestamp) throws {
     objects = try ObjectSet(cluster)
     report = ImportReport(version: cluster.version.description)
     self.now = now
+  }
+
+  mutating func markRecreated(_ marked: [JSONValue], of resource: GroupVersionResource) {
+    recreated.formUnion(
+      marked.map { Subject(resource, namespace: $0.meta.namespace, name: $0.meta.name).key })
   }
 }

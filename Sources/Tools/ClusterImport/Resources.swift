@@ -37,6 +37,8 @@ enum K3s {
   static let argumentsAnnotation: String = "k3s.io/node-args"
   /// On a DaemonSet of ServiceLB.
   static let serviceLabel: String = "svccontroller.k3s.cattle.io/svcname"
+  /// On the Job of a HelmChart.
+  static let chartLabel: String = "helmcharts.helm.cattle.io/chart"
   /// The Addons whose objects Taffrail replaces.
   static let replacedAddons: Set<String> = [
     "ccm", "coredns", "rolebindings", "aggregated-metrics-reader", "auth-delegator", "auth-reader",

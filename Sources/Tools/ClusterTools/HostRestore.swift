@@ -161,7 +161,7 @@ public struct HostRestore: Sendable {
       return lines + [
         "Writes to the source after the import are not in this cluster, and its kubeconfigs and "
           + "tokens are not valid here.",
-        "Move each remaining host with `taffrail join --name NODE`. Until then its Node keeps its "
+        "Move each remaining host with `taffrail join --options-file`. Until then its Node keeps its "
           + "pods. For a host that will not move, run `kubectl delete node NODE`.",
       ]
     }

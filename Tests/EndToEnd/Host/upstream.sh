@@ -41,6 +41,7 @@ encryptionAlgorithm: ECDSA-P256
 networking: {podSubnet: $pod_range, serviceSubnet: $service_range, dnsDomain: $cluster_domain}
 etcd: {external: {endpoints: ["http://127.0.0.1:2379"]}}
 apiServer:
+  certSANs: [api.corp.example]
   extraArgs:
   - {name: audit-policy-file, value: /etc/kubernetes/audit.yaml}
   - {name: audit-log-path, value: $audit_log}
@@ -94,27 +95,57 @@ spec:
 END
 }
 
-daemon() { shell one "exec setsid --fork $* </dev/null >>/var/log/upstream/$1.log 2>&1"; }
+# daemon HOST PROGRAM ARGUMENT...
+daemon() { shell "$1" "exec setsid --fork ${*:2} </dev/null >>/var/log/upstream/$2.log 2>&1"; }
+
+# start_node HOST [KUBELET-FLAG...]
+start_node() {
+  daemon "$1" containerd
+  # The kubelet insists on these values. They belong to no namespace, so it gets files in their place.
+  shell "$1" 'for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 \
+      kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000; do
+      file=$(mktemp -p /run); echo ${setting#*=} >$file; mount --bind $file /proc/sys/${setting%=*}
+    done'
+  check "upstream's containerd has the images" '*' \
+    shell "$1" 'for file in /root/images/*.tar; do ctr -n k8s.io images import $file; done'
+  check "upstream's API server is ready" ok kubectl get --raw /readyz
+  daemon "$1" kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf "${@:2}"
+  daemon "$1" kube-proxy --kubeconfig $kubeconfig --proxy-mode nftables --cluster-cidr $pod_range --oom-score-adj 0 \
+    --conntrack-max-per-core 0 --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0
+}
 
 # Starts the cluster on a freshly booted host, as its service would, and points `kubectl` at it.
 start_upstream() {
   local name
   admin=one kubeconfig=/etc/kubernetes/super-admin.conf
-  daemon etcd --data-dir /var/lib/etcd
-  daemon containerd
-  daemon kube-apiserver '$(cat /etc/kubernetes/kube-apiserver.flags)'
-  # The kubelet insists on these values. They belong to no namespace, so it gets files in their place.
-  shell one 'for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 \
-      kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000; do
-      file=$(mktemp -p /run); echo ${setting#*=} >$file; mount --bind $file /proc/sys/${setting%=*}
-    done'
-  check "upstream's containerd has the images" '*' \
-    shell one 'for file in /root/images/*.tar; do ctr -n k8s.io images import $file; done'
-  check "upstream's API server is ready" ok kubectl get --raw /readyz
-  for name in kube-controller-manager kube-scheduler; do daemon $name "\$(cat /etc/kubernetes/$name.flags)"; done
-  daemon kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf
-  daemon kube-proxy --kubeconfig $kubeconfig --proxy-mode nftables --cluster-cidr $pod_range --oom-score-adj 0 \
-    --conntrack-max-per-core 0 --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0
+  daemon one etcd --data-dir /var/lib/etcd
+  daemon one kube-apiserver '$(cat /etc/kubernetes/kube-apiserver.flags)'
+  start_node one
+  for name in kube-controller-manager kube-scheduler; do daemon one $name "\$(cat /etc/kubernetes/$name.flags)"; done
+}
+
+# The worker `two` has its Node on an address that is not that of its default route.
+worker_address=192.0.2.112
+add_worker_address() {
+  shell two "ip -4 address flush dev eth0; ip address add $worker_address/24 dev eth0
+    ip address add 192.0.2.12/24 dev eth0; ip route add default via 192.0.2.1 src 192.0.2.12"
+}
+start_worker() { start_node two --node-ip $worker_address --provider-id k3s://two --node-labels rack=b; }
+
+# Joins the host `two`. Only its kubelet's file has its pod limit and reservation.
+add_worker() {
+  shell two 'rm -rf /etc/cni /etc/kubernetes /etc/containerd; mkdir /var/log/upstream'
+  on one tar -C / -c etc/{cni,containerd} etc/kubernetes/{super-admin.conf,pki/ca.crt} root/images \
+    var/lib/kubelet/config.yaml opt/bin/kube{let,-proxy} | on two tar -C / -x
+  on one kubeadm kubeconfig user --client-name system:node:two --org system:nodes --config /etc/kubernetes/kubeadm.yaml |
+    write two /etc/kubernetes/kubelet.conf
+  shell two "sed -i 's,0.0/24,1.0/24,' /etc/cni/net.d/*; mkdir /etc/kubernetes/manifests
+    printf 'maxPods: 250\npodPidsLimit: 4096\nsystemReserved: {cpu: 70m, memory: 33Mi}\n' >>/var/lib/kubelet/config.yaml"
+  add_worker_address
+  start_worker
+  check "the worker registers" 'one two' ready_nodes
+  kubectl annotate node two --field-manager k3s \
+    'k3s.io/node-args=["agent","--node-label","rack=b","--flannel-iface","eth0"]' >/dev/null
 }
 
 helm() { on "$admin" env KUBECONFIG="$kubeconfig" helm "$@"; }
@@ -148,17 +179,17 @@ spec: {storageClassName: local-path, accessModes: [ReadWriteOnce], resources: {r
 END
 }
 
-# provision CLAIM: creates the volume of a claim in `shop`, as k3s's local-path provisioner does.
+# provision CLAIM [HOST]: creates the volume of a claim in `shop`, as k3s's local-path provisioner does.
 provision() {
   poll '?*' uid -n shop pvc "$1" || fail "the claim $1 does not exist: $errors"
-  local claim=$output path=/var/lib/rancher/k3s/storage/pvc-${output}_shop_$1
-  shell one "mkdir -m 0777 -p $path; chmod 700 ${path%/*}"
+  local claim=$output node=${2:-one} path=/var/lib/rancher/k3s/storage/pvc-${output}_shop_$1
+  shell "$node" "mkdir -m 0777 -p $path; chmod 700 ${path%/*}"
   kubectl create --field-manager local-path-provisioner -f - >/dev/null <<END
 apiVersion: v1
 kind: PersistentVolume
 metadata:
   name: pvc-$claim
-  annotations: {pv.kubernetes.io/provisioned-by: rancher.io/local-path, local.path.provisioner/selected-node: one}
+  annotations: {pv.kubernetes.io/provisioned-by: rancher.io/local-path, local.path.provisioner/selected-node: $node}
 spec:
   storageClassName: local-path
   persistentVolumeReclaimPolicy: Delete
@@ -167,7 +198,7 @@ spec:
   claimRef: {apiVersion: v1, kind: PersistentVolumeClaim, namespace: shop, name: $1, uid: $claim}
   local: {path: $path}
   nodeAffinity:
-    required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [one]}]}]}
+    required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [$node]}]}]}
 END
 }
 

@@ -32,6 +32,7 @@ PLANS = {
     "endpointsLost": ([[deployment(replicas=3), deployment("green"), service()]], [service(app="green")]),
     "budgetBlocksDrain": ([WEB], [BUDGET]),
     "claimPending": ([], [claim("data", storageClassName="absent")]),
+    "volumeUnavailable": ([], [deployment(volumes=[{"name": "disk", "fc": {"wwids": ["1"]}}])]),
     "rolled": ([WEB], [ROLL]),
     "scaled": ([WEB], ["scale deploy/web --replicas 3"]),
     "podsReplaced": ([WEB], [f"delete pod {FIRST_POD}"]),

@@ -225,12 +225,12 @@ struct ConversionTests {
     }
     #expect(volumes.map(\.persistentVolumeReclaimPolicy) == ["Retain", "Delete", "Retain"])
     #expect(volumes[0].hostPath.json == ["path": "/data", "type": "Directory"])
-    #expect(imported["storageclasses/local-path"]?["provisioner"] == "taffrail.dev/local-path")
+    #expect(imported["storageclasses/local-path"]?["provisioner"] == rancher)
     #expect(LocalPathPlanner.isAsked(by: try #require(imported["persistentvolumeclaims/a/data"])))
 
     let containers: JSONValue = [["image": "rancher/local-path-provisioner:v1"]]
     source.add(.deployments, "own/p", ["spec": ["template": ["spec": ["containers": containers]]]])
-    #expect(try source.imported()["storageclasses/local-path"]?["provisioner"] == rancher)
+    #expect(try source.imported().reported("local-path-volumes") == nil)
   }
 
   @Test(arguments: [

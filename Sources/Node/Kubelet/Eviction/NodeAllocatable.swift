@@ -25,17 +25,10 @@ struct NodeAllocatable: Sendable {
     func unreserved(_ name: String) -> Quantity {
       max((capacity[name] ?? .zero) - (reserved[name] ?? .zero), .zero)
     }
-    var resources = capacity
-    resources["cpu"] = unreserved("cpu")
-    for (name, signal) in [("memory", EvictionSignal.memory), ("ephemeral-storage", .nodeFS)] {
-      let threshold = configuration.evictionThresholds.amount(
-        signal, capacity: capacity[name]?.value ?? 0)
-      let hugePages = signal == .memory ? facts.hugePageBytes.values.reduce(0, +) : 0
-      let bytes = max(max(unreserved(name).value - threshold, 0) - hugePages, 0)
-      resources[name] = Quantity(bytes - bytes % 1024, format: .binary)
-    }
     self.capacity = capacity
-    self.resources = resources
+    resources = ResourceReservation(amounts: reserved).allocatable(
+      of: capacity, thresholds: configuration.evictionThresholds,
+      hugePageBytes: facts.hugePageBytes.values.reduce(0, +))
     self.reserved = reserved
     podCapacity = PodCapacity(
       milliCPU: unreserved("cpu").milliValue,

@@ -83,12 +83,9 @@ struct VolumeRequest: Sendable {
 
   /// The key of the volume source, such as `nfs`.
   var sourceName: String {
-    let common: Set<String> = [
-      "name", "capacity", "accessModes", "claimRef", "persistentVolumeReclaimPolicy",
-      "storageClassName", "volumeMode", "nodeAffinity", "mountOptions", "volumeAttributesClassName",
-    ]
-    let source = persistentVolume.isPresent ? persistentVolume.spec.json : volume.json
-    return source.objectValue?.keys.first { !common.contains($0) } ?? "unknown"
+    VolumePlugins.sourceName(
+      of: persistentVolume.isPresent ? persistentVolume.spec.json : volume.json)
+      ?? "unknown"
   }
 }
 

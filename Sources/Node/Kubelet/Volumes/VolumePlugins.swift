@@ -1,8 +1,24 @@
+import JSONDocument
 import KubernetesClient
 import KubernetesCore
 
 /// The volume types that the kubelet supports.
-enum VolumePlugins {
+package enum VolumePlugins {
+  /// The source fields that `all` and the CSI plugin serve, and those that lead to a claim.
+  package static let sourceNames: Set<String> = [
+    "emptyDir", "hostPath", "nfs", "local", "image", "configMap", "secret", "projected",
+    "downwardAPI", "csi", "persistentVolumeClaim", "ephemeral",
+  ]
+  private static let commonFields: Set<String> = [
+    "name", "capacity", "accessModes", "claimRef", "persistentVolumeReclaimPolicy",
+    "storageClassName", "volumeMode", "nodeAffinity", "mountOptions", "volumeAttributesClassName",
+  ]
+
+  /// Returns the source field of a pod's volume, or of a PersistentVolume's spec.
+  package static func sourceName(of volume: JSONValue) -> String? {
+    volume.objectValue?.keys.first { !commonFields.contains($0) }
+  }
+
   static func all(
     configuration: KubeletConfiguration, client: any KubernetesClient, objects: ReferencedObjects,
     allocatable: [String: Quantity]

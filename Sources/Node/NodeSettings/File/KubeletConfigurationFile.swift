@@ -32,11 +32,14 @@ public struct KubeletConfigurationFile: Sendable {
   /// Reads and validates a file.
   ///
   /// - Throws: `KubeletSettingError`, which names the file and the invalid field.
-  public init(path: String) throws {
+  public init(path: String) throws { try self.init(path: path, contents: nil) }
+
+  /// - Parameter contents: Validated in place of the file's.
+  package init(path: String, contents: Data?) throws {
     self.path = URL(fileURLWithPath: path).standardized.path
     do {
       let document = try DocumentFile.document(
-        DocumentFile.bytes(at: path), apiVersion: "kubelet.config.k8s.io/v1beta1",
+        contents ?? DocumentFile.bytes(at: path), apiVersion: "kubelet.config.k8s.io/v1beta1",
         kind: "KubeletConfiguration")
       for warning in document.warnings { warn(warning.description) }
       let root = ConfigurationField(name: "", value: document.value)
@@ -54,6 +57,8 @@ public struct KubeletConfigurationFile: Sendable {
       throw KubeletSettingError("\(self.path): \(error)")
     }
   }
+
+  package static var supportedFields: Set<String> { Set(fields.keys) }
 
   mutating func warn(_ message: String) { warnings.append("\(path): \(message)") }
 

@@ -34,4 +34,27 @@ public struct ResourceReservation: Sendable, Hashable {
   public init() {}
 
   package init(amounts: [String: Quantity]) { self.amounts = amounts }
+
+  /// Returns the default `kubeReserved` of a host.
+  package static func standard(isServer: Bool) throws(KubeletSettingError) -> Self {
+    try Self(parsing: isServer ? "cpu=250m,memory=768Mi" : "cpu=100m,memory=256Mi")
+  }
+
+  /// Returns the `status.allocatable` of a node with this total reservation; never negative.
+  package func allocatable(
+    of capacity: [String: Quantity], thresholds: EvictionThresholds, hugePageBytes: Int64
+  ) -> [String: Quantity] {
+    func unreserved(_ name: String) -> Quantity {
+      max((capacity[name] ?? .zero) - (amounts[name] ?? .zero), .zero)
+    }
+    var resources = capacity
+    resources["cpu"] = unreserved("cpu")
+    for (name, signal) in [("memory", EvictionSignal.memory), ("ephemeral-storage", .nodeFS)] {
+      let threshold = thresholds.amount(signal, capacity: capacity[name]?.value ?? 0)
+      let hugePages = signal == .memory ? hugePageBytes : 0
+      let bytes = max(max(unreserved(name).value - threshold, 0) - hugePages, 0)
+      resources[name] = Quantity(bytes - bytes % 1024, format: .binary)
+    }
+    return resources
+  }
 }

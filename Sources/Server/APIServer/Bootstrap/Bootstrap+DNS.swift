@@ -61,3 +61,10 @@ extension Bootstrap {
     ]
   }
 }
+
+extension APIServer {
+  /// The Service `kube-dns` as the servers create it.
+  package static func dnsService(address: String) -> JSONValue {
+    Bootstrap.dnsService(address: address)
+  }
+}

@@ -17,6 +17,15 @@ extension Conversion {
       case .forbidden: reason = "forbidden; use an administrator's kubeconfig"
       case .unavailable(let message): reason = "\(message); repair its API or conversion webhook"
       case .notServed: reason = "its CRD serves no version; serve one, or delete the CRD"
+      case .unsupported where name == "podsecuritypolicies.policy":
+        // An upgrade of the source to 1.25 would drop them too.
+        report.add(
+          .actions, "pod-security-policies",
+          "PodSecurityPolicies no longer exist, and are left out. If the source enforced them, "
+            + "label your namespaces for Pod Security admission. Remove them from Helm releases "
+            + "before the move, or those cannot be upgraded.")
+        if leftOut.contains(name) { accepted.append(name) }
+        continue
       case .unsupported(let version, let count):
         reason = "Taffrail cannot store \(count) of its objects in \(version); upgrade the source"
       }

@@ -1,3 +1,4 @@
+import ClusterChecks
 import JSONDocument
 import KubernetesCore
 
@@ -32,7 +33,7 @@ extension Conversion {
   ]
 
   mutating func dropComponents(_ source: SourceConfiguration) {
-    reportK3sControllers()
+    reportAddons()
     var dropped: [JSONValue] = []
     for (resource, names) in Self.components {
       dropped += objects.remove(resource) {
@@ -52,20 +53,17 @@ extension Conversion {
     report.add(
       .leftOut, "components", dropped.titles.sorted(),
       "Components that Taffrail replaces, with their pods.")
+    reportAdditions(to: dropped)
     dropStaticPods()
     dropServerState()
   }
 
-  private mutating func reportK3sControllers() {
+  private mutating func reportAddons() {
     let packaged = K3s.replacedAddons.union(K3s.packagedAddons)
     report.add(
       .actions, "addons", objects[.addons].filter { !packaged.contains($0.meta.name) }.titles,
       "The objects of these k3s manifests are kept. To keep applying the files, copy them from "
         + "/var/lib/rancher/k3s/server/manifests to /var/lib/taffrail/manifests.")
-    report.add(
-      .actions, "helm-charts", objects[.helmCharts].titles,
-      "No controller acts on HelmCharts. Their releases keep running; upgrade or uninstall them "
-        + "with helm.")
   }
 
   private mutating func dropK3sObjects() -> [JSONValue] {
@@ -85,7 +83,7 @@ extension Conversion {
     for resource in [GroupVersionResource.jobs, .serviceAccounts] {
       dropped += objects.remove(resource) {
         K3s.owner(of: $0, kind: "HelmChart") != nil
-          || $0.meta.label("helmcharts.helm.cattle.io/chart") != nil
+          || $0.meta.label(K3s.chartLabel) != nil
       }
     }
     let access: [GroupVersionResource] = [.clusterRoles, .clusterRoleBindings, .roleBindings]
@@ -153,6 +151,11 @@ extension Conversion {
     report.add(
       .actions, "static-pods", mirrors.filter { !isControlPlane($0) }.titles,
       "Static pods are files on their hosts, and are not imported. Recreate those that you need.")
+    findings += mirrors.filter { !isControlPlane($0) }.map {
+      Finding(
+        .harm, .podsNotReplaced, Subject(.pods, namespace: $0.meta.namespace, name: $0.meta.name),
+        "is a static pod, which does not move; put its file into a new staticPodPath")
+    }
   }
 
   private mutating func dropServerState() {
@@ -162,19 +165,25 @@ extension Conversion {
           && (Self.leaderLeases.contains(lease.meta.name)
             || lease.meta.label("apiserver.kubernetes.io/identity") != nil)
     }
-    objects.remove(.endpoints) { $0.meta.namespace == "default" && $0.meta.name == "kubernetes" }
-    objects.remove(.endpointSlices) {
+    dropRecreated(.endpoints) { $0.meta.namespace == "default" && $0.meta.name == "kubernetes" }
+    dropRecreated(.endpointSlices) {
       $0.meta.namespace == "default" && $0.meta.label("kubernetes.io/service-name") == "kubernetes"
     }
-    objects.remove(.apiServices) {
+    dropRecreated(.apiServices) {
       $0.meta.label("kube-aggregator.kubernetes.io/automanaged") == "onstart"
     }
     for resource in GroupVersionResource.flowControl {
-      objects.remove(resource) { $0.meta.annotation("apf.kubernetes.io/autoupdate-spec") == "true" }
+      dropRecreated(resource) { $0.meta.annotation("apf.kubernetes.io/autoupdate-spec") == "true" }
     }
     report.add(
       .leftOut, "server-state",
       "Events, the Leases of nodes and of the control plane, the endpoints of the Service "
         + "kubernetes, and the default APIServices and flow control objects.")
+  }
+
+  private mutating func dropRecreated(
+    _ resource: GroupVersionResource, where isDropped: (JSONValue) -> Bool
+  ) {
+    markRecreated(objects.remove(resource, where: isDropped), of: resource)
   }
 }

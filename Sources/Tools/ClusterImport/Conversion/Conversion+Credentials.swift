@@ -25,6 +25,7 @@ extension Conversion {
         secret.set(nil, at: "data", key)
       }
     }
+    markRecreated(secrets, of: .secrets)
     report.add(
       .actions, "token-secrets", secrets.titles,
       "These Secrets get new tokens after the restore. Copy them to the clients that use them.")

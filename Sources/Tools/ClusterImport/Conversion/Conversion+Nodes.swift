@@ -38,7 +38,7 @@ extension Conversion {
     report.add(
       .actions, "nodes", nodes.titles,
       "Stop the old cluster on each host, and run `taffrail init --restore` on one and `taffrail "
-        + "join` on the others, with --name set to the Node's name. Until then a Node keeps its "
+        + "join` on the others, each with its options file. Until then a Node keeps its "
         + "pods; delete a Node whose host will not move.")
     let renamed = nodes.filter {
       ($0.meta.label("kubernetes.io/hostname") ?? $0.meta.name) != $0.meta.name

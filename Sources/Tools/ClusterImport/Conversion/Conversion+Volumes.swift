@@ -1,38 +1,31 @@
+import ControllerManager
 import JSONDocument
 import KubernetesCore
 
 extension Conversion {
-  private static let rancherProvisioner: String = "rancher.io/local-path"
-
   mutating func convertVolumes() {
-    let runsOwnProvisioner = objects[.deployments].contains { deployment in
-      AppsV1.Deployment(deployment).spec.template.spec.containers.contains {
-        $0.image.contains("local-path-provisioner")
-      }
+    // Without a class, the built-in provisioner is disabled.
+    if !objects[.storageClasses].isEmpty,
+      !objects[.deployments].contains(where: RancherLocalPath.isRun)
+    {
+      adoptLocalPath()
     }
-    if !runsOwnProvisioner { adoptLocalPath() }
     retainVolumesWithoutClaims()
   }
 
-  /// Hands the classes, claims and volumes of Rancher's provisioner to the built-in one.
+  /// Hands the volumes of Rancher's provisioner to the built-in one.
   private mutating func adoptLocalPath() {
-    let classes = objects.edit(.storageClasses, as: StorageV1.StorageClass.self) { storageClass in
-      guard storageClass.provisioner == Self.rancherProvisioner else { return }
-      storageClass.provisioner = LocalPath.provisioner
+    let classes = objects[.storageClasses].filter {
+      StorageV1.StorageClass($0).provisioner == RancherLocalPath.provisioner
     }
     report.add(
       .changed, "local-path-classes", classes.titles,
       "The built-in provisioner serves these classes. It creates new volumes in Taffrail's data "
         + "directory, whatever path was configured.")
-    objects.edit(.persistentVolumeClaims) { claim in
-      for key in [VolumeAnnotation.provisioner, VolumeAnnotation.betaProvisioner]
-      where claim.meta.annotation(key) == Self.rancherProvisioner {
-        claim.meta.annotations[key] = LocalPath.provisioner
-      }
-    }
     var directories: [String] = []
     objects.edit(.persistentVolumes, as: CoreV1.PersistentVolume.self) { volume in
-      guard volume.metadata.annotation(VolumeAnnotation.provisionedBy) == Self.rancherProvisioner
+      guard
+        volume.metadata.annotation(VolumeAnnotation.provisionedBy) == RancherLocalPath.provisioner
       else { return }
       volume.metadata.annotations[VolumeAnnotation.provisionedBy] = LocalPath.provisioner
       volume.metadata.finalizers =

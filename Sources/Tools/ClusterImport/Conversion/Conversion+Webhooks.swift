@@ -16,14 +16,16 @@ extension Conversion {
       "root-ca-cert-publisher",
     ].map { "system:serviceaccount:kube-system:\($0)" }
 
-  /// Matches every request except those of the control plane and the kubelets. The creation of a
-  /// pod always matches.
+  /// Matches every request except those of the control plane and the kubelets, and those for join
+  /// tokens. The creation of a pod always matches.
   static let startupCondition: JSONValue = [
     "name": "taffrail.dev/import",
     "expression": .string(
       "request.resource.resource == 'pods' && request.operation == 'CREATE' || "
         + "!(request.userInfo.username.startsWith('system:node:') || request.userInfo.username in "
-        + "[\(startupUsers.map { "'\($0)'" }.joined(separator: ", "))])"),
+        + "[\(startupUsers.map { "'\($0)'" }.joined(separator: ", "))] || "
+        + "request.resource.resource == 'secrets' && has(request.name) && "
+        + "request.name.startsWith('bootstrap-token-') && request.namespace == 'kube-system')"),
   ]
 
   /// Keeps a webhook that fails closed from blocking the start of its own pod.
@@ -37,8 +39,8 @@ extension Conversion {
     report.add(
       .changed, "webhooks", changed.titles,
       "These webhooks would block the cluster's start while their pods are down. The match "
-        + "condition taffrail.dev/import exempts the control plane and the kubelets, except for "
-        + "new pods. You can remove it when all hosts have moved.")
+        + "condition taffrail.dev/import exempts join tokens, the control plane and the kubelets, "
+        + "except for new pods. You can remove it when all hosts have moved.")
   }
 
   private static func exempting(_ webhook: JSONValue) -> JSONValue {

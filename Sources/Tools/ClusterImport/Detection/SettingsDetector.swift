@@ -51,6 +51,11 @@ struct SettingsDetector {
     if source["flannel-backend"]?.value.hasPrefix("wireguard") == true {
       found.append(("networkEncryption", ("wireguard", "the arguments of k3s")))
     }
+    // The built-in provisioner would add a default class, and claims would no longer bind to
+    // prepared volumes.
+    if remaining[.storageClasses].isEmpty {
+      found.append(("controllers", ("-local-path", "the source has no StorageClass")))
+    }
     found.append(("nodePortRange", source["service-node-port-range"] ?? inferNodePorts()))
     let corefile = source.corefile
     for (key, entries) in [

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterChecks
 import ClusterConfiguration
 import ClusterImport
 import ClusterReader
@@ -17,12 +18,12 @@ struct ImportCommand: AsyncParsableCommand {
     abstract: "Write a running Kubernetes cluster, such as k3s or kubeadm, to a backup file.",
     discussion: """
       Sends only GET requests to the source, and needs permission to list every resource. The \
-      report names what was changed, what was left out and what you have to do. The file does not \
-      hold the contents of volumes.
+      report begins with a rehearsal: what works now and would not after the move. It then names \
+      what was changed, what was left out and what you have to do. The file does not hold the \
+      contents of volumes.
 
-      Rehearse with `taffrail fork --backup FILE` or `taffrail init --restore FILE --trial`, and \
-      move with `taffrail init --restore FILE`. Exits with 1, and writes no file, if it cannot \
-      read every object.
+      Move with `taffrail init --restore FILE` and `taffrail join`, each with the options file of \
+      its host. Exits with 1, and writes no file, if it cannot read every object.
       """)
 
   @Argument(help: "The backup file to create.")
@@ -48,26 +49,44 @@ struct ImportCommand: AsyncParsableCommand {
       "Continue without the unreadable objects of a resource that an error named. Repeatable.",
       valueName: "resource"))
   var leaveOut: [String] = []
+  @Option(
+    help: ArgumentHelp(
+      "Directory for each host's options and tokens (default: FILE.hosts). Existing files are kept.",
+      valueName: "directory"))
+  var hosts: String?
+  @Option(
+    help: ArgumentHelp(
+      "The least severity of a finding that exits with 2. The files are written in any case.",
+      valueName: "severity"))
+  var failOn: FindingGate.Threshold = .never
+  @OptionGroup var accepting: AcceptOptions
   @Option(name: [.customShort("o"), .long], help: "Format of the report.")
   var output: Format = .text
 
   func validate() throws { _ = try options() }
 
   func run() async throws {
-    let report: ImportReport
-    do { report = try await write() } catch {
+    let gate = try accepting.gate(threshold: failOn)
+    var report: ImportReport
+    let findings: [Finding]
+    do { (report, findings) = try await write() } catch {
       // The message may quote the source.
       let lines = "\(error)".split(separator: "\n").map { TerminalText.escaped(String($0)) }
       throw ImportError(lines.joined(separator: "\n"))
     }
+    let verdict = ImportVerdict(findings, gate: gate)
+    verdict.add(to: &report)
     switch output {
     case .text:
       let result = "Imported \(report.objectCount) objects of Kubernetes \(report.version)"
-      let lines = report.lines + ["", "\(result) to \(file), and verified it."]
+      let lines =
+        verdict.lines + [""] + report.lines + ["", "\(result) to \(file), and verified it."]
       print(lines.map(TerminalText.escaped).joined(separator: "\n"))
     case .json:
       var json = report.json
       json["file"] = .string(file)
+      json["hosts"] = .string(hostDirectory)
+      verdict.add(to: &json)
       let indented = JSONIndenter.lines(of: TerminalText.escaped(json.text).utf8)
       print(String(decoding: indented, as: UTF8.self).trimmingCharacters(in: .newlines))
     }
@@ -76,10 +95,14 @@ struct ImportCommand: AsyncParsableCommand {
         "warning: anyone who can read the file can read its Secrets; seal them with "
           + "--passphrase-file")
     }
+    if !verdict.passed { throw ExitCode(2) }
   }
 
-  private func write() async throws -> ImportReport {
+  private var hostDirectory: String { hosts ?? file + ".hosts" }
+
+  private func write() async throws -> (ImportReport, [Finding]) {
     let (target, passphrase) = (try ImportFile(path: file), try self.passphrase.read())
+    let directory = try HostDirectory(path: hostDirectory)
     let client = try HTTPSClient(
       configuration: KubeConfiguration.load(paths: [kubeconfig], context: context)
         .followingProxyVariables(),
@@ -88,11 +111,11 @@ struct ImportCommand: AsyncParsableCommand {
     LogOutput.note("Reading \(TerminalText.escaped(client.address))")
     let listed = try await ListProgress.read(client, scope: nil)
     var options = try self.options()
-    let discovery = try? await client.document(at: "/.well-known/openid-configuration").get()
-    options.issuer = discovery?["issuer"]?.stringValue
-    let imported = try ImportedCluster(listed, options: options, now: .now)
+    await options.download(for: listed, from: client)
+    var imported = try ImportedCluster(listed, options: options, now: .now)
+    try directory.write(&imported)
     try target.write(imported, passphrase: passphrase)
-    return imported.report
+    return (imported.report, await Rehearsal(of: imported, from: listed).findings())
   }
 
   private func options() throws -> ImportedCluster.Options {
@@ -106,6 +129,7 @@ struct ImportCommand: AsyncParsableCommand {
     var options = ImportedCluster.Options()
     options.podRanges = try ranges(podRange, "--pod-range")
     options.serviceRanges = try ranges(serviceRange, "--service-range")
+    options.hostDirectory = hostDirectory
     options.leftOut = Set(leaveOut)
     options.overrides = try set.map { assignment in
       guard let equals = assignment.firstIndex(of: "=") else {

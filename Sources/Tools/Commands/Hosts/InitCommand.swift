@@ -134,6 +134,11 @@ struct InitCommand: AsyncParsableCommand {
     for line in (responding?.rivals ?? []) + newer.unchecked { print("warning: \(line)") }
     if backup.isImport {
       let options = host.options(with: node)
+      if host.optionsFile == nil, options.runsNode {
+        print(
+          "note: without --options-file, this host does not get the address, certificate names, pod "
+            + "limit and reservations that the import has written for it")
+      }
       try mode.acceptImport(
         as: options.runsNode ? options.chosenName : nil, among: backup.nodeNames(),
         leaving: newer.sources)

@@ -1,0 +1,45 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+
+/// The facts about a move to Taffrail that the objects before and after it do not show.
+package struct PlannedMove: Sendable {
+  /// The objects that do not move. Taffrail may create one of the same name.
+  package var leftOut: Set<Subject> = []
+  /// The files and directories on the hosts that the old cluster has maintained.
+  package var retiredPaths: [String] = []
+  /// The ports on which Taffrail listens and the old cluster did not, such as `UDP/53`, by node.
+  package var hostPorts: [String: Set<String>] = [:]
+  /// The allocatable resources of each node if its host does not use its generated files.
+  package var defaultAllocatable: [String: [String: Quantity]] = [:]
+  /// Whether the kubelets serve the cluster's DNS.
+  package var usesBuiltInDNS: Bool = true
+  /// Whether a network plugin enforces NetworkPolicies, which then apply to that DNS server.
+  package var hasPolicyPlugin: Bool = false
+
+  package init() {}
+
+  /// Returns what works in `source` and would not in `result`, the most severe first.
+  package func findings(from source: ClusterState, to result: ClusterState) -> [Finding] {
+    let earlier = StateReader(source)
+    let state = StateReader(result, earlier: earlier)
+    let hosts = HostChecks(move: self, state: state)
+    let own =
+      hosts.findings + LoadBalancerCheck.findings(of: self, in: state)
+      + LeftOutCheck(move: self, earlier: earlier, state: state).findings
+    // These checks say more than the scheduler or a condition about the same object.
+    let explained = Set(
+      own.filter { [.podUnschedulable, .portRemoved].contains($0.kind) && $0.severity == .harm }
+        .map(\.subject))
+    let general = Checks.findings(from: source, to: result).filter {
+      !leftOut.contains($0.subject)
+        && !([.podUnschedulable, .statusFailed].contains($0.kind) && explained.contains($0.subject))
+    }
+    let accepted = own.map { finding in
+      var finding = finding
+      finding.accept(byAnnotationOf: state.object(finding.subject))
+      return finding
+    }
+    return (general + accepted).sorted(by: Finding.isOrdered)
+  }
+}
