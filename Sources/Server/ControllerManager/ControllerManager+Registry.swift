@@ -154,7 +154,8 @@ extension ControllerManager {
       make: VolumeExpansionController.make),
     ControllerDescriptor(
       "local-path", user: "persistent-volume-binder", reporter: "persistentvolume-controller",
-      requires: [.persistentVolumes, .persistentVolumeClaims, .nodes], tolerates: [.storageClasses],
+      requires: [.persistentVolumes, .persistentVolumeClaims, .nodes],
+      tolerates: [.deployments, .storageClasses],
       fork: .runs, make: LocalPathController.make),
     ControllerDescriptor(
       "ephemeral-volume", user: "ephemeral-volume-controller", reporter: "ephemeral_volume",

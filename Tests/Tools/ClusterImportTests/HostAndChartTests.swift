@@ -62,6 +62,11 @@ import Testing
         GroupVersionResource(group: "batch", version: version, resource: "cronjobs"))
       let entry: JSONValue = ["manager": "helm", "apiVersion": .string("batch/\(version)")]
       source.add(.cronJobs, "a/\(version)", ["metadata": ["managedFields": [entry]]])
+      let applied: JSONValue = [
+        "kubectl.kubernetes.io/last-applied-configuration": #"{"apiVersion": "batch/v1"}"#
+      ]
+      source.add(
+        .cronJobs, "b/\(version)", ["metadata": ["managedFields": [entry], "annotations": applied]])
     }
     source.add(.pods, "a/gpu", ["spec": ["runtimeClassName": "nvidia"]])
     #expect(

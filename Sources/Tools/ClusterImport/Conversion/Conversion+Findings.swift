@@ -22,7 +22,7 @@ extension Conversion {
       findings.append(
         Finding(
           .unknown, kind, subject, count: item.objects.count,
-          "the move does not carry over \(listed(item.objects)); see the tasks"))
+          "the move needs your work for \(listed(item.objects)); see To do"))
     }
   }
 
@@ -35,14 +35,19 @@ extension Conversion {
       .map(\.apiVersion)
       guard !removed.isEmpty else { continue }
       for meta in objects[resource].map(\.meta) {
+        // A client-side apply in a newer version leaves the old entry.
+        let applied = meta.annotation("kubectl.kubernetes.io/last-applied-configuration")
+          .flatMap { try? JSONValue(parsing: $0) }?["apiVersion"]?.stringValue
+        if let applied, !removed.contains(applied) { continue }
         guard
           let entry = Self.userEntries(of: meta).first(where: { removed.contains($0.apiVersion) })
         else { continue }
         findings.append(
           Finding(
             .unknown, .invalid, Subject(resource, namespace: meta.namespace, name: meta.name),
-            "\(entry.manager) wrote it as \(entry.apiVersion), which is removed; apply it or upgrade "
-              + "its release with \(resource.apiVersion) before the move"))
+            "\(entry.manager) wrote it as \(entry.apiVersion), which is removed; if its manifest or "
+              + "`helm get manifest` still has that, deploy \(resource.apiVersion) before the move")
+        )
       }
     }
   }
