@@ -29,10 +29,11 @@ package struct Taffrail: AsyncParsableCommand {
         subcommands: [
           ClusterCommand.Status.self, CheckCommand.self, LogCommand.Why.self,
           LogCommand.Revert.self, PlanCommand.self, LogCommand.self, UICommand.self,
-          ForkCommand.self, RecordCommand.self,
+          ForkCommand.self,
         ]),
       CommandGroup(
-        name: "Backup and migration", subcommands: [BackupCommand.self, ImportCommand.self]),
+        name: "Recording, backup and migration",
+        subcommands: [RecordCommand.self, BackupCommand.self, ImportCommand.self]),
       CommandGroup(
         name: "Administration",
         subcommands: [
