@@ -34,6 +34,9 @@ struct LocalPathController: Sendable {
     classes = context.informers.informer(.storageClasses)
     nodes = context.informers.informer(.nodes)
     deployments = context.informers.informer(.deployments)
+    deployments.addIndex(RancherLocalPath.provisioner) {
+      RancherLocalPath.isRun(by: $0) ? [""] : []
+    }
     let queue = queue
     deployments.addHandler { [claims] delta in
       guard let old = delta.old, delta.new?.meta.generation != old.meta.generation,
@@ -81,7 +84,7 @@ struct LocalPathController: Sendable {
       let storageClass = classes.get(name: ClaimFacts(claim).className)
     else { return nil }
     if claim.meta.annotation(VolumeAnnotation.provisioner) == RancherLocalPath.provisioner,
-      deployments.list().contains(where: RancherLocalPath.isRun)
+      !deployments.list(index: RancherLocalPath.provisioner, value: "").isEmpty
     {
       return nil
     }
