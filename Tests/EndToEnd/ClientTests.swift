@@ -10,7 +10,7 @@ extension ClusterTests {
       .enabled(
         if: PythonClients() != nil,
         "needs kubectl, and the Python clients that tools/test installs"),
-      .timeLimit(.minutes(10)))
+      .timeLimit(.minutes(20)))
     func pythonAndAnOperatorOutliveLeaders() throws {
       let clients = try #require(PythonClients(), "kubectl or the Python clients are missing")
       let start = Date()
@@ -40,7 +40,7 @@ extension ClusterTests {
         [
           clients.python, "-B", fleet.scripts + "/python_client.py", "tour", "sh", "-c",
           "\(kill) --times 2 && \(kill) --silent",
-        ], timeoutSeconds: 300)
+        ], timeoutSeconds: 600)
       var round = 0
       repeat {
         round += 1

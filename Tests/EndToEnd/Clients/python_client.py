@@ -907,7 +907,7 @@ def leaders_die_and_nobody_notices():
         writer.start()
     kill = subprocess.Popen(KILL_LEADER, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     output = []
-    killing = threading.Thread(target=lambda: output.append(kill.communicate()[0]), daemon=True)
+    killing = threading.Thread(target=lambda: output.extend(kill.stdout), daemon=True)
     killing.start()
     while page.metadata._continue:
         # The pages are read while the leader is replaced.
@@ -916,8 +916,12 @@ def leaders_die_and_nobody_notices():
             NAMESPACE, label_selector="set=old", limit=5, _continue=page.metadata._continue))
         assert page.metadata.resource_version == state
         listed += names(page)
-    killing.join(LIMIT)
-    assert kill.returncode == 0, (output or [b"it did not end"])[0].decode()
+    # The command runs several drills, so the limit is for each step that it reports.
+    while killing.is_alive():
+        lines = len(output)
+        killing.join(LIMIT)
+        assert len(output) > lines or not killing.is_alive(), f"it hangs after {output}"
+    assert kill.wait(LIMIT) == 0, b"".join(output).decode()
     over.set()
     for writer in writers:
         writer.join(LIMIT)
