@@ -26,8 +26,8 @@ package enum ResealedBlock {
     header.contentLength = content.count
     header.isCompressed = false
     header.checksum = CRC32C.checksum(content, in: 0..<content.count)
-    return segment[..<place.offset] + header.encoded() + content
-      + segment[(place.offset + place.block.size)...]
+    return Array(segment[..<place.offset]) + header.encoded() + content
+      + Array(segment[(place.offset + place.block.size)...])
   }
 
   /// Corrects what each record says of itself, as far as records can be told apart.

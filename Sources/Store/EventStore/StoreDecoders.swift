@@ -157,6 +157,6 @@ package enum StoreDecoders {
     guard bytes.count >= BackupHeader.size else { return bytes }
     var checksum: [UInt8] = []
     checksum.append32(bytes[..<(BackupHeader.size - 4)].withUnsafeBytes { CRC32C.checksum($0) })
-    return bytes[..<(BackupHeader.size - 4)] + checksum + bytes[BackupHeader.size...]
+    return Array(bytes[..<(BackupHeader.size - 4)]) + checksum + Array(bytes[BackupHeader.size...])
   }
 }

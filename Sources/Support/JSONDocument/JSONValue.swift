@@ -114,6 +114,9 @@ extension JSONValue {
   }
 
   /// The value at a path of object keys, e.g. `value.at("metadata", "name")`.
+  #if compiler(<6.3)
+    @_disfavoredOverload  // Otherwise a call with two or three keys is ambiguous.
+  #endif
   public func at(_ path: String...) -> JSONValue? { at(path: path) }
 
   // The shortest paths, of which each write looks up many, without a list of their names.

@@ -21,3 +21,10 @@ public enum Tick {
     return (try? await Task.sleep(until: now + remaining(of: interval, now: now))) != nil
   }
 }
+
+#if compiler(<6.3)
+  extension ContinuousClock {
+    /// The clock's zero. An instant has no other field than its distance from that.
+    fileprivate var systemEpoch: Instant { unsafeBitCast(Duration.zero, to: Instant.self) }
+  }
+#endif

@@ -155,8 +155,8 @@ struct AuditBackups: Sendable {
 
   /// Names sort by time.
   func name(milliseconds: Int64) -> String {
-    prefix + AuditEvent.timestamp(milliseconds * 1000).dropLast(4).replacing(":", with: "-")
-      + suffix
+    let time = String(AuditEvent.timestamp(milliseconds * 1000).dropLast(4))
+    return prefix + time.replacing(":", with: "-") + suffix
   }
 
   /// Returns the rotated files that are too many or too old; never any other file.

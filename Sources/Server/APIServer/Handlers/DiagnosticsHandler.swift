@@ -64,7 +64,8 @@ extension WallClock {
     gmtime_r(&time, &parts)
     return String(unsafeUninitializedCapacity: 64) { text in
       text.withMemoryRebound(to: CChar.self) {
-        strftime($0.baseAddress, $0.count, "%a %b %e %H:%M:%S UTC %Y", &parts)
+        guard let start = $0.baseAddress else { return 0 }
+        return strftime(start, $0.count, "%a %b %e %H:%M:%S UTC %Y", &parts)
       }
     }
   }

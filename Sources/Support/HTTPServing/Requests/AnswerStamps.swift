@@ -61,7 +61,7 @@ final class AnswerStamps {
     text = Self.date(second)
     // Literals that neither side keeps, and that are not compressed (RFC 7541, section 6.2.2): `date` by its
     // number of 33, which takes a byte more than fits beside the mark, and `audit-id` by its name.
-    fields = [0x0F, 33 - 0x0F, UInt8(text.utf8.count)] + Array(text.utf8)
+    fields = [0x0F, UInt8(33 - 0x0F), UInt8(text.utf8.count)] + Array(text.utf8)
     fields += [0, 8] + Array("audit-id".utf8) + [UInt8(Self.idLength)]
     fields += Array(repeating: 0, count: Self.idLength)
   }

@@ -28,8 +28,8 @@ struct NFSMount: Sendable, Hashable {
     let isReadOnly =
       export.readOnly == true || request.volume.persistentVolumeClaim.readOnly == true
     let listed = volume.metadata.annotation(Self.optionsAnnotation).map { [$0] }
-    let given = (listed ?? volume.spec.mountOptions).flatMap { $0.split(separator: ",") }
-      .map(String.init)
+    let entries: [String] = listed ?? volume.spec.mountOptions
+    let given = entries.flatMap { $0.split(separator: ",") }.map(String.init)
     for option in given {
       let name = String(option.prefix { $0 != "=" })
       guard
