@@ -65,6 +65,27 @@ import Testing
     }
   }
 
+  @Test(arguments: [4_096, 16_384, 65_536], [0, 1])
+  func aDatabaseIsMeasuredInItsOwnPages(pageBytes: Int, validPage: Int) throws {
+    let words: [UInt64] = [0x2_ED0C_DAED, UInt64(pageBytes), 3, 0, 2, 4, 1]
+    let meta = words.withUnsafeBytes { Array($0) }
+    let checksum = meta.reduce(UInt64(0xCBF2_9CE4_8422_2325)) {
+      ($0 ^ UInt64($1)) &* 0x100_0000_01B3
+    }
+    var file = Data(count: 4 * pageBytes)
+    let start = validPage * pageBytes + 16
+    file[start..<start + 64] = (words + [checksum]).withUnsafeBytes { Data($0) }
+    try withDirectory { home in
+      let runtime = NodeRuntime.host(node: "n", home: home)
+      let bolt = "\(runtime.containerdRoot)/io.containerd.metadata.v1.bolt"
+      try FileManager.default.createDirectory(atPath: bolt, withIntermediateDirectories: true)
+      try file.write(to: URL(fileURLWithPath: "\(bolt)/meta.db"))
+      #expect(runtime.lostDatabase == nil)
+      try file.prefix(3 * pageBytes).write(to: URL(fileURLWithPath: "\(bolt)/meta.db"))
+      #expect(runtime.lostDatabase == "\(bolt)/meta.db")
+    }
+  }
+
   @Test(arguments: faults, [false, true])
   func aLostDatabaseIsDetected(fault: String?, hasLayers: Bool) throws {
     try withDirectory { home in

@@ -52,7 +52,7 @@ extension NodeRuntime {
       guard stat(path, &status) == 0, status.st_size > 0 else { return layers?.isEmpty == false }
       // Other read errors say nothing about the contents.
       guard let file = FileHandle(forReadingAtPath: path),
-        let head = try? file.read(upToCount: 2 * Int(getpagesize()))
+        let head = try? file.read(upToCount: 2 * 65_536)
       else { return false }
       return !Self.isBoltDatabase(head: Array(head), size: Int(status.st_size))
     }
@@ -60,9 +60,11 @@ extension NodeRuntime {
 
   /// Whether either of a bbolt file's two meta pages is valid and describes no more than the file.
   private static func isBoltDatabase(head: [UInt8], size: Int) -> Bool {
-    let pageBytes = Int(getpagesize())
-    // After a 16-byte page header: the magic number, at 40 the page count, at 56 an FNV-1a checksum.
-    return [16, pageBytes + 16].contains { start in
+    // The file keeps the page size of the kernel that created it, and ARM64 kernels differ in that.
+    // After a 16-byte page header: the magic number, at 8 the page size, at 40 the page count, at 56
+    // an FNV-1a checksum.
+    [0, 4_096, 16_384, 65_536].contains { page in
+      let start = page + 16
       guard head.count >= start + 64 else { return false }
       func number(at offset: Int, bytes: Int) -> UInt64 {
         head[(start + offset)...].prefix(bytes).reversed().reduce(0) { $0 << 8 | UInt64($1) }
@@ -71,7 +73,7 @@ extension NodeRuntime {
         ($0 ^ UInt64($1)) &* 0x100_0000_01B3
       }
       return number(at: 0, bytes: 4) == 0xED0C_DAED && number(at: 56, bytes: 8) == checksum
-        && number(at: 40, bytes: 8) <= UInt64(size / pageBytes)
+        && number(at: 40, bytes: 8) <= UInt64(size) / max(1, number(at: 8, bytes: 4))
     }
   }
 }
