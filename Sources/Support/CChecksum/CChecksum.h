@@ -23,11 +23,14 @@ __attribute__((target("sse4.2"))) static inline uint32_t taffrail_crc32c(
   return narrow;
 }
 
-#elif defined(__aarch64__) && defined(__ARM_FEATURE_CRC32)
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
 
-static inline int taffrail_has_crc32c(void) { return 1; }
+// The instruction is optional in ARMv8.0, which is the compiler's default target.
+static inline int taffrail_has_crc32c(void) { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
 
-static inline uint32_t taffrail_crc32c(uint32_t state, const void *bytes, size_t count) {
+__attribute__((target("crc"))) static inline uint32_t taffrail_crc32c(
+    uint32_t state, const void *bytes, size_t count) {
   const unsigned char *next = (const unsigned char *)bytes;
   for (; count >= 8; count -= 8, next += 8) {
     uint64_t word;
