@@ -4,7 +4,7 @@ import Foundation
 /// A process, told from a later one that got the same number by the time it was started.
 public struct ProcessIdentity: Sendable, Hashable {
   public var pid: Int32
-  /// In clock ticks since boot: field 22 of /proc/PID/stat.
+  /// In clock ticks since boot: field 22 of /proc/PID/task/PID/stat. QEMU fakes /proc/self/stat.
   public var startTime: UInt64
 
   public init(pid: Int32, startTime: UInt64) {
@@ -14,7 +14,7 @@ public struct ProcessIdentity: Sendable, Hashable {
 
   /// The running process with this number; nil if there is none, or only its unreaped remains.
   public static func running(pid: Int32) -> ProcessIdentity? {
-    guard pid > 0, let stat = try? AtomicFile.read("/proc/\(pid)/stat"),
+    guard pid > 0, let stat = try? AtomicFile.read("/proc/\(pid)/task/\(pid)/stat"),
       let parsed = parse(stat: stat), parsed.state != "Z", parsed.state != "X"
     else { return nil }
     return ProcessIdentity(pid: pid, startTime: parsed.startTime)
@@ -73,7 +73,7 @@ public struct ProcessIdentity: Sendable, Hashable {
 extension ProcessIdentity {
   /// The process with this number, also one that has ended and was not reaped yet.
   public static func existing(pid: Int32) -> ProcessIdentity? {
-    guard pid > 0, let stat = try? AtomicFile.read("/proc/\(pid)/stat"),
+    guard pid > 0, let stat = try? AtomicFile.read("/proc/\(pid)/task/\(pid)/stat"),
       let parsed = parse(stat: stat)
     else { return nil }
     return ProcessIdentity(pid: pid, startTime: parsed.startTime)
