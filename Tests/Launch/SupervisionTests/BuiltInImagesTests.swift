@@ -24,6 +24,21 @@ struct BuiltInImagesTests {
     #expect(try shell(script, writing: PauseExecutable.bytes) == "exit 0\n")
   }
 
+  @Test func onlyTheImagesOfAnotherArchitectureAreReplaced() async throws {
+    let directory = NSTemporaryDirectory() + "images-\(UUID().uuidString)"
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let file = URL(fileURLWithPath: directory + "/pause.tar")
+    try await BuiltInImages.write(to: directory)
+    let (native, custom) = (try Data(contentsOf: file), Data("a user's archive".utf8))
+    var foreign = native
+    foreign[try #require(native.range(of: Data(OCIImage.architecture.utf8)))] = Data("s390x".utf8)
+    for (before, after) in [(foreign, native), (custom, custom)] {
+      try before.write(to: file)
+      try await BuiltInImages.write(to: directory)
+      #expect(try Data(contentsOf: file) == after)
+    }
+  }
+
   @Test(arguments: [0, 1, 511, 512, 513])
   func tarReadsTheArchive(size: Int) throws {
     var archive = TarArchive()

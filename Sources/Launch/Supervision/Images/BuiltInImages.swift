@@ -11,7 +11,8 @@ public enum BuiltInImages {
   /// The names of the archives in the order of their import. No pod starts without the first.
   static let archiveNames: [String] = ["pause.tar", "busybox.tar"]
 
-  /// Writes `pause.tar` and `busybox.tar` to `directory`, unless they exist.
+  /// Writes `pause.tar` and `busybox.tar` to `directory`, unless they exist. Replaces the
+  /// built-in images of another architecture, which a moved data directory has.
   ///
   /// - Returns: A warning if the busybox image cannot be made; pods do not depend on it.
   @discardableResult
@@ -27,7 +28,11 @@ public enum BuiltInImages {
   }
 
   private static func write(_ path: String, _ image: () async throws -> OCIImage) async throws {
-    guard !FileManager.default.fileExists(atPath: path) else { return }
+    let files = FileManager.default
+    guard
+      !files.fileExists(atPath: path)
+        || files.contents(atPath: path).map(OCIImage.isForeign) == true
+    else { return }
     try AtomicFile.write(bytes: try await image().archive(), to: path, mode: 0o644)
   }
 

@@ -93,7 +93,8 @@ public struct ImageImport: Sendable {
         let remedy =
           archive.hasPrefix(builtIn)
           ? "check the free disk space; \(runtime.stateRemedy)"
-          : "check the free disk space, or replace or remove the archive"
+          : (ImagePlatforms(archive: archive).mismatch().map { "\($0); " }
+            ?? "check the free disk space, or ") + "replace or remove the archive"
         report("image import failed and will be retried: \(error); \(remedy)")
         isComplete = false
       }

@@ -26,6 +26,13 @@ public struct ImageLoad: Sendable {
       try ImageArchive(source: source, scratchDirectory: scratchDirectory)
     }
     defer { withExtendedLifetime(archive) {} }
+    let name = source == "-" ? "standard input" : source
+    if let mismatch = ImagePlatforms(archive: archive.path).mismatch() {
+      guard ImagePlatforms.isEmulated else {
+        throw OperationError("cannot import \(name): \(mismatch); save the image for that platform")
+      }
+      progress.note("warning: \(mismatch)")
+    }
     var failures: [String] = []
     for runtime in runtimes {
       do {
@@ -39,7 +46,6 @@ public struct ImageLoad: Sendable {
       }
     }
     guard failures.isEmpty else {
-      let name = source == "-" ? "standard input" : source
       throw OperationError("cannot import \(name):\n" + failures.joined(separator: "\n"))
     }
   }

@@ -5,9 +5,9 @@ import JSONDocument
 /// A container image with one uncompressed layer, for this machine's architecture.
 struct OCIImage {
   #if arch(arm64)
-    private static let architecture: String = "arm64"
+    static let architecture: String = "arm64"
   #else
-    private static let architecture: String = "amd64"
+    static let architecture: String = "amd64"
   #endif
 
   var repository: String
@@ -15,6 +15,13 @@ struct OCIImage {
   /// The `config` member of the image configuration: entrypoint, environment and so on.
   var runtimeConfiguration: JSONValue
   var layer: TarArchive
+
+  /// Whether `archive()` wrote this file on a machine of another architecture.
+  static func isForeign(archive: Data) -> Bool {
+    let prefix = #"{"created":"1970-01-01T00:00:00Z","architecture":""#
+    return archive.range(of: Data(prefix.utf8)) != nil
+      && archive.range(of: Data((prefix + architecture).utf8)) == nil
+  }
 
   /// The image as an OCI image layout in a tar archive, as `ctr images import` reads it.
   func archive() throws -> [UInt8] {

@@ -70,7 +70,8 @@ struct ImagesCommand: AsyncParsableCommand {
       abstract: "Write the built-in pause and busybox images as OCI archives.",
       discussion: """
         Taffrail's own nodes import them automatically. Use the archives for other container \
-        runtimes or a registry. Existing files are kept.
+        runtimes or a registry. Existing files are kept, unless they hold these images for \
+        another architecture.
         """)
 
     @Argument(help: "Directory for pause.tar and busybox.tar.") var directory: String
