@@ -6,6 +6,13 @@ import Glibc
 @main
 enum Main {
   static func main() async {
+    // The Swift runtime reads the arguments from /proc. Without them, every command would print
+    // the help and succeed.
+    guard !CommandLine.arguments.isEmpty else {
+      let message = "Error: cannot read the command line; mount /proc\n"
+      write(STDERR_FILENO, message, message.utf8.count)
+      exit(1)
+    }
     let arguments = ProcessName.adopt(CommandLine.arguments)
     MemoryAllocator.tune(arguments)
     OpenFileLimit.raise()
