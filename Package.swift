@@ -139,6 +139,7 @@ let cTargets: [Target] = [
       "CNIOBoringSSL_SSL_do_handshake",
       "_ZN4bssl13CNIOBoringSSL24ssl_cert_check_key_usageEPK6cbs_stNS0_15ssl_key_usage_tE",
     ].map { .unsafeFlags(["-Xlinker", "--wrap=\($0)"]) }),
+  .target(name: "CSymbolVersions", path: "Sources/Support/CSymbolVersions"),
   // The program of the pause image.
   .target(name: "CPause", path: "Sources/Support/CPause"),
 ]
@@ -443,7 +444,7 @@ let modules: [Target] = [
       logging,
     ]),
 
-  executable("taffrail", ["Commands", "ConnectionSupport", "NodeSettings"]),
+  executable("taffrail", ["CSymbolVersions", "Commands", "ConnectionSupport", "NodeSettings"]),
 ]
 
 let testTargets: [Target] = [
@@ -664,7 +665,7 @@ let testTargets: [Target] = [
     ]),
   tests(
     "EndToEnd", ["ChildProcesses"],
-    exclude: ["Clients", "Guest", "Host", "Plugins", "Registry", "Reports", "Twin"]),
+    exclude: ["Clients", "Emulation", "Guest", "Host", "Plugins", "Registry", "Reports", "Twin"]),
 ]
 
 let package = Package(

@@ -4,23 +4,10 @@ import Testing
 
 /// The executable on an older or minimal installation.
 struct MinimalSystemTests {
-  /// The newest symbol versions of Ubuntu 22.04.
-  @Test(
-    .enabled(if: Command.exists("objdump"), "needs binutils"),
-    arguments: [("GLIBC", [2, 35]), ("GLIBCXX", [3, 4, 30]), ("CXXABI", [1, 3, 13])])
-  func needsNoNewerLibraryThanUbuntu2204(library: String, newest: [Int]) async throws {
-    let script = #"objdump -p "$0" | grep -o " $1_[0-9][0-9.]*" || true"#
-    let end = try await ServerProcess(
-      command: ["bash", "-c", script, try TaffrailBinary.path(), library],
-      environment: ["PATH": ProcessInfo.processInfo.environment["PATH"] ?? ""]
-    ).ended()
-    let symbols = end.output.split(separator: "\n")
-    let tooNew = symbols.filter { symbol in
-      let version = symbol.split(separator: "_").last ?? ""
-      return newest.lexicographicallyPrecedes(version.split(separator: ".").compactMap { Int($0) })
-    }
-    #expect(tooNew.isEmpty)
-    #expect(library != "GLIBC" || !symbols.isEmpty, "\(end)")
+  @Test(.enabled(if: Command.exists("readelf"), "needs binutils"))
+  func needsNoNewerLibraryThanRHEL9() throws {
+    let check = Repository.root.path + "/tools/packaging/symbol-versions"
+    try Command.run([check, try TaffrailBinary.path()]).expect(status: 0)
   }
 
   @Test(.enabled(if: FullDiskTests.canMount, "hiding /etc/ssl needs root: run the tests as root"))
