@@ -8,6 +8,9 @@ struct InstallTests {
   @Test(.needsRuntime())
   func executableAloneRunsPodsOrNamesTheCause() { runHostScript("executable-alone") }
 
+  @Test(.needsRuntime(and: "curl", "python3", "setpriv"))
+  func theInstallScriptInstallsOnlyVerifiedPackages() { runHostScript("install-script") }
+
   @Test(.enabled(if: Shell().run(["which", "dpkg-deb"]).status == 0, "needs dpkg"))
   func debianPackageHasItsFilesAndOwnsNoData() throws {
     let file = try #require(packagePath).replacingOccurrences(of: ".tar.gz", with: ".deb")
