@@ -7,7 +7,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 build_packages=(libsqlite3-dev liblz4-dev pkg-config)
 node_packages=(containerd runc containernetworking-plugins nftables iproute2 procps busybox-static)
 # Debian packages that tools/test --guest needs to package Taffrail, and to build and run the guest.
-guest_packages=(qemu-system-x86 qemu-utils mmdebstrap debian-archive-keyring e2fsprogs binutils python3)
+guest_packages=(qemu-utils mmdebstrap debian-archive-keyring e2fsprogs binutils python3)
+if [ "$(uname -m)" = x86_64 ]; then guest_packages+=(qemu-system-x86); else guest_packages+=(qemu-system-arm); fi
 # Searched after PATH, and for CNI plugins. Taffrail searches the same directories.
 system_directories=/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin
 cni_directories=(/usr/lib/cni /opt/cni/bin /usr/libexec/cni)
@@ -91,6 +92,7 @@ is_provided() {
     procps) has_programs sysctl ;;
     busybox-static) has_programs busybox ;;
     qemu-system-x86) has_programs qemu-system-x86_64 ;;
+    qemu-system-arm) has_programs qemu-system-aarch64 ;;
     qemu-utils) has_programs qemu-img ;;
     e2fsprogs) has_programs mkfs.ext4 ;;
     binutils) has_programs readelf strip ;;
@@ -171,19 +173,26 @@ source_commit() {
   printf '%s' "${commit:-unknown}"
 }
 
+# The flags of the precompiled header, which must agree with those of the C++ sources.
+header_flags=(-std=c++17 -O2 -fPIC -fblocks -w)
+
 # precompile_headers COMPILER FILE: precompiles tools/build/prefix.h, unless FILE is still usable.
 precompile_headers() {
-  local flags=(-std=c++17 -O2 -fPIC -fblocks -w)
   # By default, an upgraded system header is noticed only by a source file that uses it.
-  "$1" "${flags[@]}" -include-pch "$2" -Xclang -fmodules-validate-system-headers \
+  "$1" "${header_flags[@]}" -include-pch "$2" -Xclang -fmodules-validate-system-headers \
     -fsyntax-only -x c++ /dev/null 2>/dev/null ||
-    "$1" "${flags[@]}" -fpch-instantiate-templates -x c++-header "$root/tools/build/prefix.h" -o "$2"
+    "$1" "${header_flags[@]}" -fpch-instantiate-templates -x c++-header "$root/tools/build/prefix.h" -o "$2"
+}
+
+# toolchain_directory: prints the directory with the Swift toolchain's bin and lib.
+toolchain_directory() {
+  swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p'
 }
 
 # build_product NAME: builds one product for release.
 build_product() {
   local toolchain wrapped="$root/.build/toolchain" header="$root/.build/prefix.pch"
-  toolchain=$(swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
+  toolchain=$(toolchain_directory)
   # The driver looks for the toolchain's libraries beside the frontend.
   install -C -D "$root/tools/build/swift-frontend" "$wrapped/bin/swift-frontend" &&
     ln -sfn "$toolchain/lib" "$wrapped/lib" &&

@@ -148,7 +148,7 @@ sorted() { "$@" | xargs -n 1 | LC_ALL=C sort | xargs; }
 
 # Hosts
 
-hosts() { "$here/hosts" "$1" "$work/hosts" "${@:2}"; }
+hosts() { "$here/../Host/hosts" "$1" "$work/hosts" "${@:2}"; }
 on() { hosts exec "$@"; }
 shell() { on "$1" sh -ec "$2"; }
 # write HOST PATH: copies standard input to a file.

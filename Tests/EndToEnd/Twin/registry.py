@@ -7,6 +7,7 @@ import base64
 import hashlib
 import http.server
 import json
+import platform
 import re
 import sys
 import tarfile
@@ -36,7 +37,7 @@ with tarfile.open(sys.argv[1]) as archive:
 def manifest(repository):
     settings = {"Env": ["PATH=/bin"], "Labels": {"name": repository}, **CONFIGURATIONS[repository.split("/")[0]]}
     config = {
-        "architecture": "amd64", "os": "linux", "config": settings,
+        "architecture": "arm64" if platform.machine() == "aarch64" else "amd64", "os": "linux", "config": settings,
         "rootfs": {"type": "layers", "diff_ids": [layer["digest"]]},
     }
     document = {
