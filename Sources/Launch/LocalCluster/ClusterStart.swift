@@ -174,6 +174,7 @@ public struct ClusterStart: Sendable {
     for name in try files.contentsOfDirectory(atPath: folder) where name.hasSuffix(".tar") {
       let target = "\(home.imagesFolder)/\(name)"
       if files.contentsEqual(atPath: "\(folder)/\(name)", andPath: target) { continue }
+      try ImageLoad.checkPlatforms(of: "\(folder)/\(name)", name: name, progress: progress)
       try? files.removeItem(atPath: target)
       try files.copyItem(atPath: "\(folder)/\(name)", toPath: target)
     }

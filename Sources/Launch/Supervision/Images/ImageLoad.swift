@@ -27,12 +27,7 @@ public struct ImageLoad: Sendable {
     }
     defer { withExtendedLifetime(archive) {} }
     let name = source == "-" ? "standard input" : source
-    if let mismatch = ImagePlatforms(archive: archive.path).mismatch() {
-      guard ImagePlatforms.isEmulated else {
-        throw OperationError("cannot import \(name): \(mismatch); save the image for that platform")
-      }
-      progress.note("warning: \(mismatch)")
-    }
+    try Self.checkPlatforms(of: archive.path, name: name, progress: progress)
     var failures: [String] = []
     for runtime in runtimes {
       do {
@@ -48,6 +43,16 @@ public struct ImageLoad: Sendable {
     guard failures.isEmpty else {
       throw OperationError("cannot import \(name):\n" + failures.joined(separator: "\n"))
     }
+  }
+
+  /// Rejects an archive with an image for another platform, or only warns if the host emulates one.
+  public static func checkPlatforms(of path: String, name: String, progress: ProgressReport) throws
+  {
+    guard let mismatch = ImagePlatforms(archive: path).mismatch() else { return }
+    guard ImagePlatforms.isEmulated else {
+      throw OperationError("cannot import \(name): \(mismatch); save the image for that platform")
+    }
+    progress.note("warning: \(mismatch)")
   }
 
   private func load(_ archive: ImageArchive, into runtime: NodeRuntime) async throws -> [String] {
