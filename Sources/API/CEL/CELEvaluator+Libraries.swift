@@ -124,10 +124,12 @@ extension CELEvaluator {
     case .int(let number)?: other = Quantity(number)
     default: break
     }
+    // A larger quantity is clamped to the limit.
+    let isInteger = quantity.isInteger && quantity.value.magnitude < Int64.max.magnitude
     switch name {
-    case "isInteger": return .bool(quantity.isInteger)
+    case "isInteger": return .bool(isInteger)
     case "asInteger":
-      guard quantity.isInteger else {
+      guard isInteger else {
         throw CELError(message: "cannot convert value to integer")
       }
       return .int(quantity.value)

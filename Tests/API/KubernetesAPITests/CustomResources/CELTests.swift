@@ -44,6 +44,8 @@ import Testing
     ("['x', 'y'].all(i, v, i < 2 && v != 'z')", "true"), ("has({'a': 1}.a)", "true"),
     ("[3, 1, 2].min()", "1"), ("[1, 2].sum()", "3"), ("[1, 2].isSorted()", "true"),
     ("quantity('1Gi').isGreaterThan(quantity('512Mi'))", "true"), ("isQuantity('x')", "false"),
+    ("quantity('1e30').isInteger() || quantity('-1e30').isInteger()", "false"),
+    ("quantity('9e18').asInteger()", "9000000000000000000"),
     ("ip('10.0.0.1').family()", "4"), ("cidr('10.0.0.0/8').containsIP('10.1.2.3')", "true"),
     ("cidr('10.0.0.0/8').containsCIDR('11.0.0.0/8')", "false"),
     ("url('https://x:8080/p?a=1').getPort()", "8080"), ("isURL('x y')", "false"),
