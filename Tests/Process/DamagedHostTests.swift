@@ -132,7 +132,7 @@ private struct Subject {
       ["reset"] + (role == .worker ? [] : ["--force"]), environment: environment
     )
     .expect("Kept 1 volume", status: 0)
-    #expect(try FileManager.default.contentsOfDirectory(atPath: copy).sorted() == kept, "\(file)")
+    #expect(LoopbackHost.entries(of: copy).sorted() == kept, "\(file)")
   }
 
   func repeatSetup() async throws -> ProcessEnd {

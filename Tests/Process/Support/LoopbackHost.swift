@@ -19,7 +19,11 @@ struct LoopbackHost {
   }
 
   var url: String { "https://\(address):\(ports[0])" }
-  var isAbsent: Bool { !FileManager.default.fileExists(atPath: home) }
+  /// Ignores backups, which `reset` keeps. A server writes its first one after a minute.
+  var isAbsent: Bool {
+    !FileManager.default.fileExists(atPath: home)
+      || (try? FileManager.default.contentsOfDirectory(atPath: home)) == ["backups"]
+  }
 
   var options: [String] {
     ["--no-node", "--no-start", "--name", name, "--address", address]
@@ -79,7 +83,12 @@ struct LoopbackHost {
   }
 
   /// The names in the data directory.
-  var entries: [String] { (try? FileManager.default.contentsOfDirectory(atPath: home)) ?? [] }
+  var entries: [String] { Self.entries(of: home) }
+
+  /// Lists a data directory without the backups, whose presence depends on the time.
+  static func entries(of home: String) -> [String] {
+    ((try? FileManager.default.contentsOfDirectory(atPath: home)) ?? []).filter { $0 != "backups" }
+  }
 
   /// Creates a volume directory with one file, and returns that file's path.
   func makeVolume() throws -> String {
