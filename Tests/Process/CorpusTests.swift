@@ -14,9 +14,7 @@ struct CorpusTests {
 
   @Test func planReportsOutagesAndPassesSafeChangesAtThePublishedRates() async throws {
     let corpus = try start("run.py")
-    // Each wait has its own time limit, which the whole script may exceed on a loaded machine.
-    for count in stride(from: 5, through: 80, by: 5) { try await corpus.printed("\(count) done") }
-    let end = try await corpus.ended()
+    let end = try await corpus.completed()
     let report = end.output.split(separator: "\n").filter { !$0.contains(" done: ") }
     #expect(end.status == 0, "\(report.joined(separator: " | "))")
     let page = try String(
@@ -31,15 +29,14 @@ struct CorpusTests {
         .allSatisfy(Command.exists), "needs upstream's control plane"))
   func planCheckAndForkWorkOnUpstreamWithoutAWrite() async throws {
     let tests = try start("test_upstream.py")
-    try await tests.printed("test_a_")
-    try await tests.ended().expect("\nOK", status: 0)
+    try await tests.completed().expect("test_a_", "\nOK", status: 0)
   }
 
   @Test func everyTypeOfFindingHasACase() async throws {
-    try await start("test_findings.py").ended().expect("\nOK", status: 0)
+    try await start("test_findings.py").completed().expect("\nOK", status: 0)
   }
 
   @Test func checkWhyAndThePageLeadToTheCause() async throws {
-    try await start("test_diagnosis.py").ended().expect("\nOK", status: 0)
+    try await start("test_diagnosis.py").completed().expect("\nOK", status: 0)
   }
 }

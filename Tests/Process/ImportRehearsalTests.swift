@@ -12,7 +12,6 @@ struct ImportRehearsalTests {
     let tests = try ServerProcess(
       command: ["python3", "-B", Repository.path("Tests/Process/Corpus/test_import.py")],
       environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()])
-    try await tests.printed("test_accepted")
-    try await tests.ended().expect("\nOK", status: 0)
+    try await tests.completed().expect("test_accepted", "\nOK", status: 0)
   }
 }

@@ -13,9 +13,6 @@ struct OutboundTwinTests {
     let tests = try ServerProcess(
       command: ["python3", "-B", Repository.path("Tests/Process/Outbound/test_outbound.py")],
       environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()])
-    // Each wait has its own time limit, which the whole script may exceed on a loaded machine.
-    let steps = ["aggregated", "audit", "etcd", "kubeconfig", "kubectl", "s3", "webhooks", "every"]
-    for step in steps { try await tests.printed("test_\(step)") }
-    try await tests.ended().expect("\nOK", status: 0)
+    try await tests.completed().expect("test_aggregated", "\nOK", status: 0)
   }
 }

@@ -23,18 +23,13 @@ struct RecorderTests {
     let network = PrivateNetwork.isAvailable ? try await PrivateNetwork() : nil
     defer { network?.close() }
     let tests = try start("test_recorder.py", launcher: network?.launcher ?? [])
-    // Each wait has its own time limit, which the whole script may exceed on a loaded machine.
-    for stage in ["a_broken", "a_gap", "b_", "b_secrets", "c_follow", "d_", "e_", "f_"] {
-      try await tests.printed("test_" + stage)
-    }
-    try await tests.ended().expect("\nOK", status: 0)
+    try await tests.completed().expect("test_a_broken", "test_f_", "\nOK", status: 0)
   }
 
   @Test func inferenceAgreesWithTheLogOfTheSource() async throws {
     let corpus = try start("inference.py")
     let count = ProcessInfo.processInfo.environment["TAFFRAIL_TEST_EVERY_CASE"] == nil ? 6 : 54
-    for done in 1...count { try await corpus.printed("\(done) done") }
-    try await corpus.ended().expect("why on upstream", status: 0)
+    try await corpus.completed().expect("\(count) done", "why on upstream", status: 0)
   }
 
   @Test func theRecordBenchmarkReportsItsTargets() async throws {

@@ -53,6 +53,7 @@ def make(directory):
         texts = [read(part.path) if isinstance(part, Certificate) else part for part in bundle]
         shapes.append(Shape(name, is_trusted, file("".join(read(part.path) for part in chain)), chain[0].key,
                             file("".join(texts)), tls12))
+        print(".", end="", flush=True)
 
     def own(name, is_trusted, *extensions, **options):
         leaf = issue(None, *extensions, **options)

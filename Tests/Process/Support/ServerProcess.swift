@@ -100,6 +100,20 @@ final class ServerProcess: Sendable {
     throw Failure(description: "process \(pid) did not end in time; it printed:\n\(output)")
   }
 
+  /// Waits for the end of a script that reports its progress. Any output restarts the time limit,
+  /// which the whole script may exceed on a loaded machine.
+  func completed() async throws -> ProcessEnd {
+    while true {
+      let length = output.utf8.count
+      await wait { $0.output.utf8.count > length || $0.end != nil }
+      if let end = state.withLock({ $0.end }) { return end }
+      guard output.utf8.count > length else {
+        signal(SIGKILL)
+        throw Failure(description: "process \(pid) made no progress; it printed:\n\(output)")
+      }
+    }
+  }
+
   /// Asks it to stop, and waits for it.
   @discardableResult
   func stop(_ number: Int32 = SIGTERM) async throws -> ProcessEnd {
