@@ -51,7 +51,7 @@ let staticRuntime: LinkerSetting = .unsafeFlags(
     "-l_FoundationCollections", "-lswiftSynchronization",
   ], .when(configuration: .release))
 
-// `tools/lib.sh` turns exclusivity checks off for dependencies; Taffrail's own modules keep them.
+// `tools/build/compile.sh` turns exclusivity checks off for dependencies only.
 let exclusivity: SwiftSetting = .unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])
 
 func name(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
@@ -127,7 +127,7 @@ let cTargets: [Target] = [
   .systemLibrary(name: "CMalloc", path: "Sources/Support/CMalloc"),
   .systemLibrary(name: "CProcess", path: "Sources/Support/CProcess"),
   .systemLibrary(name: "CSeccomp", path: "Sources/Support/CSeccomp"),
-  // `tools/lib.sh` sets the variable.
+  // `tools/build/compile.sh` sets the variable.
   .target(
     name: "CBuildCommit", path: "Sources/Support/CBuildCommit",
     cSettings: [
@@ -433,7 +433,7 @@ let modules: [Target] = [
   module(
     "Tools/Commands",
     [
-      "CBuildCommit", "ChangePlan", "ChildProcesses", "ClusterBackups", "ClusterChecks",
+      "ChangePlan", "ChildProcesses", "ClusterBackups", "ClusterChecks",
       "ClusterConfiguration", "ClusterFork", "ClusterImport", "ClusterMessages", "ClusterReader",
       "ClusterRecorder", "ClusterTools", "ConnectionSupport", "ContainerRuntime", "ControlPlane",
       "DevelopmentTools", "EtcdStore", "EventStore", "FindingAlerts", "HostAgent", "HostEnrollment",
@@ -444,7 +444,9 @@ let modules: [Target] = [
       logging,
     ]),
 
-  executable("taffrail", ["CSymbolVersions", "Commands", "ConnectionSupport", "NodeSettings"]),
+  executable(
+    "taffrail",
+    ["CBuildCommit", "CSymbolVersions", "Commands", "ConnectionSupport", "NodeSettings"]),
 ]
 
 let testTargets: [Target] = [
@@ -664,7 +666,7 @@ let testTargets: [Target] = [
       "TimelinePage", "Twin",
     ]),
   tests(
-    "EndToEnd", ["ChildProcesses"],
+    "EndToEnd", ["ChildProcesses", "TestSupport"],
     exclude: ["Clients", "Emulation", "Guest", "Host", "Plugins", "Registry", "Reports", "Twin"]),
 ]
 
@@ -703,21 +705,35 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
+/// Returns the named targets of this package, and those that they depend on at any depth.
+func closure(of names: [String], in targets: [Target]) -> Set<String> {
+  var found: Set<String> = []
+  var pending = names
+  while let next = pending.popLast() {
+    guard found.insert(next).inserted else { continue }
+    pending += targets.first { $0.name == next }.map(importedTargets) ?? []
+  }
+  return found
+}
+
+func importedTargets(of target: Target) -> [String] {
+  target.dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } }
+}
+
 // `tools/test --only` builds some test targets alone. If they use no package, none is fetched.
 if let selected = Context.environment["TAFFRAIL_TEST_TARGETS"]?.split(separator: ",") {
-  var needed: Set<String> = []
-  var usesPackages = false
-  var pending = selected.map(String.init)
-  while let next = pending.popLast() {
-    guard needed.insert(next).inserted else { continue }
-    for dependency in package.targets.first(where: { $0.name == next })?.dependencies ?? [] {
-      if case .byNameItem(let name, _) = dependency {
-        pending.append(name)
-      } else {
-        usesPackages = true
-      }
-    }
+  let needed = closure(of: selected.map(String.init), in: package.targets)
+  let usesPackages = package.targets.contains {
+    needed.contains($0.name) && importedTargets(of: $0).count < $0.dependencies.count
   }
   package.targets.removeAll { !needed.contains($0.name) && ($0.isTest || !usesPackages) }
   if !usesPackages { (package.products, package.dependencies) = ([], []) }
+}
+
+// SwiftPM recompiles only the direct dependents of a changed module, but an indirect one has that
+// module's struct layouts in its code too. `tools/check-imports` allows no import of these entries.
+for target in package.targets {
+  let direct = importedTargets(of: target)
+  target.dependencies += closure(of: direct, in: package.targets).subtracting(direct).sorted()
+    .map { .target(name: $0) }
 }

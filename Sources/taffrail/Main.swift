@@ -1,3 +1,4 @@
+import CBuildCommit
 import Commands
 import ConnectionSupport
 import Glibc
@@ -18,6 +19,8 @@ enum Main {
     OpenFileLimit.raise()
     // Write access to a data directory lets a user add manifests, or replace an executable.
     umask(umask(0o022) | 0o022)
+    ExecutableBuild.current = ExecutableBuild(
+      commit: String(cString: taffrail_build_commit()), isOptimized: taffrail_build_is_optimized())
     await Taffrail.run(Array(arguments.dropFirst()))
   }
 }

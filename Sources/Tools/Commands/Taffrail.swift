@@ -1,9 +1,8 @@
 import ArgumentParser
-import CBuildCommit
 import ClusterMessages
 
 package struct Taffrail: AsyncParsableCommand {
-  static let build: BuildVersion = BuildVersion(commit: String(cString: taffrail_build_commit()))
+  static var build: BuildVersion { BuildVersion(commit: ExecutableBuild.current.commit) }
 
   package static let configuration = CommandConfiguration(
     commandName: "taffrail",
@@ -14,7 +13,7 @@ package struct Taffrail: AsyncParsableCommand {
       that change. `plan` shows what a change would break before you make it. `record` gives \
       any other Kubernetes cluster the log that they need.
       """,
-    version: "taffrail \(BuildVersion.release) (Kubernetes 1.36, commit \(build.commit))",
+    version: ExecutableBuild.current.versionLine,
     // Internal and development commands, which the help does not show.
     subcommands: [
       EndpointCommand.self, SuperviseCommand.self, BenchCommand.self, SimulateCommand.self,

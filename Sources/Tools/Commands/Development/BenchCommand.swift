@@ -23,6 +23,11 @@ struct BenchCommand: AsyncParsableCommand {
       StoreReplica.self,
     ], defaultSubcommand: Run.self)
 
+  func validate() {
+    guard !ExecutableBuild.current.isOptimized else { return }
+    LogOutput.note("warning: this build is unoptimized; tools/bench measures an optimized one")
+  }
+
   enum Part: String, ExpressibleByArgument, CaseIterable { case store, api, all }
   enum Servers: String, ExpressibleByArgument, CaseIterable { case one, three, both }
 
