@@ -2,9 +2,13 @@
 # To be sourced after `set -euo pipefail`.
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+source "$root/tools/build/compile.sh"
+source "$root/tools/build/workspace.sh"
+# The programs that the tests need, shared by all checkouts.
+programs=$cache/programs
 
 # Debian packages that provide the build's libraries and the nodes' programs; see is_provided.
-build_packages=(libsqlite3-dev liblz4-dev pkg-config)
+build_packages=(libsqlite3-dev liblz4-dev zlib1g-dev pkg-config rsync)
 node_packages=(containerd runc containernetworking-plugins nftables iproute2 procps busybox-static)
 # Debian packages that tools/test --guest needs to package Taffrail, and to build and run the guest.
 guest_packages=(qemu-utils mmdebstrap debian-archive-keyring e2fsprogs binutils python3)
@@ -20,7 +24,7 @@ fail() {
 
 # progress LOG: prints the compiler's latest step in a log, such as ": Compiling Raft".
 progress() {
-  tail -n 20 "$1" | sed -nE 's/^(\[[0-9]+\/[0-9]+\] )?((Compiling|Linking|Fetching|Computing version for) [^ ]+).*/: \2/p' |
+  tail -n 20 "$1" | sed -nE 's/^(\[[0-9]+\/[0-9]+\] )?((Compiling|Linking|Fetching|Computing version for) [^ ]+|Waiting for another build or test).*/: \2/p' |
     tail -n 1 | sed 's|https*://.*/||' | cut -c1-50
 }
 
@@ -85,6 +89,7 @@ is_provided() {
   case $1 in
     libsqlite3-dev) pkg-config --exists sqlite3 2>/dev/null ;;
     liblz4-dev) pkg-config --exists liblz4 2>/dev/null ;;
+    zlib1g-dev) pkg-config --exists zlib 2>/dev/null ;;
     containerd) has_programs containerd containerd-shim-runc-v2 ctr ;;
     containernetworking-plugins) has_cni_plugins ;;
     nftables) has_programs nft ;;
@@ -97,7 +102,7 @@ is_provided() {
     e2fsprogs) has_programs mkfs.ext4 ;;
     binutils) has_programs readelf strip ;;
     mmdebstrap | python3) has_programs "$1" ;;
-    pkg-config | runc | iptables) has_programs "$1" ;;
+    pkg-config | rsync | runc | iptables) has_programs "$1" ;;
     *) [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ] ;;
   esac
 }
@@ -153,76 +158,6 @@ require_swift() {
     fail "found no Swift toolchain; install Swift 6.3 (https://swift.org/install) and put its bin into PATH"
 }
 
-# The flags of every release build. The executable and the tests use the same ones, because any
-# difference recompiles all dependencies.
-#   exclusivity  Dynamic checks cost a tenth of a short request. Package.swift turns them back on
-#                for Taffrail's own modules.
-#   debug info   Line tables give backtraces their source lines; more only slows the build.
-release_flags=(
-  -c release -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -gline-tables-only -Xcc -g0 -Xcxx -g0
-)
-
-# source_commit: prints the commit for `taffrail --version`. Set TAFFRAIL_COMMIT to build from an
-# archive without git history.
-source_commit() {
-  local commit=${TAFFRAIL_COMMIT:-}
-  if [ -z "$commit" ] && [ -e "$root/.git" ] && commit=$(git -C "$root" rev-parse HEAD 2>/dev/null); then
-    commit=${commit:0:12}
-    [ -z "$(git -C "$root" status --porcelain -- Package.swift Sources)" ] || commit+=-dirty
-  fi
-  printf '%s' "${commit:-unknown}"
-}
-
-# The flags of the precompiled header, which must agree with those of the C++ sources.
-header_flags=(-std=c++17 -O2 -fPIC -fblocks -w)
-
-# precompile_headers COMPILER FILE: precompiles tools/build/prefix.h, unless FILE is still usable.
-precompile_headers() {
-  # By default, an upgraded system header is noticed only by a source file that uses it.
-  "$1" "${header_flags[@]}" -include-pch "$2" -Xclang -fmodules-validate-system-headers \
-    -fsyntax-only -x c++ /dev/null 2>/dev/null ||
-    "$1" "${header_flags[@]}" -fpch-instantiate-templates -x c++-header "$root/tools/build/prefix.h" -o "$2"
-}
-
-# toolchain_directory: prints the directory with the Swift toolchain's bin and lib.
-toolchain_directory() {
-  swiftc -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p'
-}
-
-# build_product NAME: builds one product for release.
-build_product() {
-  local toolchain wrapped="$root/.build/toolchain" header="$root/.build/prefix.pch"
-  toolchain=$(toolchain_directory)
-  # The driver looks for the toolchain's libraries beside the frontend.
-  install -C -D "$root/tools/build/swift-frontend" "$wrapped/bin/swift-frontend" &&
-    ln -sfn "$toolchain/lib" "$wrapped/lib" &&
-    precompile_headers "${CC:-$toolchain/bin/clang}" "$header" || return
-  # SWIFT_DETERMINISTIC_HASHING  SwiftPM passes a package's traits to the compiler in hash order, so
-  #                              with random seeds it recompiles an unchanged SwiftProtobuf.
-  # GLIBC_TUNABLES               Huge pages and a larger malloc cache speed up the compilers.
-  TAFFRAIL_COMMIT=$(source_commit) SWIFT_DETERMINISTIC_HASHING=1 \
-    SWIFT_DRIVER_SWIFT_FRONTEND_EXEC="$wrapped/bin/swift-frontend" \
-    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000 \
-    swift build --product "$1" "${release_flags[@]}" -Xcxx -include-pch -Xcxx "$header"
-}
-
-# build_program [release|debug]: builds taffrail. The release build contains the Swift runtime, so it
-# also runs on machines without a toolchain.
-build_program() {
-  local build=${1:-release}
-  local program="$root/.build/$build/taffrail"
-  if [ "$build" = debug ]; then
-    # The precompiled header suits only optimized code.
-    TAFFRAIL_COMMIT=$(source_commit) SWIFT_DETERMINISTIC_HASHING=1 swift build --product taffrail || return
-  else
-    build_product taffrail || return
-  fi
-  # Linux maps a freshly written file in large folios, which costs each process 25 MB. Drop the file
-  # from the page cache.
-  sync "$program"
-  dd if="$program" iflag=nocache count=0 status=none
-}
-
 # python_with_venv: prints the path of a Python that can make virtual environments; fails if there
 # is none.
 python_with_venv() {
@@ -237,8 +172,8 @@ python_with_venv() {
   return 1
 }
 
-# make_python_clients FOLDER REQUIREMENTS: makes a virtual environment with what the file asks for.
-make_python_clients() {
+# make_python_environment FOLDER REQUIREMENTS: makes a virtual environment with what the file asks for.
+make_python_environment() {
   local python
   python=$(python_with_venv) || {
     echo "no Python from 3.10 on with venv; on Debian: apt-get install python3-venv"
@@ -251,14 +186,14 @@ make_python_clients() {
     cp "$2" "$1/installed.txt"
 }
 
-# install_python_clients FOLDER: installs the Python clients that the tests run, unless they are
-# there. Fails where that can't be done, having said why.
-install_python_clients() {
-  local requirements="$root/Tests/EndToEnd/Clients/requirements.txt"
-  cmp -s "$requirements" "$1/installed.txt" && return
-  # In a shell of its own, which is all that a step that fails ends.
-  (step "Installing the Python clients" make_python_clients "$1" "$requirements")
-}
+# install_python_environment NAME REQUIREMENTS: installs the packages in $programs/NAME, unless they
+# are there. Fails where that can't be done, having said why.
+install_python_environment() (
+  create_cache
+  mkdir -p "$programs" && exec 7>>"$programs/$1.lock" && flock 7 || exit
+  cmp -s "$2" "$programs/$1/installed.txt" ||
+    step "Installing $1" make_python_environment "$programs/$1" "$2"
+)
 
 # unpack_etcd DIRECTORY: unpacks Debian's etcd and etcdctl there. Installing the package would also
 # start a service.
@@ -309,9 +244,9 @@ unpack_program() {
 
 # install_server NAME: puts Debian's NAME, such as nginx, last in PATH unless it is there.
 install_server() {
-  PATH="$PATH:$root/.build/$1/run:/usr/sbin"
+  PATH="$PATH:$programs/$1/run:/usr/sbin"
   if ! command -v "$1" >/dev/null && command -v apt-get >/dev/null; then
-    (step "Installing $1" unpack_program "$1" "$root/.build/$1") || true
+    (step "Installing $1" unpack_program "$1" "$programs/$1") || true
   fi
 }
 
@@ -331,15 +266,17 @@ package_of() {
   esac
 }
 
-# install_programs NAME...: unless a NAME is in PATH, installs its package under .build and puts it
+# install_programs NAME...: unless a NAME is in PATH, installs its package in the cache and puts it
 # into PATH. Without micromamba, it only says what is missing.
 install_programs() {
-  local name package prefix links="$root/.build/programs/bin"
+  local name package prefix links="$programs/bin"
+  create_cache
   [[ :$PATH: == *":$links:"* ]] || export PATH="$PATH:$links"
   for name in "$@"; do
-    if command -v "$name" >/dev/null; then continue; fi
+    # A link may lead to a version that another commit pins.
+    [ "$(command -v "$name" || echo "$links/$name")" = "$links/$name" ] || continue
     package=$(package_of "$name")
-    prefix="$root/.build/programs/${package/=/-}"
+    prefix="$programs/${package/=/-}"
     if [ -x "$prefix/bin/${name%%.*}" ] || { command -v micromamba >/dev/null && rm -rf "$prefix" &&
       (step "Installing $name" micromamba create -y -p "$prefix" -c conda-forge "$package"); }; then
       mkdir -p "$links"

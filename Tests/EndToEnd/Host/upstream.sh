@@ -11,7 +11,7 @@ PATH=$PATH:/usr/sbin:/sbin
 upstream_hosts() {
   local name paths=()
   for name in "${upstream_programs[@]}"; do
-    type -P "$name" >/dev/null || fail "$name is not in PATH; tools/test installs it under .build"
+    type -P "$name" >/dev/null || fail "$name is not in PATH; tools/test --all installs it in ~/.cache/taffrail/programs"
     paths+=("$(realpath "$(type -P "$name")")")
   done
   HOSTS_READ_ONLY=$(IFS=: && echo "${paths[*]}")
