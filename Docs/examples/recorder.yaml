@@ -46,7 +46,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: record
-        image: taffrail/taffrail:0.5.0
+        image: taffrail/taffrail:0.6.0
         args: [record, --data, /data/log]
         resources:
           requests: {cpu: 50m, memory: 300Mi}
@@ -58,7 +58,7 @@ spec:
         - {name: data, mountPath: /data}
         - {name: tmp, mountPath: /tmp}
       - name: ui
-        image: taffrail/taffrail:0.5.0
+        image: taffrail/taffrail:0.6.0
         args: [ui, --data, /data/log, --port, "8080", --token-file, /data/ui-token]
         resources:
           requests: {cpu: 10m, memory: 100Mi}
