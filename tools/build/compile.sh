@@ -28,9 +28,11 @@ header_flags=(-std=c++17 -fPIC -fblocks -w)
 precompile_headers() {
   local command=("$(c_compiler)" "${header_flags[@]}" "$2")
   # By default, an upgraded system header is noticed only by a source file that uses it.
+  # Without timestamps, a package that reinstalls the same headers recompiles nothing.
   "${command[@]}" -include-pch "$1" -Xclang -fmodules-validate-system-headers \
     -fsyntax-only -x c++ /dev/null 2>/dev/null ||
-    "${command[@]}" -fpch-instantiate-templates -x c++-header "$PWD/tools/build/prefix.h" -o "$1"
+    "${command[@]}" -fpch-instantiate-templates -Xclang -fno-pch-timestamp \
+      -x c++-header "$PWD/tools/build/prefix.h" -o "$1"
 }
 
 # toolchain_directory: prints the directory with the Swift toolchain's bin and lib.

@@ -31,7 +31,7 @@ untracked_inputs() {
   read -ra flags <<<"$(pkg-config --cflags sqlite3 liblz4)"
   pwd -P && toolchain_directory && swiftc --version 2>&1 &&
     sed -n '/\.package(url:/p' Package.swift && sed '/^ *#/d' "$(frontend_wrapper)" &&
-    "$(c_compiler)" "${header_flags[@]}" "${flags[@]}" -E -P -dD -x c++ tools/build/prefix.h \
+    "$(c_compiler)" "${header_flags[@]:?}" "${flags[@]}" -E -P -dD -x c++ tools/build/prefix.h \
       -include sqlite3.h -include lz4.h -include zlib.h
 }
 
@@ -67,8 +67,11 @@ open_workspace() {
 }
 
 # build_product NAME: builds a product in the open workspace, as $workspace/.build/release/NAME.
+# The compiler's messages get relative paths, so that they lead to the checkout's files.
 build_product() (
-  cd "${workspace:?}" && TAFFRAIL_COMMIT=$workspace_commit compile_product "$profile" "$1"
+  cd -P "${workspace:?}" || exit
+  TAFFRAIL_COMMIT=$workspace_commit compile_product "$profile" "$1" 2>&1 |
+    while IFS= read -r line || [ -n "$line" ]; do printf '%s\n' "${line#"$PWD/"}"; done
 )
 
 # publish_product NAME: copies an executable to .build/release of the checkout. Running processes
