@@ -64,10 +64,9 @@ let unoptimizedModules: Set<String> = [
   "LocalCluster", "NodeSettings", "PluginProtocols", "TestAssets", "TimelineUI", "taffrail",
 ]
 
-/// Large modules whose tests take less time than their optimization. `tools/test --only` compiles
-/// them file by file and without it, so that an edit recompiles only what it affects.
-let editedModules: Set<String> = Set(["APIServer", "ControllerManager", "Kubelet"])
-  .filter { $0 == Context.environment["TAFFRAIL_TESTED_MODULE"] }
+/// `tools/test --only` compiles a large module file by file, so that an edit recompiles only what it
+/// affects.
+let editedModules: Set<String> = Context.environment["TAFFRAIL_TESTED_MODULE"].map { [$0] } ?? []
 let incremental: [String] = ["-no-whole-module-optimization", "-incremental", "-enable-batch-mode"]
 /// Without it, a second compiler process writes the module, and expands all test macros again.
 let singlePass: [String] = ["-no-emit-module-separately-wmo"]
@@ -452,6 +451,9 @@ let modules: [Target] = [
 let testTargets: [Target] = [
   testSupport("TestSupport", ["Raft"]),
   testSupport(
+    "ClusterHarness",
+    ["ChildProcesses", "JSONDocument", "TestSupport", nio, nioLocks, nioPosix, nioSSL]),
+  testSupport(
     "Server/ControllerFixtures",
     ["ControllerManager", "JSONDocument", "KubernetesClient", "KubernetesCore"]),
 
@@ -481,7 +483,8 @@ let testTargets: [Target] = [
   tests("Store/KeyspaceTests", ["Keyspace", "TestSupport"]),
   tests("Store/RaftTests", ["Raft"]),
   tests(
-    "Store/SecretEncryptionTests", ["EventStore", "Keyspace", "SecretEncryption", crypto, logging]),
+    "Store/SecretEncryptionTests",
+    ["EventStore", "Keyspace", "SecretEncryption", "TestSupport", crypto, logging]),
 
   tests(
     "API/ClusterConfigurationTests",
@@ -566,7 +569,8 @@ let testTargets: [Target] = [
     ], path: "Tests/Node/NodeSimulation",
     swiftSettings: [.unsafeFlags(["-Onone"] + (editedModules.isEmpty ? [] : incremental))]),
   tests(
-    "Node/PodNetworkTests", ["ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork"]),
+    "Node/PodNetworkTests",
+    ["ChildProcesses", "JSONDocument", "KubernetesCore", "PodNetwork", "TestSupport"]),
   tests(
     "Node/ServiceProxyTests",
     [
@@ -656,8 +660,8 @@ let testTargets: [Target] = [
     "Process",
     [
       "ChangePlan", "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterFork",
-      "ClusterMessages", "ClusterReader", "ConnectionSupport", "EtcdStore", "EventStore",
-      "JSONDocument", "Keyspace",
+      "ClusterHarness", "ClusterMessages", "ClusterReader", "ConnectionSupport", "EtcdStore",
+      "EventStore", "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesSchema", "LogTools", "S3Client",
       "SecretEncryption", "TestSupport", logging, nio, nioLocks, nioPosix, nioSSL,
     ],
@@ -666,8 +670,10 @@ let testTargets: [Target] = [
       "TimelinePage", "Twin",
     ]),
   tests(
-    "EndToEnd", ["ChildProcesses", "TestSupport"],
-    exclude: ["Clients", "Emulation", "Guest", "Host", "Plugins", "Registry", "Reports", "Twin"]),
+    "EndToEnd", ["ChildProcesses", "ClusterHarness", "TestSupport"],
+    exclude: [
+      "Clients", "Emulation", "Guest", "Host", "Plugins", "Registry", "Reports", "Tooling", "Twin",
+    ]),
 ]
 
 let package = Package(

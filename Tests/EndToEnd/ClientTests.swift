@@ -1,5 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 // In the suite of the clusters, since these have their ports in common: one at a time.
 extension ClusterTests {
@@ -9,9 +12,8 @@ extension ClusterTests {
     @Test(
       .enabled(
         if: PythonClients() != nil,
-        "needs kubectl, and the Python clients that tools/test installs"),
-      .timeLimit(.minutes(20)))
-    func pythonAndAnOperatorOutliveLeaders() throws {
+        "needs kubectl, and the Python clients that tools/test installs"))
+    func pythonAndAnOperatorOutliveLeaders() async throws {
       let clients = try #require(PythonClients(), "kubectl or the Python clients are missing")
       let start = Date()
       let cluster = try TestCluster(hollowNodes: 2)
@@ -35,33 +37,33 @@ extension ClusterTests {
 
       // The Python client has leaders killed at its end, and ships change all the while.
       let kill = "'\(cluster.binary)' cluster kill-leader --config '\(cluster.configuration)'"
-      let tour = BackgroundCommand(
-        cluster.shell,
-        [
-          clients.python, "-B", fleet.scripts + "/python_client.py", "tour", "sh", "-c",
+      let tour = try ServerProcess(
+        command: [
+          clients.python, "-B", "-u", fleet.scripts + "/python_client.py", "tour", "sh", "-c",
           "\(kill) --times 2 && \(kill) --silent",
-        ], timeoutSeconds: 600)
+        ], environment: cluster.shell.environment)
+      async let toured = tour.completed()
       var round = 0
       repeat {
         round += 1
         Self.sail(cluster, round: round)
+        await Task.yield()
       } while tour.isRunning
-      let toured = try #require(tour.wait())
-      toured.expect("checks passed")
-      print(toured.output)
+      try await toured.expect("checks passed", status: 0)
       Self.arrive(cluster, fleet, round: round)
       try Self.checkShips(cluster, round: round)
       step("\(round) rounds")
 
       // One leader more dies while ships go.
-      let drill = BackgroundCommand(cluster.shell, ["sh", "-c", kill], timeoutSeconds: 120)
+      let drill = try ServerProcess(
+        command: ["sh", "-c", kill], environment: cluster.shell.environment)
       for (selector, cascade) in [("rig=brig", "foreground"), ("rig!=brig", "background")] {
         cluster.kubectlUntil(
           "delete", "ships", "-n", "fleet", "-l", selector, "--cascade=\(cascade)",
           "--timeout=15s"
         ) { $0.status == 0 }.expect()
       }
-      try #require(drill.wait()).expect("no acknowledged write was lost")
+      try await drill.ended().expect("no acknowledged write was lost", status: 0)
       let left = cluster.kubectlUntil(
         "get", "ships,deployments,replicasets,pods,configmaps", "-n", "fleet", "-l", "ship",
         "-o", "name"
@@ -127,7 +129,7 @@ extension ClusterTests.ClientTests {
     ] {
       let waited = cluster.kubectl(
         "wait", "ships", "-n", "fleet", "-l", "rig!=cutter", "--for=jsonpath={\(path)}=\(value)",
-        "--timeout=90s", timeoutSeconds: 120)
+        Wait.flag)
       #expect(
         waited.status == 0,
         "\(waited)\n\(cluster.kubectl("get", "ships", "-n", "fleet", "-o", "yaml"))\n\(fleet.log)")

@@ -1,5 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// Tests of local clusters. They use the same ports, so one runs at a time.
 @Suite(.serialized)
@@ -39,7 +42,7 @@ enum Workload {
     cluster.kubectl("apply", "-f", cluster.repository + "/Docs/examples/web.yaml").expect(
       "namespace/demo created", "deployment.apps/web created", "service/web created")
     cluster.kubectl(
-      "rollout", "status", "deployment/web", "-n", "demo", "--timeout=90s", timeoutSeconds: 100
+      "rollout", "status", "deployment/web", "-n", "demo", Wait.flag
     ).expect("successfully rolled out")
     let pods = cluster.kubectl("get", "pods", "-n", "demo", "-o", "wide")
     pods.expect("1/1", "Running", "10.245.", "worker-1", "worker-2")
@@ -49,10 +52,14 @@ enum Workload {
     cluster.kubectl("describe", "pod", String(name), "-n", "demo").expect(
       "Scheduled", "Pulled", "Created", "Started", "PodScheduled", "of config map 'web'")
     cluster.kubectl("logs", String(name), "-n", "demo").expect("serving as \(name)")
-    // -f is cut off by its time limit: it follows until then, and prints what there was.
-    cluster.shell.run(
-      ["timeout", "3", "kubectl", "logs", "-f", String(name), "-n", "demo"]
-    ).expect("serving as \(name)", status: 124)
+    // -f prints what there was, and follows until it is terminated.
+    let followed = cluster.root + "/followed"
+    cluster.shell.run([
+      "sh", "-c",
+      "kubectl logs -f \(name) -n demo >\(followed) & "
+        + "until grep -s serving \(followed); do sleep 0.05; done; "
+        + "kubectl logs \(name) -n demo >/dev/null; kill $!; wait $!",
+    ]).expect("serving as \(name)", status: 128 + SIGTERM)
     try streams(cluster, pod: String(name))
     try service(cluster)
     try scaling(cluster)
@@ -75,7 +82,7 @@ enum Workload {
     let forwards = cluster.root + "/forwards"
     cluster.shell.run([
       "sh", "-c",
-      "timeout 30 kubectl port-forward -n demo pod/\(pod) :8080 >\(forwards) & "
+      "timeout \(Wait.limitSeconds) kubectl port-forward -n demo pod/\(pod) :8080 >\(forwards) & "
         + "until port=$(grep -o '127.0.0.1:[0-9]*' \(forwards)); do sleep 0.05; done; "
         + "busybox wget -qO- http://$port/; kill $!",
     ]).expect("hello from \(pod)")
@@ -89,7 +96,7 @@ enum Workload {
     let fetch = ["timeout", "3", "busybox", "wget", "-qO-", "http://\(address)/"]
     func answers(_ prefix: [String]) -> Set<String> {
       var seen: Set<String> = []
-      _ = cluster.shell.until(prefix + fetch, timeoutSeconds: 30) { result in
+      _ = cluster.shell.until(prefix + fetch) { result in
         if result.status == 0 { seen.insert(result.output) }
         return seen.count == 3
       }
@@ -111,7 +118,7 @@ enum Workload {
       "i=0; while [ $i -lt 30 ]; do timeout 3 wget -qO- http://\(address)/; i=$((i+1)); done"
     ).expect("pod/client created")
     cluster.kubectlUntil(
-      "get", "pod", "client", "-n", "demo", "-o", "jsonpath={.status.phase}", timeoutSeconds: 90
+      "get", "pod", "client", "-n", "demo", "-o", "jsonpath={.status.phase}"
     ) { $0.output == "Succeeded" }.expect("Succeeded")
     let log = cluster.kubectl("logs", "client", "-n", "demo").output
     #expect(Set(log.split(separator: "\n")).count == 3, "from a pod:\n\(log)")
@@ -129,8 +136,7 @@ enum Workload {
   static func ready(_ cluster: TestCluster, _ count: Int) {
     cluster.kubectlUntil(
       "get", "deployment", "web", "-n", "demo", "-o",
-      "jsonpath={.status.replicas}/{.status.readyReplicas}/{.status.updatedReplicas}",
-      timeoutSeconds: 90
+      "jsonpath={.status.replicas}/{.status.readyReplicas}/{.status.updatedReplicas}"
     ) { $0.output == "\(count)/\(count)/\(count)" }.expect("\(count)/\(count)/\(count)")
   }
 
@@ -165,20 +171,19 @@ enum Workload {
     #expect(kill(pid, SIGKILL) == 0)
     cluster.kubectlUntil(
       "get", "pod", victim, "-n", "demo", "-o",
-      "jsonpath={.status.containerStatuses[0].restartCount}/{.status.containerStatuses[0].ready}",
-      timeoutSeconds: 60
+      "jsonpath={.status.containerStatuses[0].restartCount}/{.status.containerStatuses[0].ready}"
     ) { $0.output == "1/true" }.expect("1/true")
   }
 
   static func rolling(_ cluster: TestCluster) throws {
     cluster.kubectl("set", "env", "deployment/web", "-n", "demo", "EXTRA=moin").expect("updated")
-    cluster.kubectl("rollout", "status", "deployment/web", "-n", "demo", "--timeout=90s").expect(
+    cluster.kubectl("rollout", "status", "deployment/web", "-n", "demo", Wait.flag).expect(
       "successfully rolled out")
     ready(cluster, 2)
     cluster.kubectl(
       "set", "image", "deployment/web", "-n", "demo", "web=taffrail/busybox:2"
     ).expect("image updated")
-    cluster.kubectl("rollout", "status", "deployment/web", "-n", "demo", "--timeout=90s").expect(
+    cluster.kubectl("rollout", "status", "deployment/web", "-n", "demo", Wait.flag).expect(
       "successfully rolled out")
     cluster.kubectl(
       "get", "pods", "-n", "demo", "-l", "app=web", "--field-selector=status.phase=Running", "-o",
@@ -186,7 +191,7 @@ enum Workload {
     ).expect("taffrail/busybox:2")
     cluster.kubectl("rollout", "history", "deployment/web", "-n", "demo").expect("REVISION")
     cluster.kubectl("rollout", "undo", "deployment/web", "-n", "demo").expect("rolled back")
-    cluster.kubectl("rollout", "status", "deployment/web", "-n", "demo", "--timeout=90s").expect(
+    cluster.kubectl("rollout", "status", "deployment/web", "-n", "demo", Wait.flag).expect(
       "successfully rolled out")
     cluster.kubectl(
       "get", "deployment", "web", "-n", "demo", "-o",

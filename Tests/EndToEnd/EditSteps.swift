@@ -1,6 +1,9 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 enum Edits {
   static func run(_ cluster: TestCluster) throws {
@@ -104,13 +107,13 @@ enum BadRequests {
       input: """
         {"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"large","namespace":"default"},
          "data":{"a":"\(large)"}}
-        """, timeoutSeconds: 60
+        """
     ).expect("too large", status: 1)
 
     let server = "https://127.0.0.1:16443"
     func curl(_ arguments: String..., path: String) -> CommandResult {
       cluster.shell.run(
-        ["curl", "-sk", "--max-time", "10", "-w", "\n%{http_code}"] + arguments + [server + path])
+        ["curl", "-sk", "-w", "\n%{http_code}"] + arguments + [server + path])
     }
     curl(path: "/api/v1/pods").expect("Unauthorized", "401")
     curl("-H", "Authorization: Bearer nonsense", path: "/api/v1/pods").expect(
@@ -130,20 +133,20 @@ enum BadRequests {
         [
           "sh", "-c",
           "head -c 200000 /dev/urandom | busybox nc -w 2 127.0.0.1 \(port) | head -c 1000",
-        ], timeoutSeconds: 20)
+        ])
       _ = cluster.shell.run(
         [
           "sh", "-c",
           "printf '\\377\\377\\377\\377\\377\\377\\377\\377GET / HTTP/1.1\\r\\n\\r\\n'"
             + " | busybox nc -w 2 127.0.0.1 \(port) | head -c 1000",
-        ], timeoutSeconds: 20)
+        ])
     }
     cluster.kubectl("get", "--raw", "/readyz").expect("ok")
     #expect(try cluster.serverProcesses() == before, "no server died of bad input")
 
     // A second process on a server's folder.
     let second = cluster.taffrail(
-      "server", "--config", cluster.configuration, "--id", "1", timeoutSeconds: 20)
+      "server", "--config", cluster.configuration, "--id", "1")
     #expect(second.status != 0 && second.status != 127, "\(second)")
     #expect(
       second.errors.contains("in use") || second.errors.contains("already")
@@ -161,7 +164,7 @@ enum Removal {
         + " if grep -qs '\(cluster.home)' /proc/$p/mountinfo; then echo $p; fi; done",
     ]
     #expect(cluster.shell.run(containers).output.split(separator: "\n").count >= 3)
-    cluster.kubectl("delete", "namespace", "demo", "--timeout=90s", timeoutSeconds: 100).expect(
+    cluster.kubectl("delete", "namespace", "demo", Wait.flag).expect(
       "deleted")
     cluster.kubectl("get", "pods", "-n", "demo").expect("No resources found")
     // Containers are gone from the nodes too: those of this cluster have its folder among their

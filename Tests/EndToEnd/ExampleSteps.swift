@@ -1,5 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// Runs the manifests in `Docs/examples` and checks the behavior that their README describes.
 enum Examples {
@@ -24,7 +27,7 @@ enum Examples {
   }
 
   private static func checkSidecar(_ example: Example) {
-    example.kubectl("wait", "--for=condition=Complete", "job/fetch", "--timeout=50s").expect()
+    example.kubectl("wait", "--for=condition=Complete", "job/fetch", Wait.flag).expect()
     example.kubectl("logs", "job/fetch", "-c", "main").expect("written by the init container")
     // The sidecar never exits by itself, so the kubelet must have stopped it.
     example.waitFor(
@@ -40,7 +43,7 @@ enum Examples {
         "timeout", "3", "wget", "-qO-", "\(pod).counter:8080"
       ) { $0 == "\(pod) starts: \(count)\n" }
     }
-    example.kubectl("rollout", "status", "statefulset/counter", "--timeout=50s").expect()
+    example.kubectl("rollout", "status", "statefulset/counter", Wait.flag).expect()
     example.kubectl("get", "pvc", "-o", "jsonpath={.items[*]['metadata.name', 'status.phase']}")
       .expect("data-counter-0 data-counter-1 Bound Bound")
     expectStarts(1, of: "counter-1", seenFrom: "counter-0")
@@ -55,7 +58,7 @@ enum Examples {
       example.waitFor(version, from: "get", "--raw", path) { $0 == version + "\n" }
     }
     func expectRolledOut(_ version: String) {
-      example.kubectl("rollout", "status", "deployment/app", "--timeout=50s").expect()
+      example.kubectl("rollout", "status", "deployment/app", Wait.flag).expect()
       example.kubectl("set", "env", "deployment/app", "--list")
         .expect("VERSION=\(version)", "PORT=8080")
       expectServed(version)

@@ -1,6 +1,9 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// The operator of Clients/, written with kopf, as a process with a service account of its own.
 final class FleetOperator {
@@ -29,8 +32,7 @@ final class FleetOperator {
       "customresourcedefinition.apiextensions.k8s.io/ships.harbour.example.com created",
       "rolebinding.rbac.authorization.k8s.io/operator created")
     cluster.kubectl(
-      "wait", "--for=condition=Established", "crd/ships.harbour.example.com", "--timeout=60s",
-      timeoutSeconds: 90
+      "wait", "--for=condition=Established", "crd/ships.harbour.example.com", Wait.flag
     ).expect("condition met")
     let token = cluster.kubectl("create", "token", "operator", "-n", "fleet")
     try #require(token.status == 0, "\(token)")
@@ -56,7 +58,7 @@ final class FleetOperator {
           "KUBECONFIG": kubeconfig, "JOURNAL": journalPath, "PYTHONDONTWRITEBYTECODE": "1",
         ]))
     // Importing kopf can take over a minute on a busy machine, and is no part of the test.
-    let started = cluster.shell.until(["cat", journalPath], timeoutSeconds: 300) {
+    let started = cluster.shell.until(["cat", journalPath]) {
       !$0.output.isEmpty || !isRunning
     }
     if !started.output.contains("startup") { kill() }

@@ -1,16 +1,16 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 /// Runs all scenarios of a script in `Host`, and returns its output.
 @discardableResult
 func runHostScript(
   _ name: String, environment: [String: String] = [:],
   sourceLocation: SourceLocation = #_sourceLocation
-) -> String {
-  let script = FileManager.default.currentDirectoryPath + "/Tests/EndToEnd/Host/" + name
-  let result = Shell(environment: environment).run([script], timeoutSeconds: 600)
-  print(result.output)
-  result.expect("All checks passed.", sourceLocation: sourceLocation)
+) async throws -> String {
+  let result = try await runScript("EndToEnd/Host/\(name)", environment: environment)
+  result.expect("All checks passed.", status: 0, sourceLocation: sourceLocation)
   return result.output
 }
 
@@ -27,18 +27,19 @@ extension Trait where Self == ConditionTrait {
 @Suite(.serialized, .needsRuntime(and: "iptables", "python3", "busybox", "curl"))
 struct MultiHostTests {
   /// One run serves both tests.
-  private static let output: String = runHostScript("four-hosts")
+  private static let run: Task<String, any Error> = Task { try await runHostScript("four-hosts") }
 
-  @Test func fourHostsFormAClusterAndSurviveTheLossOfTheirServers() throws {
-    let gap = try #require(Self.output.firstMatch(of: /between writes: (\d+) ms/))
+  @Test func fourHostsFormAClusterAndSurviveTheLossOfTheirServers() async throws {
+    let output = try await Self.run.value
+    let gap = try #require(output.firstMatch(of: /between writes: (\d+) ms/))
     // An election takes under a second. The bound allows for a busy machine, and still fails if
     // writes wait for their 5 s deadline or for a TCP timeout.
     #expect(try #require(Int(gap.1)) < 4_000)
   }
 
   @Test(.needsRuntime(and: "weed"))
-  func aNewHostRestoresFromTheBucket() {
-    #expect(Self.output.contains("a new host restores from the bucket"))
+  func aNewHostRestoresFromTheBucket() async throws {
+    #expect(try await Self.run.value.contains("a new host restores from the bucket"))
   }
 }
 
@@ -46,25 +47,27 @@ struct MultiHostTests {
   .serialized,
   .needsRuntime(and: "ip6tables", "python3", "busybox", "curl", "tcpdump", "wg", "wireguard-go"))
 struct DualStackTests {
-  @Test func bothFamiliesWorkAndAreEncryptedBetweenSubnets() {
-    runHostScript(
+  @Test func bothFamiliesWorkAndAreEncryptedBetweenSubnets() async throws {
+    try await runHostScript(
       "dual-stack", environment: ["HOSTS_FAMILIES": "ipv4,ipv6", "NETWORK_ENCRYPTION": "wireguard"])
   }
 
-  @Test func hostsWithOnlyIPv6FormACluster() {
-    runHostScript(
+  @Test func hostsWithOnlyIPv6FormACluster() async throws {
+    try await runHostScript(
       "dual-stack", environment: ["HOSTS_FAMILIES": "ipv6", "NETWORK_ENCRYPTION": "none"])
   }
 }
 
 @Suite struct IdentityTests {
   @Test(.needsRuntime(and: "busybox"))
-  func noCloneOrReplacedMachineRunsAPod() { runHostScript("identity") }
+  func noCloneOrReplacedMachineRunsAPod() async throws { try await runHostScript("identity") }
 }
 
 @Suite struct ReplacedNetworkTests {
   @Test(.needsRuntime(and: "iptables", "busybox", "curl", "kube-proxy", "coredns"))
-  func otherSoftwareReplacesAllFourNetworkServices() { runHostScript("replaced-network") }
+  func otherSoftwareReplacesAllFourNetworkServices() async throws {
+    try await runHostScript("replaced-network")
+  }
 }
 
 @Suite struct MovingTests {
@@ -72,44 +75,54 @@ struct DualStackTests {
     .needsRuntime(
       and: "busybox", "curl", "helm", "etcd", "kube-apiserver", "kube-controller-manager",
       "kube-scheduler", "kube-proxy", "kubeadm", "kubelet"))
-  func anUpstreamClusterMovesToTaffrailAndBack() { runHostScript("moving") }
+  func anUpstreamClusterMovesToTaffrailAndBack() async throws { try await runHostScript("moving") }
 }
 
 @Suite struct WorkstationTests {
   @Test(.needsRuntime(and: "iptables", "python3", "busybox", "wg", "curl"))
-  func localClustersWorkBehindAFirewallAndLeaveNoTrace() { runHostScript("workstation") }
+  func localClustersWorkBehindAFirewallAndLeaveNoTrace() async throws {
+    try await runHostScript("workstation")
+  }
 }
 
 @Suite struct NodeTests {
   @Test(
     .needsRuntime(and: "python3", "busybox", "curl", "openssl", "mkfs.ext4"),
     arguments: ["cloud-subnet", "disk-faults"])
-  func nodesRecoverAndKeepTheirVolumes(script: String) { runHostScript(script) }
+  func nodesRecoverAndKeepTheirVolumes(script: String) async throws {
+    try await runHostScript(script)
+  }
 
   @Test(.needsRuntime(and: "busybox", "crun", "openssl"))
-  func nodeOptionsTakeEffect() { runHostScript("node-configuration") }
+  func nodeOptionsTakeEffect() async throws { try await runHostScript("node-configuration") }
 
   @Test(.needsRuntime())
-  func aHostKeepsItsPodsAndVolumesFromUpgradeToReset() { runHostScript("kubelet-directory") }
+  func aHostKeepsItsPodsAndVolumesFromUpgradeToReset() async throws {
+    try await runHostScript("kubelet-directory")
+  }
 
   @Test(.needsRuntime())
-  func podsRunThroughOutagesRestartsAndAShutdown() { runHostScript("standalone-kubelet") }
+  func podsRunThroughOutagesRestartsAndAShutdown() async throws {
+    try await runHostScript("standalone-kubelet")
+  }
 }
 
 @Suite struct PluginTests {
   @Test(
     .needsRuntime(and: "busybox", "losetup"),
     .enabled(if: PythonClients() != nil, "needs the Python clients that tools/test installs"))
-  func volumesAndDevicesSurviveFaultsOfNodesKubeletsAndDrivers() throws {
-    let script = FileManager.default.currentDirectoryPath + "/Tests/EndToEnd/Plugins/run.py"
-    let result = Shell().run(
-      [try #require(PythonClients()).python, "-B", script], timeoutSeconds: 1_200)
-    print(result.output)
-    result.expect("All checks passed.")
+  func volumesAndDevicesSurviveFaultsOfNodesKubeletsAndDrivers() async throws {
+    let python = try #require(PythonClients()).python
+    try await runScript("EndToEnd/Plugins/run.py", python: python)
+      .expect("All checks passed.", status: 0)
   }
 }
 
-@Suite(.needsRuntime(and: "python3", "curl"))
+@Suite(
+  .needsRuntime(and: "python3", "curl"),
+  .enabled(if: packagePath != nil, "needs the package: run tools/test --all"))
 struct RecorderPodTests {
-  @Test func theManifestRecordsItsClusterAndServesThePage() { runHostScript("recorder") }
+  @Test func theManifestRecordsItsClusterAndServesThePage() async throws {
+    try await runHostScript("recorder")
+  }
 }

@@ -1,5 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// Images from a registry that this test serves, and what happens around the start and end of
 /// their containers.
@@ -42,7 +45,7 @@ enum Images {
     refusals(cluster)
     try nodeLogin(cluster)
     hooks(cluster, log: log)
-    cluster.kubectl("delete", "namespace", "images", "--timeout=60s", timeoutSeconds: 70).expect()
+    cluster.kubectl("delete", "namespace", "images", Wait.flag).expect()
   }
 
   private static func field(_ cluster: TestCluster, _ pod: String, _ path: String, _ wanted: String)
@@ -98,7 +101,7 @@ enum Images {
       #expect(result.output.contains(path), "\(result)")
     }
     heard("/started")
-    cluster.kubectl("wait", "pod/hooks", "-n", "images", "--for=condition=Ready", "--timeout=60s")
+    cluster.kubectl("wait", "pod/hooks", "-n", "images", "--for=condition=Ready", Wait.flag)
       .expect("condition met")
     cluster.kubectl("delete", "pod", "hooks", "-n", "images").expect("deleted")
     heard("/stopping")

@@ -1,15 +1,21 @@
 import Foundation
 import Testing
 
-private let packagePath: String? = ProcessInfo.processInfo.environment["TAFFRAIL_PACKAGE"]
+@testable import ClusterHarness
 
-@Suite(.enabled(if: packagePath != nil, "needs the package: run tools/test"))
+let packagePath: String? = ProcessInfo.processInfo.environment["TAFFRAIL_PACKAGE"]
+
+@Suite(.enabled(if: packagePath != nil, "needs the package: run tools/test --all"))
 struct InstallTests {
   @Test(.needsRuntime())
-  func executableAloneRunsPodsOrNamesTheCause() { runHostScript("executable-alone") }
+  func executableAloneRunsPodsOrNamesTheCause() async throws {
+    try await runHostScript("executable-alone")
+  }
 
   @Test(.needsRuntime(and: "curl", "python3", "setpriv"))
-  func theInstallScriptInstallsOnlyVerifiedPackages() { runHostScript("install-script") }
+  func theInstallScriptInstallsOnlyVerifiedPackages() async throws {
+    try await runHostScript("install-script")
+  }
 
   @Test(.enabled(if: Shell().run(["which", "dpkg-deb"]).status == 0, "needs dpkg"))
   func debianPackageHasItsFilesAndOwnsNoData() throws {

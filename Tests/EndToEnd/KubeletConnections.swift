@@ -1,5 +1,7 @@
 import Testing
 
+@testable import ClusterHarness
+
 /// Counts the kubelets' connections to the API.
 enum KubeletConnections {
   /// Expects one connection for heartbeats and one for everything else, on each of the two nodes.
@@ -14,7 +16,7 @@ enum KubeletConnections {
         [
           "nsenter", "--net=/var/run/netns/\(node)", "ss", "-Htn", "state", "established",
           "dport = :16443",
-        ], timeoutSeconds: 20
+        ]
       ) { $0.output.split(separator: "\n").count == 2 }
       #expect(sockets.output.split(separator: "\n").count == 2, "\(node): \(sockets)")
     }

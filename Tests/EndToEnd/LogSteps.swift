@@ -2,6 +2,8 @@ import ChildProcesses
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 enum LogReading {
   static func run(_ cluster: TestCluster) throws {
     try cluster.deployWeb()
@@ -102,7 +104,7 @@ enum StoppedFolder {
     verify.expect((segment as NSString).lastPathComponent, status: 1)
     // The server doesn't touch it, says what it found, and waits for its peers until it is ended.
     let server = cluster.taffrail(
-      "server", "--config", cluster.configuration, "--id", "1", timeoutSeconds: 10)
+      "server", "--config", cluster.configuration, "--id", "1")
     #expect(server.status != 0, "\(server)")
     server.expect((segment as NSString).lastPathComponent, status: server.status)
     #expect(try Data(contentsOf: URL(fileURLWithPath: path)) == damaged)

@@ -2,6 +2,8 @@ import ChildProcesses
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 enum LeaderLoss {
   static func run(_ cluster: TestCluster) throws {
     let status = cluster.taffrail("cluster", "status", "--config", cluster.configuration)
@@ -28,7 +30,7 @@ enum LeaderLoss {
     let script = try ChildProcess.start(command, .init(environment: cluster.shell.environment))
     for _ in 0..<2 {
       let drill = cluster.taffrail(
-        "cluster", "kill-leader", "--config", cluster.configuration, timeoutSeconds: 60)
+        "cluster", "kill-leader", "--config", cluster.configuration)
       drill.expect("killed", "new leader", "first write", "caught up", "no acknowledged write was lost")
       print(drill.output)
     }
@@ -61,12 +63,12 @@ enum TotalLoss {
     }
     let killed = try cluster.serverProcesses().values.filter { kill($0, SIGKILL) == 0 }
     #expect(killed.count == 3)
-    _ = cluster.kubectlUntil("get", "--raw", "/readyz", timeoutSeconds: 30) { $0.output == "ok" }
+    _ = cluster.kubectlUntil("get", "--raw", "/readyz") { $0.output == "ok" }
     _ = FileManager.default.createFile(atPath: cluster.root + "/stop-writer", contents: nil)
     writer.wait()
     let names = try String(contentsOfFile: acknowledged, encoding: .utf8).split(separator: "\n")
     let present = Set(
-      cluster.kubectlUntil("get", "configmaps", "-o", "name", timeoutSeconds: 30) {
+      cluster.kubectlUntil("get", "configmaps", "-o", "name") {
         $0.status == 0
       }.output.split(separator: "\n").map { $0.dropFirst("configmap/".count) })
     let lost = names.filter { !present.contains($0) }

@@ -1,6 +1,9 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// How pods and their users find each other: by name, and by the ports of nodes.
 enum Names {
@@ -12,8 +15,7 @@ enum Names {
       "ClusterIP", "10.97.0.10", "53/UDP,53/TCP")
     cluster.kubectl("apply", "-f", "-", input: manifest).expect("pod/caller created")
     cluster.kubectl(
-      "wait", "pod/caller", "pod/peer", "-n", "demo", "--for=condition=Ready", "--timeout=60s",
-      timeoutSeconds: 70
+      "wait", "pod/caller", "pod/peer", "-n", "demo", "--for=condition=Ready", Wait.flag
     ).expect("condition met")
     names(cluster)
     hosts(cluster)
@@ -115,13 +117,13 @@ enum Names {
     let (probe, control) = (connect(to: "group=peers"), connect(to: "app=web"))
     cluster.shell.run(probe).expect()
     cluster.kubectl("apply", "-f", "-", input: policy).expect("created")
-    _ = cluster.shell.until(probe, timeoutSeconds: 20) { $0.errors.contains("nc: timed out") }
+    _ = cluster.shell.until(probe) { $0.errors.contains("nc: timed out") }
     for _ in 0..<3 {
       cluster.shell.run(probe).expect("nc: timed out", status: 1)
       cluster.shell.run(control).expect()
     }
     cluster.kubectl("label", "pod", "caller", "-n", "demo", "friend=yes").expect("labeled")
-    cluster.shell.until(fetch, timeoutSeconds: 20) { $0.status == 0 }.expect("peer")
+    cluster.shell.until(fetch) { $0.status == 0 }.expect("peer")
     KubeletConnections.expectTwoPerNode(cluster)
     cluster.kubectl("delete", "-f", "-", input: policy).expect("deleted")
     cluster.kubectl(
@@ -149,7 +151,7 @@ enum Names {
       [
         "sh", "-c",
         "{ printf '\(request)'; sleep 1; } | timeout 5 busybox nc 127.0.0.1 \(port) | tr -d '\\0'",
-      ], timeoutSeconds: 30
+      ]
     ) { $0.output.contains("peer is alive") }
     answer.expect(
       "101 Switching Protocols", "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=", "binary.k8s.io",

@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 /// A kubelet serves resumed TLS sessions, and its errors hold no value of a Secret.
 enum NodeGuards {
   private static let objects: String = """

@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 /// The metrics of the service proxy and DNS.
 enum NodeMetrics {
   static func run(_ cluster: TestCluster) throws {

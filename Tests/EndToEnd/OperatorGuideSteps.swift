@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 /// Runs the `sh` blocks of `Docs/start/testing-operators.md` as one script, which starts and stops its
 /// own standalone server.
 enum OperatorGuide {

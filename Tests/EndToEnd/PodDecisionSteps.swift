@@ -1,5 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// What a node decides about its pods: whom it takes, when they end, and what changes as they run.
 enum PodDecisions {
@@ -35,7 +38,7 @@ enum PodDecisions {
     cluster.createDemoNamespace()
     cluster.kubectl("apply", "-f", "-", input: pods).expect("pod/steady created")
     cluster.kubectl(
-      "wait", "--for=condition=Ready", "pod/steady", "-n", "demo", "--timeout=60s"
+      "wait", "--for=condition=Ready", "pod/steady", "-n", "demo", Wait.flag
     ).expect("condition met")
     ephemeralContainer(cluster)
     resize(cluster)

@@ -2,6 +2,8 @@ import ChildProcesses
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 /// Recovers from the deletion of a namespace with nothing but a kubeconfig and kubectl.
 enum NamespaceRevert {
   private static let definition: String = """
@@ -57,7 +59,7 @@ enum NamespaceRevert {
       ], directory: laptop)
     func kubectl(_ words: String, input: String? = nil) -> CommandResult {
       shell.run(
-        ["kubectl"] + words.components(separatedBy: " "), input: input, timeoutSeconds: 120)
+        ["kubectl"] + words.components(separatedBy: " "), input: input)
     }
 
     kubectl("apply -f -", input: definition).expect("created")

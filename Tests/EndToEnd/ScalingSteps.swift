@@ -1,5 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// What pods use is measured, and an autoscaler goes by it.
 enum Scaling {
@@ -27,7 +30,7 @@ enum Scaling {
   static func run(_ cluster: TestCluster) throws {
     cluster.kubectl("apply", "-f", "-", input: manifest).expect("deployment.apps/busy created")
     cluster.kubectl(
-      "rollout", "status", "deployment/busy", "-n", "scaling", "--timeout=60s", timeoutSeconds: 70
+      "rollout", "status", "deployment/busy", "-n", "scaling", Wait.flag
     ).expect("successfully rolled out")
     cluster.kubectl("top", "nodes").expect("worker-1", "worker-2", "%")
     cluster.kubectlUntil("top", "pods", "-n", "scaling", "--containers") {
@@ -37,12 +40,11 @@ enum Scaling {
       "autoscale", "deployment", "busy", "-n", "scaling", "--min=1", "--max=3", "--cpu-percent=50"
     ).expect("busy autoscaled")
     cluster.kubectlUntil(
-      "get", "deployment", "busy", "-n", "scaling", "-o", "jsonpath={.spec.replicas}",
-      timeoutSeconds: 120
+      "get", "deployment", "busy", "-n", "scaling", "-o", "jsonpath={.spec.replicas}"
     ) { $0.output == "3" }.expect("3")
     cluster.kubectlUntil("describe", "hpa", "busy", "-n", "scaling") {
       $0.output.contains("SuccessfulRescale")
     }.expect("SuccessfulRescale", "ValidMetricFound", "New size: 3")
-    cluster.kubectl("delete", "namespace", "scaling", timeoutSeconds: 60).expect("deleted")
+    cluster.kubectl("delete", "namespace", "scaling").expect("deleted")
   }
 }

@@ -1,27 +1,15 @@
+import TestSupport
 import Testing
 
-/// Starts one cluster for all selected tests of a suite, and removes it after the last.
-struct SharedCluster: SuiteTrait, TestScoping {
-  @TaskLocal static var current: TestCluster?
-
-  func provideScope(
-    for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
-  ) async throws {
-    let cluster = try TestCluster()
-    defer { cluster.down().expect() }
-    let up = cluster.up()
-    try #require(up.status == 0, "\(up)")
-    try await Self.$current.withValue(cluster, operation: function)
-  }
-}
+@testable import ClusterHarness
 
 extension ClusterTests {
   /// Each test creates what it needs and leaves the cluster running, so any selection passes.
-  @Suite(.serialized, .needsRuntime(), .timeLimit(.minutes(10)), SharedCluster())
+  @Suite(.serialized, .needsRuntime(), SharedCluster<TestCluster>())
   struct SharedClusterTests {
     private let cluster: TestCluster
 
-    init() throws { cluster = try #require(SharedCluster.current) }
+    init() throws { cluster = try #require(TestCluster.current) }
 
     @Test func discoveryAndNodes() throws { try Discovery.run(cluster) }
     @Test func deploymentWithService() throws { try Workload.run(cluster) }
@@ -32,9 +20,10 @@ extension ClusterTests {
     @Test func proxyAndDNSMetrics() throws { try NodeMetrics.run(cluster) }
     @Test func statefulSetKeepsItsData() throws { try Storage.run(cluster) }
     @Test func documentedExamples() throws { try Examples.run(cluster) }
-    @Test func outagesOfTheCorpus() {
-      let script = cluster.repository + "/Tests/Process/Corpus/run.py"
-      cluster.shell.run(["python3", "-B", script, "--containers"], timeoutSeconds: 480).expect()
+    @Test func outagesOfTheCorpus() async throws {
+      try await runScript(
+        "Process/Corpus/run.py", ["--containers"], environment: cluster.shell.environment
+      ).expect(status: 0)
     }
     @Test func operatorTestingGuide() throws { try OperatorGuide.run(cluster) }
     @Test func resourceMetricsAndAutoscaler() throws { try Scaling.run(cluster) }
@@ -62,7 +51,7 @@ extension TestCluster {
   func deployWeb() throws {
     kubectl("apply", "-f", repository + "/Docs/examples/web.yaml").expect()
     kubectl(
-      "rollout", "status", "deployment/web", "-n", "demo", "--timeout=90s", timeoutSeconds: 100
+      "rollout", "status", "deployment/web", "-n", "demo", Wait.flag
     ).expect("successfully rolled out")
     let pods = kubectlUntil("get", "pods", "-n", "demo", "-l", "app=web", "-o", "name") {
       $0.output.split(separator: "\n").count == 3

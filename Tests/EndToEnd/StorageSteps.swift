@@ -1,5 +1,8 @@
 import Foundation
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// A StatefulSet keeps names and data; a volume follows its sources.
 enum Storage {
@@ -84,7 +87,7 @@ enum Storage {
     #expect(FileManager.default.fileExists(atPath: path + "/starts"))
     let kubelet = URL(fileURLWithPath: path).deletingLastPathComponent().deletingLastPathComponent()
     volumesEndWithTheirPod(cluster, node: before, kubelet: kubelet.path)
-    cluster.kubectl("delete", "namespace", "storage", timeoutSeconds: 60).expect("deleted")
+    cluster.kubectl("delete", "namespace", "storage").expect("deleted")
     cluster.kubectlUntil("get", "pv", volume) { $0.status != 0 }.expect("NotFound", status: 1)
     _ = cluster.shell.until(["ls", path]) { $0.status != 0 }
     #expect(!FileManager.default.fileExists(atPath: path))
@@ -119,11 +122,10 @@ enum Storage {
 
   private static func ready(_ cluster: TestCluster) {
     cluster.kubectl(
-      "rollout", "status", "statefulset/db", "-n", "storage", "--timeout=60s", timeoutSeconds: 70
+      "rollout", "status", "statefulset/db", "-n", "storage", Wait.flag
     ).expect("partitioned roll out complete")
     cluster.kubectl(
-      "wait", "--for=condition=Ready", "pod/db-0", "-n", "storage", "--timeout=60s",
-      timeoutSeconds: 70
+      "wait", "--for=condition=Ready", "pod/db-0", "-n", "storage", Wait.flag
     ).expect("condition met")
   }
 

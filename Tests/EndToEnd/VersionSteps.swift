@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 /// Older and newer kubectls, as far as they lie beside the one in use: each asks in its own way.
 enum Versions {
   static func run(_ cluster: TestCluster) throws {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// What can be done wrong to a server over HTTP/2 and with bytes that are no requests: it ends the
 /// connection, harms nobody else, and does not grow.
 struct AbuseTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 struct AutomatedInstallTests {
   @Test func hostsStartFromOneFileInAnyOrder() async throws {
     try await withHosts { folder, running in

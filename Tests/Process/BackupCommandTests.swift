@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The backup commands.
 @Suite struct BackupCommandTests {
   private let release: ReleaseFixture = .streams

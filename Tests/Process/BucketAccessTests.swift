@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import ClusterBackups
+@testable import ClusterHarness
 @testable import S3Client
 
 /// The ways to reach a bucket, and the listings that hosted services may return.

@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import ClusterBackups
+@testable import ClusterHarness
 @testable import EventStore
 @testable import S3Client
 

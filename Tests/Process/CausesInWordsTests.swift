@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// `log why` and `log changes` after real runs of kubectl and helm, with controllers and a node.
 @Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct CausesInWordsTests {
@@ -131,14 +133,14 @@ struct CausesInWordsTests {
         k="kubectl -n why"
         until $k get sa default; do sleep 0.1; done
         $k run big --image app --overrides '{"spec":{"nodeSelector":{"disk":"none"}}}'
-        $k wait pod/big --for condition=PodScheduled=false --timeout 2m
+        $k wait pod/big --for condition=PodScheduled=false \(Wait.flag)
         $k create cm settings
         $k create quota pods --hard pods=1
-        $k wait quota/pods --for jsonpath={.status.used.pods}=1 --timeout 2m
+        $k wait quota/pods --for jsonpath={.status.used.pods}=1 \(Wait.flag)
         $k create deployment app --image app --dry-run=client -o yaml |
           kubectl set env --local -f - -o json A=b |
           sed 's/"env":/"envFrom":[{"configMapRef":{"name":"settings"}}],"env":/' | $k create -f -
-        $k wait deployment/app --for condition=ReplicaFailure --timeout 2m
+        $k wait deployment/app --for condition=ReplicaFailure \(Wait.flag)
         $k create sa reader
         $k create role reader --verb list --resource deployments
         $k create rolebinding reader --role reader --serviceaccount why:reader
@@ -170,7 +172,7 @@ struct CausesInWordsTests {
     try await shell.run(
       """
       kubectl -n runs run victim --image app
-      kubectl -n runs wait pod/victim --for condition=Ready --timeout 2m
+      kubectl -n runs wait pod/victim --for condition=Ready \(Wait.flag)
       kubectl drain hollow-1 --force --pod-selector run=victim
       """)
     let eviction = "evicted from hollow-1 through the Eviction API"

@@ -4,6 +4,8 @@ import KubernetesClient
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Real processes whose certificates last seconds. Renewal at half the lifetime leaves about seven
 /// seconds for a slow machine.
 @Suite struct CertificateRenewalProcessTests {

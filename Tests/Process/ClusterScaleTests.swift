@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 @Suite struct ClusterScaleTests {
   @Test func theClusterBenchmarkRunsAndRemovesItsFiles() async throws {
     let directory = try TemporaryDirectory()
@@ -81,9 +83,7 @@ import Testing
       }
       // The watches are live only once the server counts them.
       let started = "taffrail_watches_started_total \(expected.count)"
-      while try await !server.client.get("/metrics").body.contains(started) {
-        try await Task.sleep(for: .milliseconds(10))
-      }
+      try await eventually { try await server.client.get("/metrics").body.contains(started) }
       _ = try await create("a", in: "default", on: "n1")
       _ = try await create("a", in: "kube-system", on: "n2")
       _ = try await create("c", in: "kube-system", on: "n1")

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 struct CommandReferenceTests {
   @Test func thePageMatchesTheHelp() async throws {
     let script = #""$0" --experimental-dump-help | "$1" | diff "$2" -"#

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// A wrong cluster.conf: the server says line, key and what is allowed, and touches nothing.
 struct ConfigurationTests {
   /// What to replace in a file that is right, with what, and what must be said of it. `FILE`
@@ -115,11 +117,7 @@ struct ConfigurationTests {
     let some = try await Standalone.start(
       folder.path + "/some", options: ["--controllers", "serviceaccount"])
     let account = "/api/v1/namespaces/default/serviceaccounts/default"
-    let deadline = ContinuousClock.now + .seconds(60)
-    while try await some.client.get(account).status != 200, ContinuousClock.now < deadline {
-      try await Task.sleep(for: .milliseconds(25))
-    }
-    #expect(try await some.client.get(account).status == 200)
+    try await eventually(account) { try await some.client.get(account).status == 200 }
     let scheduler = try await some.client.get(leases + "/kube-scheduler")
     scheduler.expectStatus(404, "NotFound")
     try await some.process.stop()

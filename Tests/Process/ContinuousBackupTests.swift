@@ -4,6 +4,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Servers that ship to a real S3 server, and the commands that read from it.
 @Suite(.needsS3Server) struct ContinuousBackupTests {
   private static let url: String = "s3://backups/production"

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// A server without peers whose files were damaged while it was stopped: it starts with all that
 /// was acknowledged, or refuses, names what is wrong, and touches nothing.
 struct DamageAloneTests {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Damages each file of a host in turn, and follows the remedy that `run`, `join` or `init` names.
 struct DamagedHostTests {
   enum Role: Int, Sendable, CaseIterable { case worker, onlyServer, oneOfThreeServers }
@@ -151,12 +153,12 @@ private struct Subject {
       let process = try host.start()
       let client = host.client(as: server)
       var failure: String?
-      let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-      while failure == nil, (try? await client.get("/readyz"))?.status != 200 {
+      try await eventually("readiness or an error after: \(process.output)") {
+        if (try? await client.get("/readyz"))?.status == 200 { return true }
         let text = (try? String(contentsOfFile: log, encoding: .utf8)) ?? ""
-        if !process.isRunning || ContinuousClock.now > deadline { failure = process.output }
+        if !process.isRunning { failure = process.output }
         if text.contains("Error: ") { failure = text }
-        try await Task.sleep(for: .milliseconds(20))
+        return failure != nil
       }
       if failure == nil {
         try await written.expectAll(from: client)

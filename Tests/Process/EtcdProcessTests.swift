@@ -4,6 +4,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 extension Trait where Self == ConditionTrait {
   static var needsEtcd: ConditionTrait {
     .enabled(if: EtcdCluster.program("etcd") != nil, "needs etcd; run apt-get install etcd-server")

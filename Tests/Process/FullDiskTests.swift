@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// A disk of a few megabytes in a mount namespace of its own, which ends with its process, so that
 /// nothing is left behind.
 private struct SmallDisk {
@@ -73,11 +75,7 @@ struct FullDiskTests {
     #expect(server.process.isRunning, "\(server.process.output)")
 
     try FileManager.default.removeItem(atPath: filler)
-    let deadline = ContinuousClock.now + .seconds(60)
-    while try await written.write(to: server.client).status != 201 {
-      try #require(ContinuousClock.now < deadline, "writes are not taken again")
-      try await Task.sleep(for: .milliseconds(50))
-    }
+    try await eventually("a write") { try await written.write(to: server.client).status == 201 }
     try await written.expectAll(from: server.client)
     try await server.process.stop().expect(status: 0)
     let again = try await start()

@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 @Suite struct GrowthBenchTests {
   @Test func scenariosReportARatioAndRemoveTheirFiles() async throws {
     let directory = try TemporaryDirectory()

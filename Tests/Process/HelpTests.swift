@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 struct HelpTests {
   private static let hidden: [String] = [
     "bench", "simulate", "torture", "fuzz-api", "fuzz-store", "supervise", "endpoint",

@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The log commands and the history API on a real server, with nothing but a kubeconfig.
 @Suite struct HistoryAPITests {
   private static let api: String = "/apis/history.taffrail.dev/v1alpha1"
@@ -177,15 +179,13 @@ import Testing
         ]
       ])
     let widgets = "/apis/example.com/v1/namespaces/default/widgets"
-    while try await cluster.server.client.get(widgets).status != 200 {
-      try await Task.sleep(for: .milliseconds(20))
-    }
+    try await eventually { try await cluster.server.client.get(widgets).status == 200 }
     let created = try await cluster.create(
       widgets, "w", ["apiVersion": "example.com/v1", "kind": "Widget", "color": "red"])
     let patched = try await cluster.send("PATCH", widgets + "/w", ["color": "blue\u{1B}[2J"])
     try await cluster.send("DELETE", definitions + "/widgets.example.com")
-    while try await cluster.server.client.get(definitions + "/widgets.example.com").status != 404 {
-      try await Task.sleep(for: .milliseconds(20))
+    try await eventually {
+      try await cluster.server.client.get(definitions + "/widgets.example.com").status == 404
     }
     let commands: [(command: String, status: Int32, expected: String)] = [
       ("at \(created) get wg", 0, "COLOR"), ("at \(patched) get all", 0, "widget.example.com/w"),

@@ -4,6 +4,8 @@ import KubernetesCore
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// `taffrail kubelet --hollow --real-traffic` against a server process.
 @Suite struct HollowKubeletTests {
   private static let pods: String = "/api/v1/namespaces/default/pods"

@@ -3,6 +3,8 @@ import Foundation
 import JSONDocument
 import Testing
 
+@testable import ClusterHarness
+
 /// Forms clusters with `init`, `token`, `join`, `run` and `reset`.
 struct HostClusterTests {
   @Test(.needsEtcd) func serversOnEtcdJoinAndNeedNoQuorum() async throws {

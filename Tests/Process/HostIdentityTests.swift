@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Clones, moved disks and removed hosts, and the advice that each gets.
 struct HostIdentityTests {
   private static let records: String = "/api/v1/namespaces/kube-system/secrets/taffrail-host-"

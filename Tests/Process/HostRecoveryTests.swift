@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Recovers, restores, readdresses and resets hosts, and checks that their data survives.
 struct HostRecoveryTests {
   private static let configMaps: String = "/api/v1/namespaces/default/configmaps"

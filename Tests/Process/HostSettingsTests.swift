@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The settings of a cluster of hosts, as `init`, `backup verify` and `cluster status` treat them.
 struct HostSettingsTests {
   private static let path: String = "/api/v1/namespaces/kube-system/configmaps/taffrail-cluster"

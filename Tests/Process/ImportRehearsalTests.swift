@@ -1,5 +1,6 @@
-import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 @Suite(
   .enabled(
@@ -9,9 +10,6 @@ import Testing
     .allSatisfy(Command.exists), "needs upstream's control plane"))
 struct ImportRehearsalTests {
   @Test func theImportOfUpstreamNamesWhatWouldBreak() async throws {
-    let tests = try ServerProcess(
-      command: ["python3", "-B", Repository.path("Tests/Process/Corpus/test_import.py")],
-      environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()])
-    try await tests.completed().expect("test_accepted", "\nOK", status: 0)
+    try await runScript("Process/Corpus/test_import.py").expect("test_accepted", "\nOK", status: 0)
   }
 }

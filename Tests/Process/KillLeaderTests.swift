@@ -2,6 +2,8 @@ import Foundation
 import JSONDocument
 import Testing
 
+@testable import ClusterHarness
+
 @Suite struct KillLeaderTests {
   private static let hasNamespaces =
     (try? Command.run(["unshare", "--pid", "--fork", "--mount-proc", "true"]))?.status == 0

@@ -4,6 +4,8 @@ import KubernetesClient
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 @Suite struct KubeconfigCreateTests {
   private func create(_ arguments: [String]) throws -> ProcessEnd {
     try Command.run([TaffrailBinary.path(), "kubeconfig", "create"] + arguments)

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Kubeconfigs, flags and redaction as a kubectl user meets them, against one real server.
 @Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct KubectlHabitsTests {

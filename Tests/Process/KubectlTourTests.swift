@@ -3,6 +3,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// A tour of kubectl's subcommands that need no container, with old and new kubectls, against
 /// transcripts. `TAFFRAIL_RECORD_TOUR=1` writes the transcripts anew: read the difference before
 /// it is committed.

@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 // What a running server tells of itself.
 extension RunningClusterTests {
   @Test func metricsAreWellFormedAndTellOfStoreAndAPI() async throws {

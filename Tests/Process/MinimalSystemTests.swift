@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The executable on an older or minimal installation.
 struct MinimalSystemTests {
   @Test(.enabled(if: Command.exists("readelf"), "needs binutils"))

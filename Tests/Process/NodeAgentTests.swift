@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The node agent as a process.
 struct NodeAgentTests {
   @Test func toldToStopItEndsInOrder() async throws {

@@ -6,6 +6,8 @@ import NIOCore
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 @Suite(.serialized) struct OpenFileLimitTests {
   private func start(_ arguments: [String], ulimit: String, in home: ServerHome) throws
     -> ServerProcess
@@ -92,11 +94,11 @@ import Testing
         // Each batch fits the listener's backlog, and replaces the oldest once there are plenty.
         var descriptors: [Int32] = []
         defer { for descriptor in descriptors { close(descriptor) } }
-        let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-        while !process.output.contains(line), ContinuousClock.now < deadline {
+        var wait = Wait(pauses: .milliseconds(20) ... .milliseconds(20))
+        while !process.output.contains(line), let pause = wait.nextPause() {
           descriptors += try connect(50, port: port)
           while descriptors.count > 1_000 { close(descriptors.removeFirst()) }
-          Thread.sleep(forTimeInterval: 0.02)
+          Thread.sleep(forTimeInterval: pause / .seconds(1))
         }
       }
       #expect(process.output.contains(line))

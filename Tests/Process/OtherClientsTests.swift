@@ -1,5 +1,6 @@
-import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// Runs the scripts in `Clients`, which reach the API with other TLS and HTTP stacks than kubectl's.
 @Suite(
@@ -16,9 +17,6 @@ struct OtherClientsTests {
   func scriptPasses(name: String) async throws { try await run(name) }
 
   private func run(_ name: String) async throws {
-    try await ServerProcess(
-      command: ["python3", "-B", Repository.path("Tests/Process/Clients/test_\(name).py")],
-      environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()]
-    ).ended().expect("OK", status: 0)
+    try await runScript("Process/Clients/test_\(name).py").expect("OK", status: 0)
   }
 }

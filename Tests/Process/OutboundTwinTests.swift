@@ -1,5 +1,6 @@
-import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// Runs `Outbound/test_outbound.py`, which compares Taffrail's clients with upstream's.
 @Suite(
@@ -10,9 +11,7 @@ import Testing
     ].allSatisfy(Command.exists), "needs openssl, kubectl and upstream's control plane"))
 struct OutboundTwinTests {
   @Test func certificatesResponsesAndProxiesGetUpstreamsVerdicts() async throws {
-    let tests = try ServerProcess(
-      command: ["python3", "-B", Repository.path("Tests/Process/Outbound/test_outbound.py")],
-      environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()])
-    try await tests.completed().expect("test_aggregated", "\nOK", status: 0)
+    try await runScript("Process/Outbound/test_outbound.py")
+      .expect("test_aggregated", "\nOK", status: 0)
   }
 }

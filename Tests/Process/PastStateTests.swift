@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// `log revert` and `log serve` against a real server, as a user with a kubeconfig runs them.
 @Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct PastStateTests {

@@ -8,8 +8,10 @@ import Logging
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Applies random changes to a fork and to the cluster that it was made from, and compares them.
-@Suite(.serialized, SharedPlanCluster())
+@Suite(.serialized, SharedCluster<PlanCluster>())
 struct PlanFidelityTests {
   enum Change: UInt64, CaseIterable {
     case scale, image, largeRequests, nodeSelector, deletePod, deleteWorkload, serviceSelector

@@ -6,8 +6,10 @@ import LogTools
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// `taffrail plan` with the real kubectl and helm. Each test has a namespace of its own.
-@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"), SharedPlanCluster())
+@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"), SharedCluster<PlanCluster>())
 struct PlanTests {
   private let cluster: PlanCluster
 
@@ -24,7 +26,7 @@ struct PlanTests {
       kubectl -n shop create configmap settings --from-literal a=b
       kubectl -n shop run tool --image tool --overrides \
         '{"spec":{"volumes":[{"name":"v","configMap":{"name":"settings"}}]}}'
-      kubectl -n shop wait pod/tool --for condition=Ready --timeout 120s
+      kubectl -n shop wait pod/tool --for condition=Ready \(Wait.flag)
       """)
     let revision = try await cluster.history.moment(.latest).revision
     func plan(_ script: String) async throws -> ProcessEnd {
@@ -48,7 +50,7 @@ struct PlanTests {
     try await plan(
       """
       kubectl create quota q --hard pods=4
-      kubectl wait quota/q --for jsonpath={.status.used.pods}=4 --timeout 120s
+      kubectl wait quota/q --for jsonpath={.status.used.pods}=4 \(Wait.flag)
       kubectl scale deploy/web --replicas 5
       kubectl run extra --image a
       """
@@ -183,7 +185,7 @@ struct PlanTests {
         kubectl -n limited create rolebinding $role --clusterrole $role --serviceaccount limited:user
       done
       kubectl -n limited scale statefulset/db --replicas 0
-      kubectl -n limited wait pod/db-0 --for delete --timeout 120s
+      kubectl -n limited wait pod/db-0 --for delete \(Wait.flag)
       token=$(kubectl -n limited create token user)
       cp $KUBECONFIG limited.conf
       kubectl --kubeconfig limited.conf config set-credentials user --token $token
@@ -251,7 +253,7 @@ struct PlanTests {
       \(export)
       kubectl get --raw /api/v1/namespaces/past/services
       kubectl scale deploy/web --replicas 3
-      kubectl wait deploy/web --for jsonpath={.status.readyReplicas}=3 --timeout 100s
+      kubectl wait deploy/web --for jsonpath={.status.readyReplicas}=3 \(Wait.flag)
       ! kubectl logs db-0
       """
     ).expect(#""metadata":{"resourceVersion":"\#(revision)"}"#, "needs a running node", status: 0)

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 @Suite struct PodSecurityDefaultsTests {
   @Test func defaultsApplyWithoutLabelsAndExemptionsOverrideLabels() async throws {
     let directory = try TemporaryDirectory()

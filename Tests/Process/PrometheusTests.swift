@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The files in `Docs/examples/monitoring`, against a real Prometheus.
 @Suite(.needsPrometheus) struct PrometheusTests {
   private static let rules: String = Repository.path("Docs/examples/monitoring/rules.yaml")

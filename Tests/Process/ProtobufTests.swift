@@ -4,6 +4,8 @@ import KubernetesSchema
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Protobuf over the wire, both ways, as client-go speaks it.
 struct ProtobufTests {
   static let type = "application/vnd.kubernetes.protobuf"

@@ -1,6 +1,7 @@
 import Foundation
-import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// Runs the scripts in `Recorder` against upstream's control plane.
 @Suite(
@@ -11,25 +12,19 @@ import Testing
     ]
     .allSatisfy(Command.exists), "needs upstream's control plane"))
 struct RecorderTests {
-  private func start(_ script: String, launcher: [String] = []) throws -> ServerProcess {
-    try ServerProcess(
-      command: launcher + ["python3", "-B", Repository.path("Tests/Process/Recorder/\(script)")],
-      environment: ["TAFFRAIL_BINARY": try TaffrailBinary.path()])
-  }
-
   /// As root it gets a network namespace, so that Chromium can reach only loopback.
   @Test(.enabled(if: ["chromium", "curl"].allSatisfy(Command.exists), "needs chromium and curl"))
   func aRecordingOfUpstreamEqualsItsSourceAndServesEveryView() async throws {
     let network = PrivateNetwork.isAvailable ? try await PrivateNetwork() : nil
     defer { network?.close() }
-    let tests = try start("test_recorder.py", launcher: network?.launcher ?? [])
-    try await tests.completed().expect("test_a_broken", "test_f_", "\nOK", status: 0)
+    try await runScript("Process/Recorder/test_recorder.py", launcher: network?.launcher ?? [])
+      .expect("test_a_broken", "test_f_", "\nOK", status: 0)
   }
 
   @Test func inferenceAgreesWithTheLogOfTheSource() async throws {
-    let corpus = try start("inference.py")
     let count = ProcessInfo.processInfo.environment["TAFFRAIL_TEST_EVERY_CASE"] == nil ? 6 : 54
-    try await corpus.completed().expect("\(count) done", "why on upstream", status: 0)
+    try await runScript("Process/Recorder/inference.py")
+      .expect("\(count) done", "why on upstream", status: 0)
   }
 
   @Test func theRecordBenchmarkReportsItsTargets() async throws {

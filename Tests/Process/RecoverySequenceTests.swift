@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Runs random sequences of server loss, return, `recover`, restore, `join`, clones, snapshots and
 /// replacements on real hosts. They run no node; `Tests/EndToEnd/Host/identity` has pods.
 ///

@@ -4,6 +4,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Data and flags of a released build, from `Releases/COMMIT`.
 struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   static let first: ReleaseFixture = ReleaseFixture(testDescription: "3205779", projection: 4)
@@ -13,7 +15,9 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   static let streams: ReleaseFixture = ReleaseFixture(testDescription: "9d723a97", projection: 5)
   /// The first release with imports, manifest records and upstream's volume paths.
   static let imports: ReleaseFixture = ReleaseFixture(testDescription: "8cf28757", projection: 5)
-  static let all: [ReleaseFixture] = [first, hosts, streams, imports]
+  /// The first release with recordings and enrollments.
+  static let recordings: ReleaseFixture = ReleaseFixture(testDescription: "15e8db70", projection: 5)
+  static let all: [ReleaseFixture] = [first, hosts, streams, imports, recordings]
   /// The value of Secret `demo/kept`, in base64.
   static let secretValue: String = "ZXhhbXBsZS12YWx1ZQ=="
 
@@ -131,7 +135,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
 
   @Test(
     .needsEtcd, .enabled(if: Command.exists("etcdctl"), "needs etcdctl; run tools/test"),
-    arguments: [ReleaseFixture.hosts, .streams, .imports])
+    arguments: [ReleaseFixture.hosts, .streams, .imports, .recordings])
   func anEtcdSnapshotOpens(release: ReleaseFixture) async throws {
     let folder = try TemporaryDirectory()
     defer { withExtendedLifetime(folder) {} }
@@ -155,7 +159,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   }
 
   /// The oldest directory has neither spare copies nor a cluster identity in its cache.
-  @Test(arguments: [ReleaseFixture.hosts, .streams, .imports])
+  @Test(arguments: [ReleaseFixture.hosts, .streams, .imports, .recordings])
   func aHostDirectoryOpensMovesAndRecovers(release: ReleaseFixture) async throws {
     try await withHosts { folder, running in
       let host = try LoopbackHost("one", 91, in: folder)
@@ -172,6 +176,20 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
         try await process.stop().expect(status: 0)
       }
     }
+  }
+
+  @Test(arguments: [ReleaseFixture.recordings])
+  func aRecordingOpensWithItsHistory(release: ReleaseFixture) async throws {
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    try Command.run(["tar", "-xf", release.path("recording.tar.xz"), "-C", directory.path])
+      .expect(status: 0)
+    let source = ["--data", directory.path + "/recording"]
+    try await runTaffrail(["log", "verify"] + source).expect(status: 0)
+    try await runTaffrail(["log", "list", "configmaps/demo/versions"] + source)
+      .expect("data.v 1→2", status: 0)
+    try await runTaffrail(["why", "services/demo/web"] + source)
+      .expect("ServiceWithoutEndpoints", "spec.selector.app web→www", status: 0)
   }
 
   @Test(arguments: ReleaseFixture.all)

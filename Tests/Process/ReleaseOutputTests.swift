@@ -6,6 +6,8 @@ import S3Client
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The bucket, the JSON fields and the metric names of a released build.
 @Suite struct ReleaseOutputTests {
   /// Returns the dotted paths of all members; lists add no component.
@@ -16,7 +18,8 @@ import Testing
       }
   }
 
-  @Test(.needsS3Server, arguments: [(ReleaseFixture.streams, 202), (.imports, 176)])
+  @Test(
+    .needsS3Server, arguments: [(ReleaseFixture.streams, 202), (.imports, 176), (.recordings, 190)])
   func theBucketRestores(release: ReleaseFixture, revision: Int) async throws {
     let (s3, home) = (try await S3Server(), try ServerHome(ids: [1]))
     let objects = home.folder.path + "/bucket"
@@ -44,7 +47,7 @@ import Testing
   /// The membership in the data names fixed peer ports, so the servers get a private network.
   @Test(
     .enabled(if: PrivateNetwork.isAvailable && Command.exists("kubectl")),
-    arguments: [ReleaseFixture.streams, .imports])
+    arguments: [ReleaseFixture.streams, .imports, .recordings])
   func everyFieldAndMetricIsStillThere(release: ReleaseFixture) async throws {
     var home = try ServerHome(ids: [1, 2, 3])
     for index in home.servers.indices { home.servers[index].peerPort = 7101 + index }

@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// `cluster`, `secrets` and `backup` with only a kubeconfig, and the settings of `server --id`.
 struct RemoteOperationTests {
   private static func home(ids: [Int], settings: String) throws -> ServerHome {
@@ -123,11 +125,7 @@ struct RemoteOperationTests {
     try await server.printed("wrote a scheduled backup")
     let directory = home.home + "/backups"
     let oldest = try #require(try FileManager.default.contentsOfDirectory(atPath: directory).min())
-    let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-    while FileManager.default.fileExists(atPath: "\(directory)/\(oldest)") {
-      try #require(ContinuousClock.now < deadline)
-      try await Task.sleep(for: .milliseconds(50))
-    }
+    try await eventually { !FileManager.default.fileExists(atPath: "\(directory)/\(oldest)") }
     try await runTaffrail(["cluster", "status"] + target).expect("backups: newest", status: 0)
     #expect(try await admin.get("/metrics").body.contains("taffrail_backup_failures_total 0"))
     let leases = try await admin.get("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases")

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// `log revert` against the real controllers, with a hollow node.
 @Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct RevertDataLossTests {
@@ -12,7 +14,7 @@ struct RevertDataLossTests {
     }
     scale() {
       kubectl patch sts/db -p "spec: {replicas: $1}" -o jsonpath={.metadata.resourceVersion}
-      kubectl wait sts/db --for jsonpath={.status.readyReplicas}=$1 --timeout 100s >&2
+      kubectl wait sts/db --for jsonpath={.status.readyReplicas}=$1 \(Wait.flag) >&2
     }
     gone() { while kubectl get "$1" >/dev/null 2>&1; do sleep 0.1; done; }
     claims() { echo claims: $(kubectl get pvc -o jsonpath={..metadata.name}) end; }

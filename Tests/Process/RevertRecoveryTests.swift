@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Incidents that `log revert` recovers from, each in its own namespace of one server.
 @Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct RevertRecoveryTests {
@@ -80,7 +82,7 @@ struct RevertRecoveryTests {
       revert $(deletion deploy/app)
       test $(get secret/password .metadata.ownerReferences[0].uid) = $(get deploy/app .metadata.uid)
       kubectl run once --image i --restart Never -o jsonpath={.metadata.resourceVersion} >running
-      kubectl wait pod/once --for jsonpath={.status.phase}=Succeeded --timeout 100s
+      kubectl wait pod/once --for jsonpath={.status.phase}=Succeeded \(Wait.flag)
       kubectl create clusterrolebinding generated --clusterrole view --serviceaccount generated:default
       now >finished
       kubectl delete ns generated
@@ -113,7 +115,7 @@ struct RevertRecoveryTests {
         template: {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: i}]}}
         volumeClaimTemplates: [{metadata: {name: data}, spec: \(Self.claimSpec)}]
       EOF
-      kubectl wait sts/db --for jsonpath={.status.readyReplicas}=1 --timeout 100s
+      kubectl wait sts/db --for jsonpath={.status.readyReplicas}=1 \(Wait.flag)
       kubectl wait pvc/data-db-0 --for 'jsonpath={.metadata.ownerReferences[0].kind}=StatefulSet'
       volume=$(get pvc/data-db-0 .spec.volumeName) pod=$(get pod/db-0 .metadata.uid)
       state() {
@@ -149,7 +151,7 @@ struct RevertRecoveryTests {
             volumes: [{name: cache, ephemeral: {volumeClaimTemplate: {spec: \(Self.claimSpec)}}}]
       EOF
       now >start
-      kubectl set image deploy/web c=two; kubectl rollout status deploy/web --timeout 100s
+      kubectl set image deploy/web c=two; kubectl rollout status deploy/web \(Wait.flag)
       revert deploy/web --to $(cat start)
       """
     ).expect(

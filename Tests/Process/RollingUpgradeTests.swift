@@ -3,7 +3,10 @@ import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import Synchronization
+import TestSupport
 import Testing
+
+@testable import ClusterHarness
 
 /// Replaces the servers one at a time while clients write through the endpoint.
 ///
@@ -35,10 +38,8 @@ struct RollingUpgradeTests {
     /// Returns after 20 more writes have been acknowledged.
     func progress() async throws {
       let goal = acknowledged.withLock { $0.count } + 20
-      let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-      while acknowledged.withLock({ $0.count }) < goal {
-        try #require(ContinuousClock.now < deadline, "\(failures.withLock { $0.suffix(3) })")
-        try await Task.sleep(for: .milliseconds(10))
+      try await eventually("writes, after \(failures.withLock { $0.suffix(3) })") {
+        acknowledged.withLock { $0.count } >= goal
       }
     }
   }

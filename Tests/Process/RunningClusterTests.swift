@@ -1,8 +1,10 @@
 import Foundation
 import Testing
 
+@testable import ClusterHarness
+
 /// What three running servers are sent that they should not be; see the extensions.
-@Suite(.sharedCluster) struct RunningClusterTests {}
+@Suite(SharedCluster<RunningCluster>()) struct RunningClusterTests {}
 
 // Requests that are wrong.
 extension RunningClusterTests {

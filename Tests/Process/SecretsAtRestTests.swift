@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 @Suite struct SecretsAtRestTests {
   private func keyFile(_ directory: String) throws -> String {
     try String(contentsOfFile: directory + "/secret-keys", encoding: .utf8)

@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The failures of background tasks, as `status`, `check` and the metric show them.
 struct ServerHealthTests {
   @Test func anUnreachableIssuerAndAnUnwritableAuditLogShowUntilTheyAreCorrected() async throws {

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// What keeps a server from starting: it says so, says what to do, and leaves all as it was.
 struct StartTests {
   @Test func anAPIPortInUseIsNamedWithItsHolder() async throws {

@@ -7,6 +7,8 @@ import NIOPosix
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Takeover and fencing of the controllers and the scheduler among three real servers.
 struct TakeoverProcessTests {
   private static let leases: String = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"

@@ -4,6 +4,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// The scripts of `taffrail test-assets`, started as envtest starts them.
 @Suite struct TestAssetsProcessTests {
   private let directory: TemporaryDirectory

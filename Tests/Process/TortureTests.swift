@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// Real servers under faults: what their clients and watches saw is linearizable and complete.
 @Suite struct TortureTests {
   private static var canDropPackets: Bool {

@@ -5,8 +5,31 @@ public struct WaitTimeout: Error, CustomStringConvertible {
   public init(_ description: String) { self.description = description }
 }
 
-/// The limit only ends a failing test, so it is generous enough for a loaded machine.
-private let timeout: Duration = .seconds(120)
+/// The limit and the pauses of every wait in the tests.
+public struct Wait: Sendable {
+  /// The limit of one step. It only ends a failing test, so it is generous enough for a loaded
+  /// machine.
+  public static let limitSeconds: Double = 300
+  /// The same limit for kubectl.
+  public static let flag: String = "--timeout=\(Int(limitSeconds))s"
+
+  private let start: ContinuousClock.Instant = .now
+  private let pauses: ClosedRange<Duration>
+  private var isLast: Bool = false
+
+  public init(pauses: ClosedRange<Duration> = .milliseconds(2) ... .milliseconds(100)) {
+    self.pauses = pauses
+  }
+
+  /// Returns the pause before the next attempt, or nil once an attempt has begun after the limit.
+  /// The pauses grow, because attempts cost CPU time, which delays the awaited event.
+  public mutating func nextPause() -> Duration? {
+    guard !isLast else { return nil }
+    let elapsed = ContinuousClock.now - start
+    isLast = elapsed >= .seconds(Self.limitSeconds)
+    return min(max(elapsed / 8, pauses.lowerBound), pauses.upperBound)
+  }
+}
 
 /// Polls a state that announces no change, until `value` returns one.
 ///
@@ -15,15 +38,13 @@ public func poll<Value>(
   _ expectation: @autoclosure () -> String, file: String = #fileID, line: Int = #line,
   isolation: isolated (any Actor)? = #isolation, _ value: () async throws -> Value?
 ) async throws -> Value {
-  let deadline = ContinuousClock.now + timeout
-  var interval = Duration.milliseconds(2)
+  var wait = Wait()
   while true {
-    // Read first: one sleep can outlast the limit, and the last attempt must come after it.
-    let isLast = ContinuousClock.now >= deadline
     if let value = try await value() { return value }
-    if isLast { throw WaitTimeout("\(file):\(line): timed out waiting for: \(expectation())") }
-    try await Task.sleep(for: interval)
-    interval = min(interval + .milliseconds(1), .milliseconds(50))
+    guard let pause = wait.nextPause() else {
+      throw WaitTimeout("\(file):\(line): timed out waiting for: \(expectation())")
+    }
+    try await Task.sleep(for: pause)
   }
 }
 

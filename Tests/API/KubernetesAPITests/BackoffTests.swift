@@ -28,7 +28,7 @@ import Testing
     #expect(result == 3)
   }
 
-  @Test(.timeLimit(.minutes(1))) func cancellationEndsARetry() async {
+  @Test func cancellationEndsARetry() async {
     let task = Task<Int?, Never> {
       await Backoff(initialMilliseconds: 600_000, maximumMilliseconds: 600_000).retry {
         () async throws -> Int in

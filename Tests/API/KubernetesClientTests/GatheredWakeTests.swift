@@ -3,7 +3,7 @@ import Testing
 @testable import KubernetesClient
 
 @Suite struct GatheredWakeTests {
-  @Test(.timeLimit(.minutes(1))) func eventsShareThePassOfTheEarliestDeadline() async {
+  @Test func eventsShareThePassOfTheEarliestDeadline() async {
     let queue = WorkQueue<String>()
     queue.wake("key", by: 1, withinMilliseconds: 3_600_000)
     #expect(queue.readyCount == 0)

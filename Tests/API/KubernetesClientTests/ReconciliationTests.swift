@@ -10,7 +10,7 @@ import Testing
 /// Forces each interleaving of an event, its handler, a reconcile's read and its write.
 ///
 /// The key is always taken for the fallback 5, such as the controller's own earlier write.
-@Suite(.timeLimit(.minutes(5))) struct ReconciliationTests {
+@Suite struct ReconciliationTests {
   @Test(arguments: [false, true]) func anEventBeforeTheReadIsTheCause(mirrors: Bool) async throws {
     let causes = try await ReconcileRig.causes(mirrors: mirrors) { rig in
       rig.deliver(.services, at: 7)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import KubernetesClient
 
-@Suite(.timeLimit(.minutes(1))) struct StandbyTests {
+@Suite struct StandbyTests {
   @Test func newWorkOvertakesTheBacklogWhichEndsNewestFirst() async {
     let queue = StandbyQueues.creating { WorkQueue<Int>() }
     for key in 0..<100 { queue.add(key, cause: UInt64(key)) }

@@ -25,7 +25,7 @@ struct CallLimiterTests {
     #expect((1...3).contains(counter.count.withLock { $0.most }))
   }
 
-  @Test(.timeLimit(.minutes(5))) func aHungCallLosesItsSeat() async {
+  @Test func aHungCallLosesItsSeat() async {
     let limiter = CallLimiter(seats: 1, lease: .milliseconds(10))
     let hung = await limiter.seat()
     await limiter.seat().cancel()

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Kubelet
 
-@Suite(.timeLimit(.minutes(2))) struct ClaimManagerTests {
+@Suite struct ClaimManagerTests {
   private static let driver: String = "gpu.example.com"
 
   /// A DRA driver on a real socket. Each claim has a device for the requests `x` and `y`.

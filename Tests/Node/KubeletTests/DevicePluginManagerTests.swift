@@ -7,7 +7,7 @@ import Testing
 
 @testable import Kubelet
 
-@Suite(.timeLimit(.minutes(2))) struct DevicePluginManagerTests {
+@Suite struct DevicePluginManagerTests {
   private static let resource: String = DeviceSample.resource
 
   /// A kubelet's directory, and the plugins that serve in it over real sockets.

@@ -47,7 +47,7 @@ import Testing
     ) -> JSONValue { configuration }
   }
 
-  @Test(.timeLimit(.minutes(1))) func slowRenewalsDoNotDelayOthers() async {
+  @Test func slowRenewalsDoNotDelayOthers() async {
     let (renewals, continuation) = AsyncStream<String>.makeStream()
     let heartbeats = HollowHeartbeats(
       names: (1...5_000).map { "n\($0)" }, address: "127.0.0.1",

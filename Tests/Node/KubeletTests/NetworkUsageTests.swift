@@ -1,12 +1,13 @@
 import ChildProcesses
 import Glibc
+import TestSupport
 import Testing
 
 @testable import Kubelet
 
 @Suite struct NetworkUsageTests {
   /// The kernel returns /proc/net/dev a page at a time, and a page holds about 30 interfaces.
-  @Test(.enabled(if: geteuid() == 0, "needs root for a network namespace"), .timeLimit(.minutes(1)))
+  @Test(.enabled(if: geteuid() == 0, "needs root for a network namespace"))
   func readsEveryInterface() async throws {
     let script = """
       for n in $(seq 50); do echo "link add a$n type veth peer name b$n"; done | ip -batch -
@@ -14,9 +15,7 @@ import Testing
       """
     let process = try ChildProcess.start(["unshare", "--net", "sh", "-c", script])
     defer { process.terminateAndWait() }
-    while KernelFile.text("/proc/\(process.pid)/comm") != "sleep\n" {
-      try await Task.sleep(for: .milliseconds(20))
-    }
+    try await eventually { KernelFile.text("/proc/\(process.pid)/comm") == "sleep\n" }
     let names = NetworkUsage.read(process: String(process.pid)).map(\.name)
     #expect(Set(names).isSuperset(of: (1...50).flatMap { ["a\($0)", "b\($0)"] }))
   }

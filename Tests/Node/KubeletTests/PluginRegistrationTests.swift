@@ -6,7 +6,7 @@ import Testing
 
 @testable import Kubelet
 
-@Suite(.timeLimit(.minutes(2))) struct PluginRegistrationTests {
+@Suite struct PluginRegistrationTests {
   private static let service: String = "pluginregistration.Registration"
 
   /// Reports its calls, and rejects the plugin named `bad`.

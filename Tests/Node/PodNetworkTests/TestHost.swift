@@ -1,6 +1,7 @@
 import ChildProcesses
 import Foundation
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import PodNetwork
@@ -24,11 +25,7 @@ struct TestHost {
     let holder = try ChildProcess.start(["unshare", "-n", "-m", "sleep", "600"])
     defer { holder.killAndWait() }
     // Commands must not run before the holder has left this process's namespaces.
-    let deadline = ContinuousClock.now + .seconds(30)
-    while KernelFile.read("/proc/\(holder.pid)/comm") != Array("sleep\n".utf8) {
-      try #require(ContinuousClock.now < deadline)
-      try await Task.sleep(for: .milliseconds(5))
-    }
+    try await eventually { KernelFile.read("/proc/\(holder.pid)/comm") == Array("sleep\n".utf8) }
     let host = TestHost(launcher: ["nsenter", "-t", String(holder.pid), "-n", "-m", "--"])
     try await host.shell(
       """

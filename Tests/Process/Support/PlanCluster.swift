@@ -7,13 +7,12 @@ import LogTools
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 /// A server with all controllers and three hollow nodes, against which changes are planned.
 ///
 /// With `TAFFRAIL_TEST_UPSTREAM` set, the server is upstream's control plane from `PATH`.
-struct PlanCluster: Sendable {
-  /// The cluster of the suite that a test belongs to.
-  @TaskLocal static var current: PlanCluster?
-
+struct PlanCluster: SharableCluster {
   let directory: TemporaryDirectory
   let server: ServerProcess
   let nodes: ServerProcess
@@ -141,16 +140,5 @@ struct PlanCluster: Sendable {
         && state.boundVolumes == 1
       return (isSettled, "\(state)")
     }
-  }
-}
-
-/// One `PlanCluster` for all tests of a suite.
-struct SharedPlanCluster: SuiteTrait, TestScoping {
-  func provideScope(
-    for test: Test, testCase: Test.Case?, performing body: @Sendable () async throws -> Void
-  ) async throws {
-    let cluster = try await PlanCluster.start()
-    try await PlanCluster.$current.withValue(cluster) { try await body() }
-    try await cluster.stop()
   }
 }

@@ -3,6 +3,8 @@ import JSONDocument
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 extension Trait where Self == ConditionTrait {
   static var needsPrometheus: ConditionTrait {
     .enabled(

@@ -3,6 +3,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import ClusterHarness
+
 extension Trait where Self == ConditionTrait {
   static var needsS3Server: ConditionTrait {
     .enabled(if: Command.exists("weed"), "needs SeaweedFS; tools/test installs it with micromamba")

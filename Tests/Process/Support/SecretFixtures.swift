@@ -2,6 +2,8 @@ import Foundation
 import JSONDocument
 import Testing
 
+@testable import ClusterHarness
+
 /// A Secret with a random value, in `data` and in the last-applied annotation.
 struct RandomSecret: Sendable {
   static let collection: String = "/api/v1/namespaces/default/secrets"

@@ -144,7 +144,7 @@ import Testing
   }
 
   /// Another server has found the API available while this one still waits for its documents.
-  @Test(.timeLimit(.minutes(1))) func whoIsAnsweredFindsTheAPIInDiscovery() async throws {
+  @Test func whoIsAnsweredFindsTheAPIInDiscovery() async throws {
     try await TestServer.run { server in
       let admin = server.admin
       let keys = (server.keys.api.certificate, server.keys.api.key)

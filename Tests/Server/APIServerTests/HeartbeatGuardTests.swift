@@ -3,6 +3,7 @@ import Foundation
 import KubernetesCore
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 
 @testable import APIServer
@@ -75,7 +76,7 @@ import Testing
     #expect(lag.sample(group) >= .milliseconds(20))
     release.signal()
     // Only a probe that ends can be followed by a shorter one.
-    while lag.sample(group) >= .milliseconds(20) { try await Task.sleep(for: .milliseconds(1)) }
+    try await eventually { lag.sample(group) < .milliseconds(20) }
     try await group.shutdownGracefully()
   }
 }

@@ -4,6 +4,7 @@ import KubernetesCore
 import KubernetesRules
 import NIOHTTP1
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import APIRegistry
@@ -80,10 +81,7 @@ import Testing
       "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
       try SampleObjects.crd("widgets", group: "example.com", kind: "Widget"))
     let table = server.api.dispatcher.routes
-    for _ in 0..<2000 where !table.resources.contains(where: { $0.custom != nil }) {
-      try await Task.sleep(for: .milliseconds(10))
-    }
-    try #require(table.resources.contains { $0.custom != nil })
+    try await eventually { table.resources.contains { $0.custom != nil } }
     return table.resources.flatMap { resource in
       ([("", resource.verbs)] + resource.subresources.map { ($0.name, $0.verbs) }).flatMap { part in
         part.1.map { ResourceRoute(resource: resource, subresource: part.0, verb: $0) }

@@ -6,7 +6,7 @@ import Testing
 @testable import APIServer
 
 /// Watches of pages in browsers, which take messages instead of a body that does not end.
-@Suite(.timeLimit(.minutes(1))) struct WatchSocketTests {
+@Suite struct WatchSocketTests {
   /// A connection that was a request for a watch and is a WebSocket now.
   private struct Socket {
     let stream: TestStream

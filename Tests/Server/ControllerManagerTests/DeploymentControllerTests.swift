@@ -128,7 +128,7 @@ import Testing
   }
 
   /// What was seen since the plan was made is not what the plan was made from.
-  @Test(.timeLimit(.minutes(1))) func aPlanIsCarriedOutOnWhatItWasMadeFrom() async throws {
+  @Test func aPlanIsCarriedOutOnWhatItWasMadeFrom() async throws {
     // What is in another namespace is not the Deployment's, whatever it says.
     var foreign = Self.replicaSet("a")
     foreign.set("other", at: "metadata", "namespace")
@@ -140,7 +140,7 @@ import Testing
     #expect(patches.map { $0.1.meta.resourceVersion } == ["1", "1"])
   }
 
-  @Test(.timeLimit(.minutes(1))) func whatIsNotSelectedAnyMoreIsLetGo() async throws {
+  @Test func whatIsNotSelectedAnyMoreIsLetGo() async throws {
     let patch = try #require(
       try await Self.patches(1, of: [Self.replicaSet("b", app: "other")]).first)
     #expect(patch.0 == "b")

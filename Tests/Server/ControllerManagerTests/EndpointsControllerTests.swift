@@ -69,7 +69,7 @@ import Testing
     ) async throws { deleted.yield(name) }
   }
 
-  @Test(.timeLimit(.minutes(1))) func endpointsThatAreSeenAfterTheirServiceHasGoneGoToo()
+  @Test func endpointsThatAreSeenAfterTheirServiceHasGoneGoToo()
     async throws
   {
     let client = Client()

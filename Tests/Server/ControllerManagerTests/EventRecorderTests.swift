@@ -5,7 +5,7 @@ import Testing
 
 @testable import ControllerFixtures
 
-@Suite(.timeLimit(.minutes(1))) struct EventRecorderTests {
+@Suite struct EventRecorderTests {
   /// Reports each write as its verb, the Event's count and the cause.
   private struct Client: ClientStub {
     let writes: AsyncStream<String>.Continuation

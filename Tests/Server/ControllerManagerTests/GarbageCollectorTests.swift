@@ -80,7 +80,7 @@ import Testing
     }
   }
 
-  @Test(.timeLimit(.minutes(1))) func whoHasGotAnotherOwnerStays() async throws {
+  @Test func whoHasGotAnotherOwnerStays() async throws {
     let client = Client()
     let informers = SharedInformers(client: client)
     let collect = GarbageCollector.make(

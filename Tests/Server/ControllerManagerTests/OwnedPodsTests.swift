@@ -53,7 +53,7 @@ import Testing
     }
   }
 
-  @Test(.timeLimit(.minutes(1))) func anOwnerThatIsGoneGetsNoMorePods() async throws {
+  @Test func anOwnerThatIsGoneGetsNoMorePods() async throws {
     let client = Client()
     let informers = SharedInformers(client: client)
     let members = OwnedPods(

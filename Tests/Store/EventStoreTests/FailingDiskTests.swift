@@ -88,7 +88,7 @@ import Testing
   }
 
   /// The core may just wait for the log, and the log for space.
-  @Test(.timeLimit(.minutes(2)))
+  @Test
   func aReplicaStopsThoughAllWaitsForSpace() async throws {
     let directory = try TemporaryDirectory()
     let isFull = NIOLockedValueBox(false)

@@ -100,7 +100,7 @@ import Testing
   }
 
   /// SQLite keeps a text in a column of integers, sorts it behind all numbers, and reads it as 0.
-  @Test(.timeLimit(.minutes(1))) func aRowThatSortsElsewhereThanItReadsIsDamage() throws {
+  @Test func aRowThatSortsElsewhereThanItReadsIsDamage() throws {
     try withProjectionFolder { folder in
       let model = ProjectionModel(seed: 4, transactions: 400)
       let (projection, _) = try openProjection(folder)

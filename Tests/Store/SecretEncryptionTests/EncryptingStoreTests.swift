@@ -3,6 +3,7 @@ import Foundation
 import Keyspace
 import Logging
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import SecretEncryption
@@ -47,7 +48,7 @@ private final class StreamSink: WatchSink {
   func end(_ error: StoreError) { channel.continuation.finish(throwing: error) }
 }
 
-@Suite(.timeLimit(.minutes(2))) struct EncryptingStoreTests {
+@Suite struct EncryptingStoreTests {
   private static let key: Key = Key("secrets/demo/a")
 
   private static func put(
@@ -86,11 +87,12 @@ private final class StreamSink: WatchSink {
     _ request: RotationRequest, on coordinator: KeyCoordinator,
     until isDone: (EncryptionStatus) -> Bool = { _ in true }
   ) async throws {
-    while true {
+    try await eventually {
       do {
-        if isDone(try await coordinator.perform(request)) { return }
-      } catch StoreError.unavailable {}
-      try await Task.sleep(for: .milliseconds(5))
+        return isDone(try await coordinator.perform(request))
+      } catch StoreError.unavailable {
+        return false
+      }
     }
   }
 

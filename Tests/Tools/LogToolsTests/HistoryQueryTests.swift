@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import LogHistory
@@ -241,9 +242,7 @@ struct HistoryQueryTests {
       try await history.write("pods/a/p", value: ["a": 2, "b": 2], cause: 1)
       _ = try await history.replica.compact(to: 3, timeMilliseconds: TestHistory.epoch + 5_000)
       let source = history.source()
-      while try await source.moment(.latest).retained.lowerBound < 3 {
-        try await Task.sleep(for: .milliseconds(20))
-      }
+      try await eventually { try await source.moment(.latest).retained.lowerBound >= 3 }
       let pod = ObjectReference(resource: "pods", namespace: "a", name: "p")
       let chains = try await source.chains(of: pod, at: .max)
       #expect(chains.map { $0.links.last?.content } == [.compacted])

@@ -42,7 +42,7 @@ import Testing
     print("simulation: \(summary.seeds) seeds, \(summary.counts)")
   }
 
-  /// Seeds that no earlier commit has run: `tools/test` takes them from the commit, so that it finds
+  /// Seeds that no earlier commit has run: `tools/test` takes them from the sources, so that it finds
   /// again what it has found.
   @Test(.enabled(if: number("TAFFRAIL_SIMULATION_FROM") != nil, "tools/test names the first seed"))
   func newSeedsHoldTheirPromisesToo() throws {

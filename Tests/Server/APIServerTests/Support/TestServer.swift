@@ -6,6 +6,7 @@ import JSONDocument
 import Keyspace
 import Logging
 import NIOSSL
+import TestSupport
 
 /// An API server on a real store in a folder of its own.
 final class TestServer: Sendable {
@@ -89,7 +90,7 @@ final class TestServer: Sendable {
     let api = try await APIServer.start(
       configuration: configuration, store: store, clusterStatus: { ["replicas": []] },
       routes: routes, logger: quiet)
-    while !api.isReady { try await Task.sleep(nanoseconds: 5_000_000) }
+    try await eventually { api.isReady }
     return api
   }
 

@@ -10,7 +10,7 @@ import Testing
 @testable import ControllerManager
 
 /// The controller on a real server, under its own role. The test is the attacher and the kubelet.
-@Suite(.timeLimit(.minutes(5))) struct AttachDetachControllerTests {
+@Suite struct AttachDetachControllerTests {
   private typealias Fixtures = AttachmentFixtures
 
   private struct Cluster {

@@ -3,7 +3,7 @@ import Testing
 @testable import ControllerFixtures
 
 /// Safety and progress of the attach and detach controller under faults.
-@Suite(.timeLimit(.minutes(5))) struct AttachmentPropertyTests {
+@Suite struct AttachmentPropertyTests {
   private static let steps: Int = 800
 
   /// Exclusivity holds even without fencing, so it does not rest on the leader election.

@@ -8,7 +8,7 @@ import Testing
 
 /// The causes that the workload controllers of a real server write to its log.
 @Suite struct CauseChainTests {
-  @Test(.timeLimit(.minutes(5))) func eachWriteNamesTheEventThatMadeItNecessary() async throws {
+  @Test func eachWriteNamesTheEventThatMadeItNecessary() async throws {
     try await CauseCluster.run { cluster in
       for scenario in [namespace, deployment, statefulSet, timers, daemonSet] {
         try await scenario(cluster)

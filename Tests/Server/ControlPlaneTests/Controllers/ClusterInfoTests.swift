@@ -63,7 +63,7 @@ import Testing
 }
 
 extension WholeClusterTests {
-  @Test(.timeLimit(.minutes(10))) func clusterInfoIsSignedByBootstrapTokens() async throws {
+  @Test func clusterInfoIsSignedByBootstrapTokens() async throws {
     try await withCluster { client in
       _ = try await client.create(
         .configMaps, namespace: "kube-public",

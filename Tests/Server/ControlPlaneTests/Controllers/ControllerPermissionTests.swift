@@ -302,7 +302,7 @@ import Testing
   /// Covers the controllers with extended roles, and the escalation check of role aggregation and
   /// of the garbage collector.
   /// The data has an administrator's own class, and the APIService that earlier builds stored.
-  @Test(.timeLimit(.minutes(5))) func aRestartLeavesRoomForAddOns() async throws {
+  @Test func aRestartLeavesRoomForAddOns() async throws {
     let services = ServedResources.apiServices
     try await Self.withDirectory { directory in
       try await Self.withServer(in: directory) { _, admin in
@@ -336,7 +336,7 @@ import Testing
     }
   }
 
-  @Test(.timeLimit(.minutes(5))) func controllersWorkWithoutADenial() async throws {
+  @Test func controllersWorkWithoutADenial() async throws {
     let errors = Errors()
     try await Self.withDirectory { directory in
       try await Self.withServer(

@@ -8,7 +8,7 @@ import Testing
 
 /// Controllers of a real server that find related objects through informer indexes.
 @Suite struct IndexedLookupTests {
-  @Test(.timeLimit(.minutes(5))) func controllersFindRelatedObjects() async throws {
+  @Test func controllersFindRelatedObjects() async throws {
     try await CauseCluster.run { cluster in
       try await aRoleThatLosesItsLabelLeavesTheAggregate(cluster)
       try await aPodKeepsItsClaim(cluster)

@@ -14,7 +14,7 @@ import X509
     #""storageClassName":"manual","accessModes":["ReadWriteOnce"],"#
     + #""resources":{"requests":{"storage":"1"}}"#
 
-  @Test(.timeLimit(.minutes(5))) func eachWriteNamesTheEventThatMadeItNecessary() async throws {
+  @Test func eachWriteNamesTheEventThatMadeItNecessary() async throws {
     try await CauseCluster.run { cluster in
       for scenario in [
         prepare, quota, certificate, token, loadBalancers, volume, roles, mirroring, podClaims,

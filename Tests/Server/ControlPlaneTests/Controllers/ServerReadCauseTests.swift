@@ -53,7 +53,7 @@ import Testing
     ) async throws -> JSONValue { object }
   }
 
-  @Test(.timeLimit(.minutes(5))) func aWriteNamesTheChangeThatTheServerReturned() async throws {
+  @Test func aWriteNamesTheChangeThatTheServerReturned() async throws {
     try await CauseCluster.run { cluster in
       let client = cluster.inProcess
       for name in ["got", "listed", "missing"] {

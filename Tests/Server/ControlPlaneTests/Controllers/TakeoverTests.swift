@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Fencing and warm caches on a real store and API server.
-@Suite(.serialized, .timeLimit(.minutes(2))) struct TakeoverTests {
+@Suite(.serialized) struct TakeoverTests {
   private static let lease: String = "kube-scheduler"
 
   private func withClient(_ body: (InProcessClient) async throws -> Void) async throws {

@@ -46,7 +46,7 @@ import Testing
 }
 
 extension WholeClusterTests {
-  @Test(.timeLimit(.minutes(10))) func aSecretHoldsAnAccountsToken() async throws {
+  @Test func aSecretHoldsAnAccountsToken() async throws {
     try await withCluster { client in
       let account: JSONValue = [
         "apiVersion": "v1", "kind": "ServiceAccount", "metadata": ["name": "robot"],

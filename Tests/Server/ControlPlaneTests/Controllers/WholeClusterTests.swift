@@ -133,7 +133,7 @@ import Testing
     return (holds, status.text)
   }
 
-  @Test(.timeLimit(.minutes(10))) func aDeploymentLivesAndDies() async throws {
+  @Test func aDeploymentLivesAndDies() async throws {
     try await withCluster { client in
       let namespace = "shop"
       // New nodes are tainted until a controller has seen that they are ready, one after the other.
@@ -212,7 +212,7 @@ import Testing
     }
   }
 
-  @Test(.timeLimit(.minutes(10)), arguments: ["Background", "Foreground", "Orphan"])
+  @Test(arguments: ["Background", "Foreground", "Orphan"])
   func deletingADeployment(policy: String) async throws {
     try await withCluster { client in
       _ = try await client.create(

@@ -49,7 +49,7 @@ import Testing
     }
   }
 
-  @Test(.timeLimit(.minutes(10))) func allKindsRun() async throws {
+  @Test func allKindsRun() async throws {
     try await Self.withNamespace { client in
       for (resource, object) in [
         (
@@ -109,7 +109,7 @@ import Testing
   }
 
   /// Else its end would not be counted.
-  @Test(.timeLimit(.minutes(10))) func anAdoptedPodOfAJobKeepsItsFinalizer() async throws {
+  @Test func anAdoptedPodOfAJobKeepsItsFinalizer() async throws {
     try await Self.withNamespace { client in
       _ = try await client.create(
         .jobs, namespace: "work",
@@ -141,7 +141,7 @@ import Testing
     }
   }
 
-  @Test(.timeLimit(.minutes(10))) func aDeploymentGoesOnWithTheReplicaSetOfAnother() async throws {
+  @Test func aDeploymentGoesOnWithTheReplicaSetOfAnother() async throws {
     try await Self.withNamespace { client in
       @Sendable func makeDeployment(_ name: String) async throws -> JSONValue {
         var object = Self.workload("Deployment", "apps/v1", "web", ["replicas": 1])
@@ -170,7 +170,7 @@ import Testing
   }
 
   /// `admin` and its like are put together out of others, and say by whom.
-  @Test(.timeLimit(.minutes(10))) func unionsOfRolesAreTheirControllers() async throws {
+  @Test func unionsOfRolesAreTheirControllers() async throws {
     try await Self.withNamespace { client in
       try await eventuallyObserved("admin has its rules") {
         let role = try await client.get(
@@ -184,7 +184,7 @@ import Testing
   }
 
   /// Pods have what they run on until the last of them is gone.
-  @Test(.timeLimit(.minutes(10))) func aNamespaceLosesItsPodsFirst() async throws {
+  @Test func aNamespaceLosesItsPodsFirst() async throws {
     try await Self.withNamespace { client in
       try await eventuallyObserved("pods may come") {
         let accounts = try await client.list(

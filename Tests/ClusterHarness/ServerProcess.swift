@@ -1,6 +1,7 @@
 import ChildProcesses
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 /// How a process ended.
@@ -26,9 +27,6 @@ struct ProcessEnd: Sendable, CustomStringConvertible {
 /// `taffrail` as a process of its own: what it prints and how it ends can be awaited.
 final class ServerProcess: Sendable {
   struct Failure: Error, CustomStringConvertible { var description: String }
-
-  /// Only ends tests that fail: far more than a slow machine needs.
-  static let patienceSeconds = 300.0
 
   private struct Waiting {
     var isMet: @Sendable (State) -> Bool
@@ -100,16 +98,21 @@ final class ServerProcess: Sendable {
     throw Failure(description: "process \(pid) did not end in time; it printed:\n\(output)")
   }
 
-  /// Waits for the end of a script that reports its progress. Any output restarts the time limit,
-  /// which the whole script may exceed on a loaded machine.
+  /// Waits for the end of a script that reports its progress, and passes its output on. Any output
+  /// restarts the time limit, which leaves the script's own waits the time to report their failure.
   func completed() async throws -> ProcessEnd {
+    var length = 0
     while true {
-      let length = output.utf8.count
-      await wait { $0.output.utf8.count > length || $0.end != nil }
-      if let end = state.withLock({ $0.end }) { return end }
-      guard output.utf8.count > length else {
-        signal(SIGKILL)
-        throw Failure(description: "process \(pid) made no progress; it printed:\n\(output)")
+      await wait(seconds: 2 * Wait.limitSeconds) { [length] in
+        $0.output.utf8.count > length || $0.end != nil
+      }
+      let (added, end) = state.withLock { (Data($0.output.utf8.dropFirst(length)), $0.end) }
+      try FileHandle.standardError.write(contentsOf: added)
+      length += added.count
+      if let end { return end }
+      guard !added.isEmpty else {
+        // SIGTERM lets it remove its hosts.
+        throw Failure(description: "process \(pid) made no progress, and \(try await stop())")
       }
     }
   }
@@ -132,7 +135,9 @@ final class ServerProcess: Sendable {
   }
 
   /// Returns when the condition holds, or when patience is at its end.
-  private func wait(until isMet: @escaping @Sendable (State) -> Bool) async {
+  private func wait(
+    seconds: Double = Wait.limitSeconds, until isMet: @escaping @Sendable (State) -> Bool
+  ) async {
     await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
       let key = state.withLock { state -> Int? in
         guard !isMet(state) else { return nil }
@@ -141,7 +146,7 @@ final class ServerProcess: Sendable {
         return state.nextKey
       }
       guard let key else { return continuation.resume() }
-      DispatchQueue.global().asyncAfter(deadline: .now() + Self.patienceSeconds) { [self] in
+      DispatchQueue.global().asyncAfter(deadline: .now() + seconds) { [self] in
         state.withLock { $0.waiting.removeValue(forKey: key) }?.continuation.resume()
       }
     }

@@ -3,6 +3,7 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import NIOSSL
+import TestSupport
 
 /// Files of a client certificate.
 struct ClientCredential: Sendable {
@@ -63,19 +64,19 @@ final class RawConnection: Sendable {
 
   var isOpen: Bool { channel.isActive }
 
-  /// Waits for `text`; false if the connection closes first or a minute passes.
+  /// Waits for `text`; false if the connection closes first.
   func receives(_ text: String) async throws -> Bool {
-    let deadline = ContinuousClock.now + .seconds(60)
-    while !state.withLockedValue({ String(decoding: $0.received, as: UTF8.self).contains(text) }) {
-      guard isOpen, ContinuousClock.now < deadline else { return false }
-      try await Task.sleep(for: .milliseconds(2))
+    try await poll(text) { () -> Bool? in
+      let wasOpen = isOpen
+      let received = state.withLockedValue { String(decoding: $0.received, as: UTF8.self) }
+      return received.contains(text) ? true : wasOpen ? nil : false
     }
-    return true
   }
 
   /// Waits until the other side has closed, and returns what it had sent.
   func untilClosed() async throws -> [UInt8] {
-    let limit = channel.eventLoop.scheduleTask(in: .seconds(60)) { [channel, state] in
+    let seconds = Int64(Wait.limitSeconds)
+    let limit = channel.eventLoop.scheduleTask(in: .seconds(seconds)) { [channel, state] in
       state.withLockedValue { $0.failure = StillOpen() }
       channel.close(promise: nil)
     }

@@ -1,22 +1,24 @@
+import ChildProcesses
 import Foundation
+import TestSupport
 import Testing
 
 /// A cluster of three servers in a folder of its own, driven through the commands that people use.
-struct TestCluster: Sendable {
+struct TestCluster: SharableCluster {
   /// Holds cluster.conf and what the test itself writes.
   let root: String
   let home: String
   let shell: Shell
   let repository: String
   let binary: String
+  /// Closed when the tests end in whatever way, which removes a cluster that still exists.
+  private let lifeline: Pipe = Pipe()
   var configuration: String { root + "/cluster.conf" }
 
   /// - Parameter hollowNodes: how many nodes that run nothing take the place of the two that do.
   init(hollowNodes: Int? = nil) throws {
-    repository = FileManager.default.currentDirectoryPath
-    binary =
-      ProcessInfo.processInfo.environment["TAFFRAIL_BINARY"]
-      ?? repository + "/.build/release/taffrail"
+    repository = Repository.root.path
+    binary = try TaffrailBinary.path()
     root = "/tmp/taffrail-test-\(UUID().uuidString.prefix(8).lowercased())"
     home = root + "/home"
     try FileManager.default.createDirectory(atPath: root, withIntermediateDirectories: true)
@@ -34,7 +36,26 @@ struct TestCluster: Sendable {
       text = String(text[..<nodes.lowerBound]) + "\nnodes: []\nhollowNodes: \(hollowNodes)\n"
     }
     try text.write(toFile: configuration, atomically: true, encoding: .utf8)
+    let cleanup = #"""
+      trap '' TERM; read -r _
+      [ -d "$1" ] && "$0" down --config "$1/cluster.conf" --wipe && rm -r "$1"
+      """#
+    _ = try ChildProcess.start(
+      ["sh", "-c", cleanup, binary, root],
+      .init(
+        input: .descriptor(lifeline.fileHandleForReading.fileDescriptor),
+        environment: shell.environment, hasOwnSession: true))
   }
+
+  static func start() throws -> TestCluster {
+    let cluster = try TestCluster()
+    let up = cluster.up()
+    if up.status != 0 { cluster.stop() }
+    try #require(up.status == 0, "\(up)")
+    return cluster
+  }
+
+  func stop() { down().expect() }
 
   static let relocations = [
     ("127.0.0.1:710", "127.0.0.1:1710"), ("127.0.0.1:744", "127.0.0.1:1744"),
@@ -43,32 +64,32 @@ struct TestCluster: Sendable {
   ]
 
   @discardableResult
-  func taffrail(_ arguments: String..., timeoutSeconds: Double = 60) -> CommandResult {
-    shell.run([binary] + arguments, timeoutSeconds: timeoutSeconds)
+  func taffrail(_ arguments: String...) -> CommandResult {
+    shell.run([binary] + arguments)
   }
 
   @discardableResult
-  func kubectl(_ arguments: String..., input: String? = nil, timeoutSeconds: Double = 60)
+  func kubectl(_ arguments: String..., input: String? = nil)
     -> CommandResult
   {
-    shell.run(["kubectl"] + arguments, input: input, timeoutSeconds: timeoutSeconds)
+    shell.run(["kubectl"] + arguments, input: input)
   }
 
   func kubectlUntil(
-    _ arguments: String..., timeoutSeconds: Double = 60, isDone: (CommandResult) -> Bool
+    _ arguments: String..., isDone: (CommandResult) -> Bool
   ) -> CommandResult {
-    shell.until(["kubectl"] + arguments, timeoutSeconds: timeoutSeconds, isDone: isDone)
+    shell.until(["kubectl"] + arguments, isDone: isDone)
   }
 
   func up() -> CommandResult {
-    shell.run([binary, "up", "--config", configuration], timeoutSeconds: 180)
+    shell.run([binary, "up", "--config", configuration])
   }
 
   /// Ends the cluster and removes all that there is of it; what is left if that fails stays to be
   /// looked at.
   func down() -> CommandResult {
     let result = shell.run(
-      [binary, "down", "--config", configuration, "--wipe"], timeoutSeconds: 120)
+      [binary, "down", "--config", configuration, "--wipe"])
     if result.status == 0 { try? FileManager.default.removeItem(atPath: root) }
     return result
   }

@@ -1,5 +1,6 @@
 import Foundation
 import JSONDocument
+import TestSupport
 import Testing
 
 /// What an API server answered.
@@ -99,13 +100,12 @@ struct APIClient: Sendable {
 
   /// Asks until the server says that it is ready; `process` must not end meanwhile.
   func untilReady(_ process: ServerProcess) async throws {
-    let deadline = ContinuousClock.now + .seconds(ServerProcess.patienceSeconds)
-    while true {
-      if let answer = try? await get("/readyz"), answer.status == 200 { return }
-      guard process.isRunning, ContinuousClock.now < deadline else {
+    try await eventually("readiness after: \(process.output)") {
+      if let answer = try? await get("/readyz"), answer.status == 200 { return true }
+      guard process.isRunning else {
         throw ServerProcess.Failure(description: "it does not become ready:\n\(process.output)")
       }
-      try await Task.sleep(for: .milliseconds(25))
+      return false
     }
   }
 }

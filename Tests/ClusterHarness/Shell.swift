@@ -1,5 +1,6 @@
 import ChildProcesses
 import Foundation
+import TestSupport
 
 /// What a finished command printed, and how it ended.
 struct CommandResult: CustomStringConvertible {
@@ -16,14 +17,12 @@ struct Shell: Sendable {
   var environment: [String: String] = [:]
   var directory: String?
 
-  func run(_ arguments: [String], input: String? = nil, timeoutSeconds: Double = 60)
-    -> CommandResult
-  {
+  func run(_ arguments: [String], input: String? = nil) -> CommandResult {
     let command = arguments.joined(separator: " ")
     do {
       let result = try ChildProcess.run(
         arguments, input: Array((input ?? "").utf8),
-        timeoutMilliseconds: Int64(timeoutSeconds * 1_000),
+        timeoutMilliseconds: Int64(Wait.limitSeconds * 1_000),
         .init(environment: environment, directory: directory))
       return CommandResult(
         command: command, status: result.exit.status, output: result.outputText,
@@ -33,18 +32,13 @@ struct Shell: Sendable {
     }
   }
 
-  /// Runs `arguments` again and again until `isDone` holds of the result, at most `timeoutSeconds`.
-  func until(
-    _ arguments: [String], timeoutSeconds: Double = 60, isDone: (CommandResult) -> Bool
-  ) -> CommandResult {
-    let deadline = Date().addingTimeInterval(timeoutSeconds)
-    var pause = 0.1
+  /// Runs `arguments` again and again until `isDone` holds of the result, or the wait ends.
+  func until(_ arguments: [String], isDone: (CommandResult) -> Bool) -> CommandResult {
+    var wait = Wait(pauses: .milliseconds(200) ... .seconds(1))
     while true {
-      let result = run(arguments, timeoutSeconds: 20)
-      if isDone(result) || Date() > deadline { return result }
-      // Attempts cost CPU time, which delays the awaited event.
-      pause = min(pause + 0.1, 1)
-      Thread.sleep(forTimeInterval: pause)
+      let result = run(arguments)
+      guard !isDone(result), let pause = wait.nextPause() else { return result }
+      Thread.sleep(forTimeInterval: pause / .seconds(1))
     }
   }
 }

@@ -101,10 +101,7 @@ struct Standalone: Sendable {
 }
 
 /// Three servers that run.
-final class RunningCluster: Sendable {
-  /// Of the suite that a test belongs to.
-  @TaskLocal static var current: RunningCluster?
-
+final class RunningCluster: SharableCluster {
   let home: ServerHome
   private let running: Mutex<[ServerProcess]>
 
@@ -161,21 +158,6 @@ final class RunningCluster: Sendable {
       try await written.expectAll(from: cluster.home.client(id), sourceLocation: sourceLocation)
     }
   }
-}
-
-/// One cluster for all tests of a suite, which must not damage it.
-struct SharedCluster: SuiteTrait, TestScoping {
-  func provideScope(
-    for test: Test, testCase: Test.Case?, performing body: @Sendable () async throws -> Void
-  ) async throws {
-    let cluster = try await RunningCluster.start()
-    try await RunningCluster.$current.withValue(cluster) { try await body() }
-    try await cluster.stop()
-  }
-}
-
-extension Trait where Self == SharedCluster {
-  static var sharedCluster: SharedCluster { SharedCluster() }
 }
 
 /// Runs another program, such as kubectl, to its end.
