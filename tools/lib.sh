@@ -308,10 +308,25 @@ sampled_tests=(
 # any_of WORD...: prints a regular expression that matches each word.
 any_of() (IFS='|' && echo "$*")
 
-# first_new_seed: prints a seed that follows from the commit, so that each commit tries new ones.
+# first_new_seed: prints a seed that follows from the sources. Each change tries new seeds, and CI
+# tries the same ones as the run before the commit.
 first_new_seed() {
-  local commit
-  commit=$(git -C "$root" rev-parse HEAD 2>/dev/null) && echo $((16#${commit:0:10} * 1000))
+  local digest
+  digest=$(cd "$root" && find Sources -name '*.swift' -print0 | digest_files)
+  echo $((16#${digest:0:10} * 1000))
+}
+
+# run_tests BUNDLE NAME [OPTION...]: runs tools/testing/run.py in the working directory, and collects
+# the output in .build/steps/NAME.log. The tests do not inherit the locks.
+run_tests() {
+  local logs=$root/.build/steps/$2 status=0
+  rm -rf "$logs"
+  # The width limits the unit tests of one job. The tests start kubectl thousands of times, and
+  # garbage collection is a third of each start.
+  SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=${SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH:-4} \
+    GOGC=${GOGC:-400} python3 -B "$root/tools/testing/run.py" "$1" "$logs" "${@:3}" || status=1
+  cat "$logs"/*.log >"$logs.log" 2>/dev/null || return 1
+  summarize_tests "$logs.log" && return $status
 }
 
 # summarize_tests LOG: repeats the failures and skipped tests in the output of `swift test`, where

@@ -33,6 +33,32 @@ struct ToolTests {
     #expect(result.outputText.contains("use YAMLDocument") == (status != 0))
   }
 
+  @Test(arguments: [("byName", 0), ("target", 1)])
+  func anIndirectDependencyMayNotBeImported(kind: String, status: Int) throws {
+    let manifest = """
+      {"targets": [{"name": "A", "path": "Sources/Support/ComponentHealth",
+        "dependencies": [{"\(kind)": ["JSONDocument", null]}]}]}
+      """
+    let result = try bash(#""$0/tools/check-imports" <<<"$1""#, manifest)
+    #expect(Int(result.exit.status) == status, "\(result.outputText)")
+    #expect(result.outputText.contains("imports JSONDocument") == (status != 0))
+  }
+
+  @Test func theSeedsFollowFromTheSourcesAlone() throws {
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let script = #"""
+      source "$0/tools/lib.sh"
+      for root in "$1"/{one-a,two-a,three-b}; do
+        mkdir -p "$root/Sources" && echo "${root##*-}" >"$root/Sources/A.swift" && first_new_seed
+      done
+      """#
+    let seeds = try bash(script, directory.path).outputText.split(separator: "\n")
+      .compactMap { UInt64($0) }
+    try #require(seeds.count == 3)
+    #expect(seeds[0] == seeds[1] && seeds[1] != seeds[2])
+  }
+
   private static let outputs: [(line: String, skipNothing: String, status: Int)] = [
     ("➜ Test a() skipped: \"needs helm\"", "1", 1), ("➜ Suite S skipped.", "1", 1),
     ("➜ Test a() skipped.", "", 0), ("✔ Test skipped() passed after 1 seconds.", "1", 0),

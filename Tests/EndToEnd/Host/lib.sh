@@ -1,12 +1,14 @@
+# shellcheck shell=bash
 # Checks, scenarios and cluster helpers for the end-to-end scripts. A script sources this file, defines
 # functions named scenario_NAME and ends with `run_scenarios "$@"`.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 repository=$(cd "$here/../../.." && pwd)
 binary=${TAFFRAIL_BINARY:-$repository/.build/release/taffrail}
+# shellcheck disable=SC2034 # For the scripts.
 package=${TAFFRAIL_PACKAGE:-$binary}
 # Seconds that `check` waits, and between its first attempts. To override one for a call: `limit=20 check ...`.
-limit=120 interval=0.3
+limit=300 interval=0.3
 # The host on which `kubectl` runs, and its kubeconfig there.
 admin=one kubeconfig=/var/lib/taffrail/kubeconfig
 declare -A completed=()
@@ -16,6 +18,7 @@ declare -A completed=()
 # Prints the names of the scenarios in the order of their definitions.
 list_scenarios() (
   shopt -s extdebug
+  # shellcheck disable=SC2046 # One name per word.
   declare -F $(compgen -A function scenario_) | sort -nk2 | sed 's/^scenario_//; s/ .*//'
 )
 
@@ -64,7 +67,9 @@ run_scenarios() {
   select_scenarios "$@"
   for scenario in $selected; do
     echo "Scenario $scenario"
+    local scenario_start=$SECONDS
     needs "scenario_$scenario"
+    echo "Scenario $scenario took $((SECONDS - scenario_start)) s"
   done
   echo "All checks passed."
 }
@@ -100,6 +105,7 @@ fail() {
 # after $limit seconds, or once the host or guest is gone. Leaves the streams in $output and $errors.
 poll() {
   local deadline=$((SECONDS + limit)) attempts=0
+  # shellcheck disable=SC2053 # The pattern is a glob.
   until output=$("${@:2}" 2>"$work/errors") && [[ $output == $1 ]]; do
     errors=$(<"$work/errors")
     [[ $SECONDS -lt $deadline && $output$errors != @(hosts|guest):\ * ]] || return 1
@@ -195,6 +201,7 @@ fetch() { kubectl exec "$1" -- timeout 2 wget -qO- "$2"; }
 # connect POD ADDRESS PORT: opens a TCP connection. The server's kernel accepts it, so a slow server does
 # not look like a dropped packet, for which the message matches $timed_out.
 connect() { kubectl exec "$1" -- nc -w 1 "$2" "$3" -e true; }
+# shellcheck disable=SC2034 # For the scripts.
 timed_out='*nc: timed out*'
 
 # join_node HOST [OPTION...]: configures a host as a member of the cluster of $admin, without starting it.

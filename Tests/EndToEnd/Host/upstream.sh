@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2154 # lib.sh sets the variables.
 # An upstream cluster on the host `one`, for scripts that have sourced lib.sh. kubeadm writes its
 # certificates, configuration and objects. As on k3s, the control plane and kube-proxy are processes of
 # the host. Pods, including those in upstream-k3s.yaml, run the built-in busybox image.

@@ -1,0 +1,15 @@
+import Testing
+
+@testable import ClusterHarness
+
+/// Checks the scripts that build Taffrail and run its tests.
+struct ToolingTests {
+  @Test func theBuildCacheIsReusedAndNeverStale() async throws {
+    try await runScript("EndToEnd/Tooling/build-cache").expect("All checks passed.", status: 0)
+  }
+
+  @Test(.enabled(if: PrivateNetwork.isAvailable, "needs root"))
+  func theRunnerLimitsAndIsolatesItsJobs() async throws {
+    try await runScript("EndToEnd/Tooling/test_runner.py").expect("\nOK", status: 0)
+  }
+}
