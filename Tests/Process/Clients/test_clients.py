@@ -3,11 +3,17 @@ request before they acknowledge the server's HTTP/2 settings."""
 
 import json
 import os
-import socket
-import subprocess
+import pathlib
+import random
+import sys
 import unittest
 
-from server import BINARY, MAPS, ServerTest, is_listening, poll, read, run
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from Harness.kubeconfig import make_kubeconfig
+from Harness.ports import allocate_port, is_listening
+from Harness.wait import LIMIT, until
+from server import MAPS, ServerTest, read
 
 
 class Clients(ServerTest):
@@ -21,7 +27,7 @@ class Clients(ServerTest):
             "metadata": {"name": "robot"},
             "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"},
             "subjects": [{"kind": "ServiceAccount", "name": "robot", "namespace": "default"}]})
-        audiences = ["https://kubernetes.default.svc"] + [os.urandom(16).hex() for _ in range(700)]
+        audiences = ["https://kubernetes.default.svc"] + [random.Random(seed).randbytes(16).hex() for seed in range(700)]
         self.token = self.admin(
             accounts + "/robot/token", {"spec": {"audiences": audiences}})["status"]["token"]
         self.assertGreater(len(self.token), 32_000)
@@ -33,33 +39,27 @@ class Clients(ServerTest):
         return self.curl("-w", "%{http_code} %{num_connects},", *options, *requests)
 
     def check_watch(self, url, *options):
-        watch = self.spawn(
-            "curl", "--silent", "--no-buffer", "--noproxy", "*", "--max-time", "60", "--cacert",
-            self.ca, *options, url + MAPS + "?watch=1&fieldSelector=metadata.name!%3Dother",
-            stdout=subprocess.PIPE)
+        watch = self.sandbox.start(
+            "curl", "--silent", "--no-buffer", "--noproxy", "*", "--cacert",
+            self.ca, *options, url + MAPS + "?watch=1&fieldSelector=metadata.name!%3Dother")
         listed = len(self.admin(MAPS)["items"])
-        for _ in range(listed):
-            self.assertEqual(json.loads(watch.stdout.readline())["type"], "ADDED")
+        for index in range(listed):
+            self.assertEqual(json.loads(watch.line(index))["type"], "ADDED")
         name = f"later-{listed}"
         self.admin(MAPS, {"metadata": {"name": name}})
-        self.assertEqual(json.loads(watch.stdout.readline())["object"]["metadata"]["name"], name)
+        self.assertEqual(json.loads(watch.line(listed))["object"]["metadata"]["name"], name)
 
     def check_taffrail(self, url):
-        kubeconfig = self.write("kubeconfig", json.dumps({
-            "apiVersion": "v1", "kind": "Config", "current-context": "c",
-            "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
-            "clusters": [{"name": "c", "cluster": {"server": url, "certificate-authority": self.ca}}],
-            "users": [{"name": "u", "user": {"token": self.token}}]}))
-        output = run(BINARY, "log", "at", "now", "get", "configmaps", "--kubeconfig", kubeconfig)
+        kubeconfig = self.sandbox.write(make_kubeconfig(url, self.ca, {"token": self.token}))
+        output = self.sandbox.output("taffrail", "log", "at", "now", "get", "configmaps", "--kubeconfig", kubeconfig)
         self.assertIn("first", output)
 
     def check_proxy(self, command, configuration):
         """The proxy presents the administrator's certificate, on a connection for each request."""
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            port = probe.getsockname()[1]
-        self.spawn(*command, self.write("proxy.conf", configuration.replace("PORT", str(port))))
-        poll("the proxy", lambda: is_listening(port))
+        port = allocate_port()
+        proxy = self.sandbox.start(*command, self.write("proxy.conf", configuration.replace("PORT", str(port))))
+        until("the proxy", lambda: is_listening(port) or proxy.poll() is not None)
+        proxy.assert_running()
         url = f"https://127.0.0.1:{port}"
         self.assertEqual(self.statuses(url, "--http1.1", "-H", "Connection: close"), "200 1," * 5)
         self.assertEqual(self.statuses(url, *self.bearer), "200 1," + "200 0," * 4)
@@ -79,7 +79,7 @@ class Clients(ServerTest):
 
     def test_node(self):
         script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "client.js")
-        output = run("node", script, self.url, self.ca, self.certificate, self.key, self.token, MAPS)
+        output = self.sandbox.output("node", script, self.url, self.ca, self.certificate, self.key, self.token, MAPS)
         self.assertEqual(
             output.splitlines(),
             ["http/1.1 200 false"] + ["http/1.1 200 true"] * 2 + ["h2 200"] * 3 + ["ADDED"])
@@ -117,9 +117,9 @@ class Clients(ServerTest):
                   tune.bufsize 131072
                 listen api
                   mode http
-                  timeout connect 60s
-                  timeout client 60s
-                  timeout server 60s
+                  timeout connect {LIMIT}s
+                  timeout client {LIMIT}s
+                  timeout server {LIMIT}s
                   bind 127.0.0.1:PORT ssl crt {serving} alpn h2,http/1.1
                   http-reuse never
                   server one 127.0.0.1:{self.port} ssl ca-file {self.ca} crt {client} alpn {protocol}
@@ -127,4 +127,4 @@ class Clients(ServerTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

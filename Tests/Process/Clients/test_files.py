@@ -1,17 +1,21 @@
 """The modes of a server's files."""
 
 import os
+import pathlib
 import stat
+import sys
 import unittest
 
-from server import BINARY, ServerTest, run
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from server import ServerTest
 
 
 class Files(ServerTest):
     def test_an_open_umask_opens_nothing(self):
         self.addCleanup(os.umask, os.umask(0))
         self.start()
-        run(BINARY, "backup", "make", "--data", self.path("data/store"), self.path("backup"))
+        self.sandbox.output("taffrail", "backup", "make", "--data", self.path("data/store"), self.path("backup"))
         modes = {
             os.path.relpath(path, self.directory): stat.S_IMODE(os.lstat(path).st_mode)
             for parent, directories, files in os.walk(self.directory)
@@ -22,4 +26,4 @@ class Files(ServerTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

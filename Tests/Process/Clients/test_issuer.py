@@ -4,12 +4,17 @@ import base64
 import gzip
 import http.server
 import json
+import pathlib
 import ssl
+import sys
 import threading
 import time
 import unittest
 
-from server import ServerTest, poll, read, run
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from Harness.wait import LIMIT, until
+from server import ServerTest, read
 
 
 def encode(data):
@@ -19,9 +24,9 @@ def encode(data):
 class Issuer(ServerTest):
     def test_redirects_delays_closed_bodies_and_many_keys(self):
         certificate, key = self.path("issuer.crt"), self.path("issuer.key")
-        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out",
+        self.sandbox.output("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out",
             certificate, "-subj", "/CN=issuer", "-addext", "subjectAltName=IP:127.0.0.1")
-        modulus = run("openssl", "rsa", "-in", key, "-noout", "-modulus").strip().split("=")[1]
+        modulus = self.sandbox.output("openssl", "rsa", "-in", key, "-noout", "-modulus").strip().split("=")[1]
         public = {"kty": "RSA", "n": encode(bytes.fromhex(modulus)), "e": "AQAB"}
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -62,15 +67,15 @@ class Issuer(ServerTest):
                 "issuer": {"url": url, "audiences": ["k"], "certificateAuthority": read(certificate)},
                 "claimMappings": {"username": {"claim": "sub", "prefix": "oidc:"}}}]})))
 
-        claims = {"iss": url, "aud": "k", "sub": "ada", "exp": int(time.time()) + 600}
+        claims = {"iss": url, "aud": "k", "sub": "ada", "exp": int(time.time()) + 2 * LIMIT}
         signed = ".".join(
             encode(json.dumps(part).encode()) for part in [{"alg": "RS256", "kid": "1499"}, claims])
-        signature = run("openssl", "dgst", "-sha256", "-sign", key, "-hex", input=signed)
+        signature = self.sandbox.output("openssl", "dgst", "-sha256", "-sign", key, "-hex", input=signed)
         token = signed + "." + encode(bytes.fromhex(signature.split()[-1]))
-        poll("the token to be valid", lambda: "oidc:ada" in self.curl(
+        until("the token to be valid", lambda: "oidc:ada" in self.curl(
             "-H", "Authorization: Bearer " + token, "-H", "Content-Type: application/json", "-d", "{}",
             self.url + "/apis/authentication.k8s.io/v1/selfsubjectreviews"))
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

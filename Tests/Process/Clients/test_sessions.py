@@ -2,11 +2,17 @@
 
 import datetime
 import json
+import pathlib
 import ssl
+import sys
 import time
 import unittest
 
-from server import MAPS, ServerTest, is_listening, poll, read, run
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from Harness.ports import is_listening
+from Harness.wait import LIMIT, until
+from server import MAPS, ServerTest, read
 
 
 def status(link, request=b"GET /api HTTP/1.1\r\nHost: a\r\n\r\n"):
@@ -24,7 +30,7 @@ class Sessions(ServerTest):
     def issue(self, name, issuer, is_ca=False, seconds=3600):
         """Returns the certificate and key of `name`. `issuer` is such a pair."""
         certificate, key, request = (self.path(name + part) for part in [".crt", ".key", ".csr"])
-        run("openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+        self.sandbox.output("openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
             "-keyout", key, "-out", request, "-subj", "/CN=" + name)
         configuration = self.write("ca.conf", f"""
             [ca]
@@ -42,7 +48,7 @@ class Sessions(ServerTest):
             basicConstraints = critical, CA:{is_ca}
             """.replace("True", "true").replace("False", "false"))
         end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=seconds)
-        run("openssl", "ca", "-batch", "-notext", "-config", configuration, "-cert", issuer[0],
+        self.sandbox.output("openssl", "ca", "-batch", "-notext", "-config", configuration, "-cert", issuer[0],
             "-keyfile", issuer[1], "-in", request, "-out", certificate,
             "-enddate", end.strftime("%y%m%d%H%M%SZ"))
         return certificate, key
@@ -59,7 +65,7 @@ class Sessions(ServerTest):
 
     def trust_another_ca(self):
         other = self.path("other.crt"), self.path("other.key")
-        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+        self.sandbox.output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
             "-nodes", "-keyout", other[1], "-out", other[0], "-subj", "/CN=other")
         self.write("data/pki/ca.crt", read(self.ca) + "\n" + read(other[0]))
         return other
@@ -83,7 +89,7 @@ class Sessions(ServerTest):
             if status(first) == 200:
                 break
         self.assertTrue(first.session)
-        poll("the expiry", lambda: status(first) == 401)
+        until("the expiry", lambda: status(first) == 401)
         link = self.connect(context, first.session)
         self.assertEqual((status(link), link.session_reused), (401, True))
 
@@ -130,13 +136,13 @@ class Stopping(ServerTest):
             except (AssertionError, OSError, IndexError):
                 if time.monotonic() - self.stopped < 0.5:
                     raise
-            self.server.wait()
+            self.server.wait(LIMIT)
         self.fail("every attempt failed")
 
     def stop(self):
         self.stopped = time.monotonic()
         self.server.terminate()
-        poll("the listener to close", lambda: not is_listening(self.port))
+        until("the listener to close", lambda: not is_listening(self.port))
 
     def test_a_write_that_crosses_goaway_is_served(self):
         def attempt():
@@ -168,10 +174,10 @@ class Stopping(ServerTest):
         self.start()
         _, received = self.http2()
         self.stop()
-        self.assertEqual(self.server.wait(), 0)
+        self.assertEqual(self.server.wait(LIMIT), 0)
         last = [int.from_bytes(data[:4], "big") for kind, _, data in received if kind == GOAWAY]
         self.assertEqual(last, [2**31 - 1, 0])
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -2,9 +2,19 @@
 import json
 from dataclasses import dataclass
 
-from harness import definition, deployment, make, service, template
-from proofs import (InContainer, drops_to, event, fetch_fails, forbidden, gap, no_endpoints, scheduled_run,
-                    state, unroutable)
+from objects import definition, deployment, make, service, template
+from proofs import (
+    InContainer,
+    drops_to,
+    event,
+    fetch_fails,
+    forbidden,
+    gap,
+    no_endpoints,
+    scheduled_run,
+    state,
+    unroutable,
+)
 
 
 @dataclass
@@ -178,7 +188,7 @@ OUTAGES = [
     Case("aggregated-api", [], [make("APIService", "v1.NS.example.com", {
         "group": "NS.example.com", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1,
         "insecureSkipTLSVerify": True, "service": {"namespace": "NS", "name": "api"}})], "routeBroken",
-        state("503", lambda ns: ns.cluster.open(f"{ns.cluster.url}/apis/{ns.name}.example.com/v1").status == 503),
+        state("503", lambda ns: ns.cluster.api.request("GET", f"/apis/{ns.name}.example.com/v1").status == 503),
         undo=["delete apiservice v1.NS.example.com"]),
     Case("service-deleted", [WEB], ["delete service web"], "serviceDeleted", no_endpoints()),
     Case("job-joins-service", [NUMBERED], [make("Job", "migrate", {"template": template(

@@ -4,7 +4,8 @@ Each takes the namespace and the revision before the change, and fails unless th
 """
 import json
 
-from harness import is_ready, until
+from Harness.wait import LIMIT, until
+from objects import is_ready
 
 
 def event(reason, text="", restart="web"):
@@ -57,8 +58,8 @@ def gap(ns, revision):
     ready = {pod["metadata"]["uid"] for pod in ns.list(
         f"pods?resourceVersion={revision}&resourceVersionMatch=Exact") if is_ready(pod)}
     assert ready
-    path = ns.path(f"pods?watch=true&resourceVersion={revision}&timeoutSeconds=60")
-    with ns.cluster.open(ns.cluster.url + path) as watch:
+    path = ns.path(f"pods?watch=true&resourceVersion={revision}&timeoutSeconds={LIMIT}")
+    with ns.cluster.api.stream("GET", path) as watch:
         for change in map(json.loads, watch):
             ready.discard(change["object"]["metadata"]["uid"])
             if change["type"] != "DELETED" and is_ready(change["object"]):
@@ -71,8 +72,8 @@ def gap(ns, revision):
 def drops_to(replicas):
     """In the watch of the Deployment, there is a version with this number of replicas."""
     def proof(ns, revision):
-        path = ns.path(f"deployments?watch=true&resourceVersion={revision}&timeoutSeconds=60", "apps/v1")
-        with ns.cluster.open(ns.cluster.url + path) as watch:
+        path = ns.path(f"deployments?watch=true&resourceVersion={revision}&timeoutSeconds={LIMIT}", "apps/v1")
+        with ns.cluster.api.stream("GET", path) as watch:
             assert any(change["object"]["spec"]["replicas"] == replicas for change in map(json.loads, watch))
     return proof
 

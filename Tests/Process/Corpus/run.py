@@ -12,14 +12,19 @@ unless cases are named or TAFFRAIL_TEST_EVERY_CASE is set.
 """
 import json
 import os
+import pathlib
 import shlex
 import sys
 import threading
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
 from cases import OUTAGES, SAFE
-from harness import Cluster, Namespace, until
+from Harness.cluster import Cluster
+from Harness.wait import until
+from namespaces import Namespace
 
 HAS_CONTAINERS = "--containers" in sys.argv
 IS_UPSTREAM = "--upstream" in sys.argv
@@ -53,8 +58,7 @@ def compare_users(ns, case, users, verdict):
     grant(ns.do, "rolebinding", "owner", "admin")
     plans = {}
     for user, kubeconfig in users.items():
-        until(f"the permissions of {user}", lambda: ns.cluster.run(
-            ns.script(f"--kubeconfig {kubeconfig} get pods")).returncode == 0)
+        ns.await_success(f"the permissions of {user}", f"--kubeconfig {kubeconfig} get pods")
         _, report = plans[user] = plan(ns, case, kubeconfig)
         # A command fails on an object that the user's fork lacks.
         allowed = [verdict] if case.name in ORDINARY else [verdict, "unknown", "error"]
@@ -88,7 +92,7 @@ def judge(cluster, case, users):
         ns.do(*case.change)
         case.proof(ns, revision) if case.proof else ns.settle()
     ns.do(*case.undo or [])
-    cluster.api(f"/api/v1/namespaces/{ns.name}", "DELETE")
+    cluster.api.request("DELETE", f"/api/v1/namespaces/{ns.name}")
     if case.undo:
         until("the end of the case", lambda: len(cluster.nodes()) == 2 and not ns.list("pods"))
     return status == 2
@@ -111,7 +115,7 @@ def main():
                 failed.add(case.name)
         except Exception:
             errors.append(case.name)
-            print(f"{case.name}: {traceback.format_exc(limit=-1)}", flush=True)
+            print(f"{case.name}: {traceback.format_exc(limit=-2)}", flush=True)
         with lock:
             done.append(case.name)
             print(f"{len(done)} done: {case.name}", flush=True)
@@ -126,7 +130,7 @@ def main():
         with ThreadPoolExecutor(4) as pool:
             pool.map(run, [case for case in cases if not case.undo])
     finally:
-        cluster.stop()
+        cluster.close()
     assert not errors, errors
     outages = [case.name in failed for case in cases if case.proof]
     safe = [case.name in failed for case in cases if not case.proof]

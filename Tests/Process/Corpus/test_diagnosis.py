@@ -1,14 +1,22 @@
 """`taffrail check`, `log why` and the page's banner against a real server."""
 import json
 import os
+import pathlib
 import re
 import signal
-import subprocess
+import sys
 import time
 import unittest
+import urllib.parse
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 
 from cases import ACCOUNT, CLIENT, ROLL, WEBHOOK
-from harness import Cluster, Namespace, definition, deployment, make, service, until
+from Harness.client import Client
+from Harness.cluster import Cluster
+from Harness.wait import until
+from namespaces import Namespace
+from objects import definition, deployment, make, service
 from proofs import event
 
 EXAMPLE = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../Docs/examples/web.yaml"))
@@ -18,9 +26,9 @@ class DiagnosisTests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster()
-        cls.addClassCleanup(cls.cluster.stop)
-        page = cls.cluster.start("taffrail", "ui", stdout=subprocess.PIPE)
-        cls.page = page.stdout.readline().split()[-1]
+        cls.addClassCleanup(cls.cluster.close)
+        page = cls.cluster.start("taffrail", "ui")
+        cls.page = page.line().split()[-1]
 
     def shop(self, name):
         ns = Namespace(self.cluster, name)
@@ -38,9 +46,8 @@ class DiagnosisTests(unittest.TestCase):
 
     def lanes(self, ns):
         now = int(time.time() * 1000)
-        with self.cluster.open(f"{self.page}api/lanes?namespace={ns.name}&since={now - 600000}"
-                               f"&until={now + 5000}&at=99999999&limit=50") as response:
-            return json.load(response)
+        query = f"namespace={ns.name}&since={now - 600000}&until={now + 5000}&at=99999999&limit=50"
+        return Client(self.page).call("GET", f"{urllib.parse.urlsplit(self.page).path}api/lanes?{query}")
 
     def incident(self, ns):
         def examined():
@@ -197,4 +204,4 @@ class DiagnosisTests(unittest.TestCase):
         self.assertRegex(ns.taffrail("log why deploy/web"), "networkpolicies/suspect/deny.*\n.*only a suspect")
 
 
-unittest.main()
+unittest.main(verbosity=2)

@@ -1,12 +1,19 @@
 """Every documented type of finding has a case, and a team can accept one for good."""
 import json
 import os
+import pathlib
 import re
 import shlex
+import sys
 import unittest
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
 from cases import OUTAGES, ROLL, WEB, claim, widgets, with_claim
-from harness import Cluster, Namespace, deployment, make, service, template, until
+from Harness.cluster import Cluster
+from Harness.wait import until
+from namespaces import Namespace
+from objects import deployment, make, service, template
 
 PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../Docs/reference/findings.md")
 BUDGET = make("PodDisruptionBudget", "web", {"maxUnavailable": 0, "selector": {"matchLabels": {"app": "web"}}})
@@ -57,7 +64,7 @@ class FindingTests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster()
-        cls.addClassCleanup(cls.cluster.stop)
+        cls.addClassCleanup(cls.cluster.close)
 
     def types(self, command):
         result = self.cluster.run(f"taffrail {command}")
@@ -75,6 +82,7 @@ class FindingTests(unittest.TestCase):
 
     def test_plans_report_their_types(self):
         for kind, (setup, change) in PLANS.items():
+            print(kind, flush=True)
             with self.subTest(kind):
                 ns = Namespace(self.cluster, kind.lower())
                 ns.do(*setup)
@@ -91,6 +99,7 @@ class FindingTests(unittest.TestCase):
 
     def test_z_checks_report_their_types(self):
         for kind, steps in CHECKS.items():
+            print(kind, flush=True)
             self.assertNotIn(kind, self.types("check -A -o json"))
             Namespace(self.cluster, kind.lower()).do(*steps)
             until(kind, lambda: kind in self.types("check -A -o json"))
@@ -113,4 +122,4 @@ class FindingTests(unittest.TestCase):
         self.assertEqual((report["verdict"], [each["accepted"] for each in report["findings"]]), ("harmful", [True]))
 
 
-unittest.main()
+unittest.main(verbosity=2)

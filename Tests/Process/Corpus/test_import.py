@@ -2,11 +2,14 @@
 import base64
 import json
 import pathlib
-import re
-import subprocess
+import sys
 import unittest
 
-from harness import Cluster, Namespace, definition, deployment, make, service, until
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from Harness.cluster import Cluster
+from namespaces import Namespace
+from objects import definition, deployment, make, service
 
 ARGUMENTS = ["server", "--tls-san", "api.example.com,192.0.2.99", "--kubelet-arg", "container-log-max-files=9",
              "--kubelet-arg", "cpu-manager-policy=static", "--etcd-s3-secret-key", "swordfish", "--selinux"]
@@ -16,7 +19,7 @@ DNS_PODS = {"matchLabels": {"k8s-app": "kube-dns"}}
 def setUpModule():
     global cluster, space, system, report
     cluster = Cluster(is_upstream=True, nodes=1)
-    unittest.addModuleCleanup(cluster.stop)
+    unittest.addModuleCleanup(cluster.close)
     space, system = Namespace(cluster, "shop"), Namespace(cluster, "kube-system")
     system.do([deployment("coredns", labels={"k8s-app": "kube-dns"}),
                service("kube-dns", [{"port": 53, "protocol": "UDP"}], "coredns", clusterIP="10.43.0.10")],
@@ -40,9 +43,9 @@ def setUpModule():
     system.settle()
     add_legacy_objects()
     # The Node keeps this status, because neither a kubelet nor a controller runs any longer.
-    cluster.kubelet.kill()
-    cluster.run(f"pkill -STOP -P {cluster.server.pid} -f kube-controller-manager")
-    node = cluster.api("/api/v1/nodes")["items"][0]
+    cluster.kubelet.stop()
+    cluster.upstream.controller_manager.stop()
+    node = cluster.api.call("GET", "/api/v1/nodes")["items"][0]
     room = {"cpu": "2", "memory": "4Gi", "pods": "250"}
     del node["metadata"]["labels"]["taffrail.dev/hollow"], node["metadata"]["resourceVersion"]
     node["metadata"]["annotations"] = {"k3s.io/node-args": json.dumps(ARGUMENTS)}
@@ -50,22 +53,21 @@ def setUpModule():
     node["status"] |= {"capacity": room, "allocatable": room, "daemonEndpoints": {"kubeletEndpoint": {"Port": 1}},
                        "addresses": [{"type": "Hostname", "address": "127.0.0.1"},
                                      {"type": "InternalIP", "address": "192.0.2.11"}]}
-    cluster.api(f"/api/v1/nodes/{node['metadata']['name']}/status", "PUT", node)
+    cluster.api.request("PUT", f"/api/v1/nodes/{node['metadata']['name']}/status", node)
     for name in "git", "resolver":
-        cluster.api(space.path(f"services/{name}/status"), "PUT",
+        cluster.api.request("PUT", space.path(f"services/{name}/status"),
                     space.get(f"services/{name}") | {"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.11"}]}}})
     report = run_import("first")
 
 
 def add_legacy_objects():
     """Writes a CRD to etcd that only the API v1beta1 accepted."""
-    etcd = re.search(r"listen-client-urls=(\S+)", cluster.run(f"pgrep -aP {cluster.server.pid} etcd").stdout)[1]
     crd = definition("relics", "Relic", "example.com", {"known": {"minimum": 1}}, uid="relics")
     crd["spec"]["preserveUnknownFields"] = True
     pair = {"key": "/registry/apiextensions.k8s.io/customresourcedefinitions/relics.example.com", "value": json.dumps(crd)}
-    cluster.open(etcd + "/v3/kv/put", "POST", {key: base64.b64encode(pair[key].encode()).decode() for key in pair}).close()
+    cluster.upstream.etcd.call("POST", "/v3/kv/put", {key: base64.b64encode(pair[key].encode()).decode() for key in pair})
     relic = make("Relic", "old", {"known": 1, "unknown": "kept"}, apiVersion="example.com/v1")
-    until("the old CRD", lambda: cluster.run(space.script(relic)).returncode == 0)
+    space.await_success("the old CRD", relic)
 
 
 def run_import(name, flags="", status=0):
@@ -124,8 +126,8 @@ class ImportTests(unittest.TestCase):
         self.assertEqual(token.read_text(), secret)
 
     def test_old_objects_behave_as_upstream(self):
-        fork = cluster.start("taffrail", "fork", "--backup", "first", stdout=subprocess.PIPE)
-        for setting in fork.stdout.readline(), "":
+        fork = cluster.start("taffrail", "fork", "--backup", "first")
+        for setting in fork.line(), "":
             def kubectl(arguments):
                 return cluster.run(f"{setting}\nkubectl -n shop {arguments}")
             self.assertEqual(kubectl("annotate crd relics.example.com team=a").stderr, "")

@@ -1,11 +1,18 @@
 """`taffrail plan`, `check` and `fork` against upstream's control plane."""
 import json
+import pathlib
 import shlex
-import subprocess
+import signal
+import sys
 import unittest
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
 from cases import CLIENT, WEB, claim, policy, widgets, with_claim
-from harness import Cluster, Namespace, definition, deployment, make, service, until
+from Harness.cluster import Cluster
+from Harness.wait import until
+from namespaces import Namespace
+from objects import definition, deployment, make, service
 
 TO_WEB = {"to": [{"podSelector": {"matchLabels": {"app": "web"}}}]}
 TO_DNS = {"to": [{"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "kube-system"}},
@@ -17,7 +24,7 @@ class UpstreamTests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = Cluster(is_upstream=True)
-        cls.addClassCleanup(cls.cluster.stop)
+        cls.addClassCleanup(cls.cluster.close)
         system = Namespace(cls.cluster, "kube-system")
         system.do([deployment("coredns", labels={"k8s-app": "kube-dns"}, container={"ports": [{"containerPort": 53, "protocol": "UDP"}]}),
                    service("kube-dns", [{"port": 53, "protocol": "UDP"}], "coredns")])
@@ -69,13 +76,12 @@ class UpstreamTests(unittest.TestCase):
         self.assertEqual(verbs, {"get", "list"})
 
     def test_a_fork_has_custom_objects_and_hides_secrets(self):
-        fork = self.cluster.start("taffrail", "fork", stdout=subprocess.PIPE)
-        kubectl = f"kubectl --kubeconfig {fork.stdout.readline().strip().split('=', 1)[1]} -n shop"
+        fork = self.cluster.start("taffrail", "fork")
+        kubectl = f"kubectl --kubeconfig {fork.line().split('=', 1)[1]} -n shop"
         self.assertEqual(self.cluster.run(f"{kubectl} get widget a -o jsonpath={{.spec.size}}").stdout, "large")
         self.assertNotIn("Y29ycmVjd", self.cluster.run(f"{kubectl} get secrets -o yaml").stdout)
         self.assertEqual(self.cluster.run(f"{kubectl} delete widget a").returncode, 0)
-        fork.terminate()
-        fork.wait()
+        fork.stop(signal.SIGTERM)
         self.assertEqual(len(self.shop.list("widgets", "shop.example.com/v1")), 1)
 
     def test_deleting_a_definition_that_serves_no_version_is_not_harmless(self):

@@ -7,8 +7,7 @@ import socket
 import ssl
 import threading
 
-# The limit only ends a failing test.
-PATIENCE = 120
+from Harness.wait import LIMIT
 
 
 def server_context(shape):
@@ -46,7 +45,7 @@ class Listener:
 
     def guard(self, link):
         with link, contextlib.suppress(OSError):
-            link.settimeout(PATIENCE)
+            link.settimeout(LIMIT)
             self.serve(link)
 
     def close(self):
@@ -80,7 +79,7 @@ class Server(Listener):
     def verdict(self):
         """Whether the first client trusted the certificate and sent a request."""
         try:
-            return self.verdicts.get(timeout=PATIENCE)
+            return self.verdicts.get(timeout=LIMIT)
         except queue.Empty:
             return "no connection"
 
@@ -100,7 +99,7 @@ class Proxy(Listener):
             self.heads.append(head)
             with socket.create_connection(("127.0.0.1", int(head[0].split()[1].rpartition(":")[2]))) as server:
                 link.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
-                while ready := select.select([link, server], [], [], PATIENCE)[0]:
+                while ready := select.select([link, server], [], [], LIMIT)[0]:
                     if not (data := ready[0].recv(1 << 16)):
                         return
                     (server if ready[0] is link else link).sendall(data)

@@ -9,13 +9,19 @@ import collections
 import contextlib
 import json
 import os
+import pathlib
 import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from recording import Recording
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Corpus"))
+
 from cases import OUTAGES
-from harness import Cluster, Namespace, until
+from Harness.cluster import Cluster
+from Harness.wait import until
+from namespaces import Namespace
+from recording import Recording
 
 SUBJECTS = {"deployments": "apps/v1", "daemonsets": "apps/v1", "cronjobs": "batch/v1", "services": "v1"}
 
@@ -50,7 +56,7 @@ def guilty_objects(recording, case):
               for revision in re.findall(r"--change (\d+)", cluster.run(f"taffrail why {subject} {flags}").stdout)}
     writes = [lines(cluster, f"log show {revision} {flags}")[0] for revision in offers]
     ns.do(*case.undo or [])
-    cluster.api(f"/api/v1/namespaces/{ns.name}", "DELETE")
+    cluster.api.request("DELETE", f"/api/v1/namespaces/{ns.name}")
     if case.undo:
         until("the nodes", lambda: len(cluster.nodes()) == 2)
     return {re.sub(r"^(pods|nodes)/.*", r"\1", write["key"]) for write in writes if before < version(write) <= after}
@@ -98,7 +104,7 @@ def main():
         recordings = []
         for is_upstream in False, True:
             cluster = Cluster(is_upstream=is_upstream)
-            stack.callback(cluster.stop)
+            stack.callback(cluster.close)
             recordings.append(Recording(cluster, "recording").start())
         for index, case in enumerate(cases, 1):
             own, upstream = pool.map(lambda recording: guilty_objects(recording, case), recordings)

@@ -8,15 +8,22 @@ import queue
 import random
 import re
 import signal
-import socket
-import subprocess
+import sys
 import threading
 import unittest
 
-from recording import Recording, restart_api_server
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Corpus"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "TimelinePage"))
+
 from browser import Browser
 from cases import ROLL, WEB, claim, with_claim
-from harness import TIMEOUT, Cluster, Namespace, definition, deployment, make, until
+from Harness.cluster import Cluster
+from Harness.ports import allocate_port
+from Harness.wait import LIMIT, Timeout, until
+from namespaces import Namespace
+from objects import definition, deployment, make
+from recording import Recording
 
 EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "Docs/examples/web.yaml"
 
@@ -24,11 +31,11 @@ EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "Docs/examples/web.yaml"
 def setUpModule():
     global cluster, other, reader, main
     cluster = Cluster(is_upstream=True)
-    unittest.addModuleCleanup(cluster.stop)
+    unittest.addModuleCleanup(cluster.close)
     other = Cluster()
-    unittest.addModuleCleanup(other.stop)
+    unittest.addModuleCleanup(other.close)
     reader = account("reader", "reader")
-    cluster.api("/apis/rbac.authorization.k8s.io/v1/clusterroles", "POST", {
+    cluster.api.call("POST", "/apis/rbac.authorization.k8s.io/v1/clusterroles", {
         "metadata": {"name": "reader"}, "rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list", "watch"]}]})
     until("the role", lambda: cluster.run(f"kubectl --kubeconfig {reader} get nodes").returncode == 0)
     main = Recording(cluster, "main", "--kubeconfig", reader).start()
@@ -70,9 +77,9 @@ class RecorderTests(unittest.TestCase):
 
     def serve(self, recording, *command):
         """Starts a command that serves, and returns the address or kubeconfig that it prints."""
-        process = cluster.start("taffrail", *command, "--data", recording.data, stdout=subprocess.PIPE)
+        process = cluster.start("taffrail", *command, "--data", recording.data)
         self.addCleanup(process.terminate)
-        return re.split("[ =]", process.stdout.readline().strip())[-1]
+        return re.split("[ =]", process.line())[-1]
 
     def test_a_broken_service_is_explained_and_restored(self):
         ns = Namespace(cluster, "demo")
@@ -139,7 +146,7 @@ class RecorderTests(unittest.TestCase):
         valued = self.record("valued", "--secret-values", "-n", ns.name)
         for step, password in enumerate(["first-password", "second-password"]):
             ns.do(make("Secret", "login", stringData={"user": "same", "password": password}))
-            cluster.api(ns.path("leases" + "/beat" * step, "coordination.k8s.io/v1"), ["POST", "PUT"][step], {
+            cluster.api.request(["POST", "PUT"][step], ns.path("leases" + "/beat" * step, "coordination.k8s.io/v1"), {
                 "metadata": {"name": "beat"} | (ns.get("leases/beat", "coordination.k8s.io/v1")["metadata"] if step else {}),
                 "spec": {"renewTime": f"2030-01-01T00:00:0{step}.000000Z"}})
         self.assertIn(":01.", ns.get("leases/beat", "coordination.k8s.io/v1")["spec"]["renewTime"])
@@ -252,24 +259,22 @@ class RecorderTests(unittest.TestCase):
             self.addCleanup(slack.shutdown)
             follower = source.start(
                 "taffrail", "check", "--follow", "--for", "1s", "-n", ns.name, *flags,
-                "--webhook", f"http://127.0.0.1:{slack.server_port}/secret", stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-            self.assertTrue(any(line.startswith("Checking") for line in follower.stderr))
+                "--webhook", f"http://127.0.0.1:{slack.server_port}/secret")
+            follower.printed("(?m)^Checking")
             ns.do(ROLL)
             ns.settle()
             ns.do("set selector service/web app=www")
-            message = slack.messages.get(timeout=TIMEOUT)
+            message = slack.messages.get(timeout=LIMIT)
             self.assertRegex(message["text"], "^Broken: services/alerts/web.*\n  Cause: .*web→www.*\n  Undo: ")
             self.assertEqual(source.run(message["revert"] + " --yes").returncode, 0)
-            self.assertEqual(slack.messages.get(timeout=TIMEOUT)["state"], "cleared")
-            follower.terminate()
-            self.assertEqual(re.findall(r"Z (\w+):", follower.stdout.read()), ["Broken", "Cleared"])
-            self.assertNotIn("secret", follower.stderr.read())
+            self.assertEqual(slack.messages.get(timeout=LIMIT)["state"], "cleared")
+            follower.stop(signal.SIGTERM)
+            self.assertEqual(re.findall(r"Z (\w+):", follower.standard_output()), ["Broken", "Cleared"])
+            self.assertNotIn("secret", follower.standard_error())
 
     def test_d_audit_events_name_the_users(self):
         ns = Namespace(cluster, "audit")
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            address = "127.0.0.1:%d" % free.getsockname()[1]
-        server = f"{cluster.directory}/server"
+        address, server = f"127.0.0.1:{allocate_port()}", cluster.upstream.data
         by_file = self.record("file", "-n", ns.name, "--audit-log", f"{server}/audit.log")
         by_hook = self.record("hook", "-n", ns.name, "--audit-listen", address, "--audit-token-file", "token",
                               "--audit-tls-cert", f"{server}/apiserver.crt", "--audit-tls-key", f"{server}/apiserver.key")
@@ -279,7 +284,7 @@ class RecorderTests(unittest.TestCase):
             kubectl config set-cluster a --server https://{address}/$(cat token) --certificate-authority {server}/apiserver.crt
             kubectl config set-context a --cluster a; kubectl config use-context a""").check_returncode()
         users = {name: account(name, "edit") for name in ("one", "two")}
-        restart_api_server(cluster, "--audit-webhook-config-file=hook.conf", "--audit-webhook-batch-max-wait=2s")
+        cluster.upstream.restart_api_server(f"--audit-webhook-config-file={server}/hook.conf", "--audit-webhook-batch-max-wait=2s")
         for recording in by_file, by_hook:
             recording.printed(" Recording ", 2)
         steps = [("one", "create configmap a"), ("two", "label configmap a x=1"), ("one", "label configmap a y=1"),
@@ -308,7 +313,9 @@ class RecorderTests(unittest.TestCase):
             if rng.random() < 0.03:
                 path, body = definitions, crd
             target = path if method == "POST" else f"{path}/{body['metadata']['name']}"
-            cluster.open(cluster.url + target, method, None if method == "DELETE" else body).close()
+            # The body stays unread, because a restart of the API server may cut it short.
+            with cluster.api.stream(method, target, None if method == "DELETE" else body):
+                pass
 
         def keep_writing(rng):
             while not stop.wait(0.02):
@@ -320,17 +327,17 @@ class RecorderTests(unittest.TestCase):
         self.addCleanup(stop.set)
         rounds = 5 if "TAFFRAIL_TEST_EVERY_CASE" in os.environ else 1
         for fault in choices.sample(["kill", "kill", "early kill", "early kill", "compaction"] * rounds, 5 * rounds):
+            print(f"seed {seed}: {fault}", flush=True)
             stop.wait(choices.uniform(0.1, 2))
             if fault == "compaction":
-                restart_api_server(cluster)
+                cluster.upstream.restart_api_server()
             else:
                 recording.stop()
                 recording.start(waits=fault == "kill")
         self.assertTrue(writer.is_alive())
         stop.set()
         writer.join()
-        until("a custom object", lambda: cluster.run(ns.script(
-            crd, make("Widget", "last", {}, apiVersion="example.com/v1"))).returncode == 0)
+        ns.await_success("a custom object", crd, make("Widget", "last", {}, apiVersion="example.com/v1"))
         resources = set(cluster.run("kubectl api-resources --verbs list,watch -o name").stdout.split())
         resources = ",".join(resources - {"events.events.k8s.io"})
         differences = {}
@@ -345,7 +352,7 @@ class RecorderTests(unittest.TestCase):
             return len(source) > 200 and not differences
         try:
             until("equal states", is_equal)
-        except AssertionError:
+        except Timeout:
             self.fail(f"seed {seed}: {list(differences)} differ, such as {list(differences.values())[:2]}")
         self.assertIn("relisted", recording.run("log list -A").stdout)
         recording.run("log verify")

@@ -7,10 +7,8 @@ import os
 import select
 import signal
 import subprocess
-import time
 
-# Only ends tests that fail: far more than a slow machine needs.
-PATIENCE_SECONDS = 60
+from Harness.wait import LIMIT, Timeout, until
 
 FLAGS = [
     "--headless", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--no-first-run",
@@ -77,7 +75,7 @@ class Browser:
 
     def _receive(self):
         while b"\0" not in self.buffer:
-            assert select.select([self.replies], [], [], PATIENCE_SECONDS)[0], "Chromium hangs"
+            assert select.select([self.replies], [], [], LIMIT)[0], "Chromium hangs"
             chunk = os.read(self.replies, 1 << 20)
             assert chunk, "Chromium exited"
             self.buffer += chunk
@@ -100,12 +98,11 @@ class Browser:
 
     def until(self, expression, expected=True):
         """Waits until the expression has the expected value."""
-        deadline = time.monotonic() + PATIENCE_SECONDS
-        while (value := self.evaluate(expression)) != expected:
-            assert time.monotonic() < deadline, (
-                f"{expression} is {value!r}, not {expected!r}; errors: {self.errors}; the page:\n"
-                + self.evaluate("location.hash + '\\n' + document.body.innerText"))
-            time.sleep(0.05)
+        try:
+            until(f"{expression} to be {expected!r}", lambda: self.evaluate(expression), lambda value: value == expected)
+        except Timeout as error:
+            page = self.evaluate("location.hash + '\\n' + document.body.innerText")
+            raise Timeout(f"{error}; errors: {self.errors}; the page:\n{page}") from None
 
     def shows(self, selector, *parts):
         """Waits until the text of the matching elements contains all parts."""

@@ -1,8 +1,9 @@
 """A node on which images tagged `broken` cannot be pulled. Hollow nodes start every pod."""
 
-import http.client
 import threading
 import time
+
+from Harness.client import CONNECTION_ERRORS, APIError
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 
@@ -41,7 +42,7 @@ class Kubelet(threading.Thread):
         self.join()
 
     def send(self, method, path, body=None):
-        self.cluster.request(method, path, body, headers={"User-Agent": "kubelet/test"})
+        self.cluster.api.request(method, path, body, headers={"User-Agent": "kubelet/test"})
 
     def run(self):
         renewed = ""
@@ -52,11 +53,11 @@ class Kubelet(threading.Thread):
                     self.send("PATCH", f"{LEASES}/{self.node}",
                               {"spec": {"renewTime": now(".000000")}})
                 self.synchronize()
-            except (OSError, AssertionError, http.client.HTTPException):
+            except (APIError, *CONNECTION_ERRORS):
                 renewed = ""  # An election; the next round repeats the work.
 
     def synchronize(self):
-        pods = self.cluster.api("GET", f"/api/v1/pods?fieldSelector=spec.nodeName%3D{self.node}")
+        pods = self.cluster.api.call("GET", f"/api/v1/pods?fieldSelector=spec.nodeName%3D{self.node}")
         for pod in pods["items"]:
             path = "/api/v1/namespaces/{namespace}/pods/{name}".format(**pod["metadata"])
             if "deletionTimestamp" in pod["metadata"]:

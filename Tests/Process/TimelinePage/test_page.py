@@ -5,20 +5,22 @@
 With TAFFRAIL_SCREENSHOTS=DIRECTORY, each test leaves a screenshot there.
 """
 
-import contextlib
 import datetime
-import http.client
-import json
 import os
 import pathlib
 import signal
-import tempfile
+import sys
 import unittest
 import urllib.parse
 import zoneinfo
 
-from browser import PATIENCE_SECONDS, Browser
-from cluster import Cluster, eventually
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from browser import Browser
+from Harness.client import Client
+from Harness.sandbox import Sandbox
+from Harness.taffrail import Replicas, Standalone, start_hollow_nodes
+from Harness.wait import LIMIT, until
 from kubelet import Kubelet
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
@@ -29,7 +31,7 @@ MARKUP = "<img src=x onerror=alert(1)>"
 
 
 def create(path, name, **fields):
-    return cluster.api("POST", path, {"metadata": {"name": name}, **fields})
+    return cluster.api.call("POST", path, {"metadata": {"name": name}, **fields})
 
 
 def revision(response):
@@ -48,44 +50,44 @@ def deploy(namespace, name):
 
 def running_pods(namespace, count):
     def probe():
-        pods = cluster.api("GET", f"/api/v1/namespaces/{namespace}/pods")["items"]
+        pods = cluster.api.call("GET", f"/api/v1/namespaces/{namespace}/pods")["items"]
         names = [pod["metadata"]["name"] for pod in pods if pod["status"]["phase"] == "Running"]
         return len(names) == count and names
-    return eventually(probe, f"{count} running pods in {namespace}")
+    return until(f"{count} running pods in {namespace}", probe, tolerate=(OSError,))
+
+
+def start_ui(kubeconfig):
+    """Returns the page's URL."""
+    return sandbox.start("taffrail", "ui", "--kubeconfig", kubeconfig).printed(r"http://\S+(?=\n)")
 
 
 def setUpModule():
-    global cluster, browser, url, first_pod, pods, scaled
-    directory = tempfile.TemporaryDirectory(prefix="taffrail-ui-", ignore_cleanup_errors=True)
-    unittest.addModuleCleanup(directory.cleanup)
-    cluster = Cluster(os.path.abspath(os.environ["TAFFRAIL_BINARY"]), directory.name)
-    unittest.addModuleCleanup(cluster.stop)
-    cluster.start()
-    browser = Browser(directory.name)
+    global sandbox, cluster, browser, url, first_pod, pods, scaled
+    sandbox = Sandbox()
+    unittest.addModuleCleanup(sandbox.close)
+    cluster = Replicas(sandbox, agent="kubectl")
+    start_hollow_nodes(sandbox, cluster.kubeconfig(1), 2, "--name-prefix", "worker-")
+    browser = Browser(sandbox.directory)
     unittest.addModuleCleanup(browser.close)
     deploy("shop", "web")
     deploy("bank", "ledger")
     running_pods("bank", 1)
     [first_pod] = running_pods("shop", 1)
-    scaled = revision(cluster.api("PATCH", WEB, {"spec": {"replicas": 3}}))
+    scaled = revision(cluster.api.call("PATCH", WEB, {"spec": {"replicas": 3}}))
     pods = running_pods("shop", 3)
-    url = cluster.start_ui(cluster.kubeconfig(1))
+    url = start_ui(cluster.kubeconfig(1))
 
 
 def open_through_leader():
     """Returns the leader, which the page's kubeconfig names; None after an election."""
     leader = cluster.leader()
-    browser.open(cluster.start_ui(cluster.kubeconfig(leader)) + "#tab=writes")
+    browser.open(start_ui(cluster.kubeconfig(leader)) + "#tab=writes")
     browser.shows("#replicas", "leader", "follower", "term ", "lag ")
     return leader if f"Server {leader} leader" in browser.evaluate("text('#replicas')") else None
 
 
 def fetch(path, method="GET", **headers):
-    address = urllib.parse.urlsplit(url)
-    with contextlib.closing(http.client.HTTPConnection(address.netloc)) as connection:
-        connection.request(method, urllib.parse.urljoin(address.path, path), headers=headers)
-        response = connection.getresponse()
-        return response.status, response.read().decode(), response.headers
+    return Client(url).request(method, urllib.parse.urljoin(urllib.parse.urlsplit(url).path, path), headers=headers)
 
 
 class Queries(unittest.TestCase):
@@ -113,17 +115,17 @@ class Queries(unittest.TestCase):
             ("api/histogram?since=0&width=18446744073709551615&buckets=2", {}, 400),
         ]:
             with self.subTest(path=path, options=options):
-                status, body, headers = fetch(path, **options)
-                self.assertEqual(status, expected, body)
-                self.assertIn("default-src 'none'", headers["Content-Security-Policy"])
-                self.assertNotIn(token, body)
+                response = fetch(path, **options)
+                self.assertEqual(response.status, expected, response.text)
+                self.assertIn("default-src 'none'", response.headers["Content-Security-Policy"])
+                self.assertNotIn(token, response.text)
 
     def test_replayed_snapshots_equal_lists(self):
-        last = json.loads(fetch("api/range")[1])["last"]
+        last = fetch("api/range").json()["last"]
         revisions = list(range(scaled - 2, min(scaled + 20, last)))
         for at in revisions + revisions[::-3]:
-            rows = json.loads(fetch(f"api/objects?tab=pods&selector=app%3Dweb&at={at}")[1])["rows"]
-            listed = cluster.api("GET", "/api/v1/namespaces/shop/pods"
+            rows = fetch(f"api/objects?tab=pods&selector=app%3Dweb&at={at}").json()["rows"]
+            listed = cluster.api.call("GET", "/api/v1/namespaces/shop/pods"
                                  f"?resourceVersion={at}&resourceVersionMatch=Exact")["items"]
             self.assertEqual(
                 [(row["key"], row["status"], row["node"]) for row in rows],
@@ -132,12 +134,12 @@ class Queries(unittest.TestCase):
 
     def test_histogram_counts_each_write_once(self):
         create("/api/v1/namespaces", "chart")
-        since = json.loads(fetch("api/range")[1])["firstTime"] // 10000 * 10000
+        since = fetch("api/range").json()["firstTime"] // 10000 * 10000
         query = f"api/histogram?since={since}&width=10000&buckets=200&selector=counted"
         for count in range(1, 4):
-            cluster.api("POST", "/api/v1/namespaces/chart/configmaps",
+            cluster.api.call("POST", "/api/v1/namespaces/chart/configmaps",
                         {"metadata": {"name": f"c{count}", "labels": {"counted": ""}}})
-            self.assertEqual(sum(json.loads(fetch(query)[1])["counts"]), count)
+            self.assertEqual(sum(fetch(query).json()["counts"]), count)
 
 
 class BrowserTest(unittest.TestCase):
@@ -232,7 +234,7 @@ class Page(BrowserTest):
     def test_cluster_data_stays_text(self):
         # The names of roles may contain almost any character.
         name = MARKUP + "&a=#\u202e"
-        cluster.api("POST", f"{RBAC}/namespaces/shop/roles", {"metadata": {
+        cluster.api.call("POST", f"{RBAC}/namespaces/shop/roles", {"metadata": {
             "name": name, "annotations": {"note": "</pre><script>alert(2)</script>"}}},
             headers={"User-Agent": "<b>agent"})
         browser.open(url + "#tab=writes&namespace=shop&search=roles")
@@ -255,7 +257,7 @@ class Page(BrowserTest):
                 "schema": {"openAPIV3Schema": {
                     "type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
         ships = "/apis/example.com/v1/namespaces/shop/ships"
-        eventually(lambda: cluster.request("GET", ships)[0] == 200, "the CRD")
+        until("the CRD", lambda: cluster.api.request("GET", ships).status == 200, tolerate=(OSError,))
         created = create(ships, "ark", apiVersion="example.com/v1", kind="Ship", port=MARKUP)
         for kind, name, reason in [("Ship", "ark", "Leak"), ("Ship", "arka", "Other"),
                                    ("Pod", "ark", "Other")]:
@@ -276,7 +278,7 @@ class Page(BrowserTest):
 
     def test_search_covers_whole_history(self):
         # The first write of all lies beyond the 200 rows that the list loads.
-        oldest = json.loads(fetch(f"api/writes?until={scaled}&oldestFirst=1&limit=1")[1])["writes"][0]
+        oldest = fetch(f"api/writes?until={scaled}&oldestFirst=1&limit=1").json()["writes"][0]
         browser.open(url + "#tab=writes")
         browser.shows("#count", "Latest 2")
         browser.press("/", *oldest["object"], "Enter")
@@ -288,8 +290,8 @@ class Page(BrowserTest):
         zone = "Asia/Kolkata"
         browser.call("Emulation.setTimezoneOverride", timezoneId=zone)
         self.addCleanup(browser.call, "Emulation.setTimezoneOverride", timezoneId="")
-        time = json.loads(fetch(f"api/moment?revision={scaled}")[1])["time"]
-        expected = json.loads(fetch(f"api/moment?time={time}")[1])["revision"]
+        time = fetch(f"api/moment?revision={scaled}").json()["time"]
+        expected = fetch(f"api/moment?time={time}").json()["revision"]
         instant = datetime.datetime.fromtimestamp(time // 1000, zoneinfo.ZoneInfo(zone))
         local = f"{instant:%Y-%m-%d %H:%M:%S}.{time % 1000:03}"
         utc = f"{instant.astimezone(datetime.timezone.utc):%Y-%m-%d %H:%M:%S}.{time % 1000:03} UTC"
@@ -303,7 +305,7 @@ class Page(BrowserTest):
         browser.shows("#moment-notice", "neither a revision nor a time")
 
     def test_reason_in_words(self):
-        cluster.api("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "timed"}},
+        cluster.api.call("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "timed"}},
                     headers={"Taffrail-Reason": urllib.parse.quote("<i>deadline ran out")})
         browser.open(url + "#object=configmaps/shop/timed")
         browser.shows("#tree .reason", "<i>deadline ran out")
@@ -317,18 +319,18 @@ class Page(BrowserTest):
     def test_user_of_one_namespace(self):
         accounts = "/api/v1/namespaces/shop/serviceaccounts"
         create(accounts, "clerk")
-        token = cluster.api("POST", f"{accounts}/clerk/token", {"spec": {}})["status"]["token"]
+        token = cluster.api.call("POST", f"{accounts}/clerk/token", {"spec": {}})["status"]["token"]
         kubeconfig = cluster.kubeconfig(1, token, namespace="shop")
-        denied = cluster.spawn("ui", "--kubeconfig", kubeconfig)
-        self.assertEqual(denied.wait(PATIENCE_SECONDS), 1)
-        self.assertIn("taffrail:history-reader", pathlib.Path(denied.log).read_text())
+        denied = sandbox.start("taffrail", "ui", "--kubeconfig", kubeconfig)
+        self.assertEqual(denied.wait(LIMIT), 1)
+        self.assertIn("taffrail:history-reader", denied.output())
         create(f"{RBAC}/namespaces/shop/roles", "clerk", rules=[
             {"apiGroups": ["history.taffrail.dev"], "resources": ["*"], "verbs": ["get", "list"]},
             {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]}])
         create(f"{RBAC}/namespaces/shop/rolebindings", "clerk",
                roleRef={"kind": "Role", "name": "clerk"},
                subjects=[{"kind": "ServiceAccount", "name": "clerk", "namespace": "shop"}])
-        browser.open(f"{cluster.start_ui(kubeconfig)}#tab=pods&object=pods/shop/{first_pod}")
+        browser.open(f"{start_ui(kubeconfig)}#tab=pods&object=pods/shop/{first_pod}")
         browser.until(NAMES, pods)
         browser.shows("#replica-notice", "permission")
         browser.shows("#tree .note", "Hidden")
@@ -342,9 +344,8 @@ class Page(BrowserTest):
         browser.shows("#list-notice", "nodes")
 
     def test_leader_kill(self):
-        leader = eventually(open_through_leader, "a stable leader")
-        cluster.servers[leader].kill()
-        cluster.servers[leader].wait()
+        leader = until("a stable leader", open_through_leader, tolerate=(OSError,))
+        cluster.servers[leader].stop()
         browser.shows("#replicas", f"{leader} down", "leader")
         browser.shows("#marks", "term")
         create("/api/v1/namespaces/shop/configmaps", "after-failover")
@@ -353,24 +354,20 @@ class Page(BrowserTest):
         browser.shows("#replicas", f"{leader} follower")
 
     def test_frozen_leader(self):
-        leader = eventually(open_through_leader, "a stable leader")
+        leader = until("a stable leader", open_through_leader, tolerate=(OSError,))
         cluster.servers[leader].send_signal(signal.SIGSTOP)
         self.addCleanup(cluster.servers[leader].send_signal, signal.SIGCONT)
         browser.shows("#replicas", f"{leader} down", "leader")
-        cluster.api("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "thawed"}},
-                    server=leader % 3 + 1)
+        cluster.clients[leader % 3 + 1].call("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "thawed"}})
         browser.shows("#list", "configmaps/shop/thawed")
         cluster.servers[leader].send_signal(signal.SIGCONT)
         browser.shows("#replicas", f"{leader} follower")
 
     def test_standalone_server(self):
-        data = cluster.directory + "/standalone"
-        server = cluster.spawn("server", "--standalone", "--data", data, "--controllers", "none")
-        cluster.printed(server, "ready:")
-        browser.open(cluster.start_ui(data + "/kubeconfig") + "#tab=writes&search=kube-system")
+        browser.open(start_ui(Standalone(sandbox).kubeconfig) + "#tab=writes&search=kube-system")
         browser.shows("#replica-notice", "single server")
         browser.shows("#list", "kube-system")
-        cluster.processes[-1].terminate()
+        sandbox.processes[-1].terminate()
         browser.shows("#connection", "taffrail ui does not respond")
 
 
@@ -382,7 +379,7 @@ class Rollout(BrowserTest):
 
     def set_image(self, image, user):
         container = {"name": "app", "image": image}
-        return revision(cluster.api(
+        return revision(cluster.api.call(
             "PATCH", f"{self.PATH}/checkout",
             {"spec": {"template": {"spec": {"containers": [container]}}}},
             headers={"Impersonate-User": user, "Impersonate-Group": "system:masters"}))
@@ -404,11 +401,11 @@ class Rollout(BrowserTest):
                       "app:1→app:broken")
         browser.until(NAMES, ["checkout", "api"])
         self.assertEqual(browser.evaluate("texts('main img')"), [])
-        self.assertEqual(cluster.api("GET", f"{self.PATH}/checkout")["status"]["readyReplicas"], 2)
+        self.assertEqual(cluster.api.call("GET", f"{self.PATH}/checkout")["status"]["readyReplicas"], 2)
 
         # Another process reads the same history backward. Its span keeps the lane still.
-        end = json.loads(fetch("api/range")[1])["now"]
-        browser.open(f"{cluster.start_ui(cluster.kubeconfig(1))}#namespace=fleet&span=900&end={end}")
+        end = fetch("api/range").json()["now"]
+        browser.open(f"{start_ui(cluster.kubeconfig(1))}#namespace=fleet&span=900&end={end}")
         browser.shows("#incident", "is degraded since", "app:broken")
         browser.click(".mark.suspect")
         browser.shows("#diff .added", "app:broken")
@@ -432,4 +429,4 @@ class Rollout(BrowserTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -1,5 +1,5 @@
 """The deliberate differences of Taffrail's controllers. Each has a row in Docs/reference/differences.md."""
-from harness import is_ready
+from objects import is_ready
 from template_fields import ROOT
 
 

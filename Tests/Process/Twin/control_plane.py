@@ -1,15 +1,15 @@
 """One side of the controller twin test: a cluster, its watched objects, and a user's view of a namespace."""
 import collections
-import http.client
 import json
 import os
 import re
 import shutil
-import subprocess
 import threading
 import time
 
-from harness import TIMEOUT, Cluster, is_ready
+from Harness.client import CONNECTION_ERRORS
+from Harness.cluster import Cluster
+from objects import is_ready
 
 RESOURCES = {
     "Deployment": "apis/apps/v1 deployments", "ReplicaSet": "apis/apps/v1 replicasets",
@@ -54,22 +54,21 @@ class ControlPlane:
     def __init__(self, is_upstream, nodes):
         self.cluster = Cluster(is_upstream=is_upstream, nodes=nodes, feature_gates=FEATURE_GATES)
         self.lock = threading.Lock()
-        self.connections = threading.local()
         self.namespaces = collections.defaultdict(lambda: NamespaceMirror(self))
         self.is_stopped = False
         for kind, resource in RESOURCES.items():
             url = "/" + resource.replace(" ", "/")
-            version = self.cluster.api(url)["metadata"]["resourceVersion"]
-            threading.Thread(target=self.watch, args=[kind, self.cluster.url + url, version], daemon=True).start()
+            version = self.cluster.api.call("GET", url)["metadata"]["resourceVersion"]
+            threading.Thread(target=self.watch, args=[kind, url, version], daemon=True).start()
 
     def stop(self):
         self.is_stopped = True
-        self.cluster.stop()
+        self.cluster.close()
 
     def watch(self, kind, url, version):
         while not self.is_stopped:
             try:
-                with self.cluster.open(f"{url}?watch&allowWatchBookmarks=true&resourceVersion={version}") as stream:
+                with self.cluster.api.stream("GET", f"{url}?watch&allowWatchBookmarks=true&resourceVersion={version}") as stream:
                     for line in stream:
                         event = json.loads(line)
                         assert event.get("type", "ERROR") != "ERROR" or self.is_stopped, event
@@ -77,7 +76,7 @@ class ControlPlane:
                         version = meta["resourceVersion"]
                         if event["type"] != "BOOKMARK":
                             self.namespace(meta["namespace"]).record(kind, event)
-            except (OSError, http.client.HTTPException, json.JSONDecodeError):
+            except (*CONNECTION_ERRORS, json.JSONDecodeError):
                 continue  # An idle watch times out, and resumes at its version.
 
     def namespace(self, name):
@@ -86,17 +85,11 @@ class ControlPlane:
 
     def request(self, method, url, body=None, media_type="application/json"):
         """Returns the status code and the object of the response."""
-        if not hasattr(self.connections, "current"):
-            self.connections.current = http.client.HTTPConnection(
-                self.cluster.url.removeprefix("http://"), timeout=TIMEOUT)
-        self.connections.current.request(method, url, body and json.dumps(body).encode(), {"Content-Type": media_type})
-        response = self.connections.current.getresponse()
-        return response.status, json.load(response)
+        response = self.cluster.api.request(method, url, body, {"Content-Type": media_type})
+        return response.status, response.json()
 
     def kubectl(self, namespace, words, body=None):
-        result = subprocess.run(
-            [KUBECTL, "-n", namespace, *words], input=json.dumps(body), env=self.cluster.environment | {"GOGC": "off"},
-            capture_output=True, text=True, timeout=TIMEOUT)
+        result = self.cluster.execute(KUBECTL, "-n", namespace, *words, input=json.dumps(body), variables={"GOGC": "off"})
         return result.returncode, result.stdout + result.stderr
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Runs the same operations against upstream's control plane and Taffrail's, and compares what a user sees.
 
 Needs TAFFRAIL_BINARY, and kubectl, etcd and upstream's control plane in PATH. Without options, runs a quick set.
@@ -7,20 +7,21 @@ import argparse
 import concurrent.futures
 import itertools
 import json
-import os
+import pathlib
 import queue
 import signal
 import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Corpus"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Corpus"))
 
 import accepted_differences
 import scenarios
 import template_fields
 from control_plane import RESOURCES, ControlPlane, path
-from harness import TIMEOUT, make, until
+from Harness.wait import Timeout, until
+from objects import make
 
 WORKERS = 8
 NODES_PER_WORKER = 3
@@ -37,7 +38,7 @@ def differences(upstream, ours, location=()):
         for name in sorted(upstream.keys() | ours.keys()):
             yield from differences(upstream.get(name, "(absent)"), ours.get(name, "(absent)"), location + (name,))
     elif isinstance(upstream, list) and isinstance(ours, list) and len(upstream) == len(ours):
-        for index, pair in enumerate(zip(upstream, ours)):
+        for index, pair in enumerate(zip(upstream, ours, strict=True)):
             yield from differences(*pair, location + (str(index),))
     elif upstream != ours:
         yield location, upstream, ours
@@ -52,19 +53,30 @@ def brief(value):
 def settle(mirrors, quiet, patience, is_observed):
     """Waits until both sides are equal and idle, or have stopped changing. Returns the differences."""
     start = time.monotonic()
-    while True:
+
+    def pending_work():
+        return [mirror.pending_work() if is_observed(mirror) else "the write is not observed" for mirror in mirrors]
+
+    def compare(work):
+        found = list(differences(*(mirror.view() for mirror in mirrors)))
+        return found + ([(("Unsettled",), *work)] if any(work) else [])
+
+    def lasting_differences():
         assert not any(mirror.plane.is_stopped for mirror in mirrors), "the run was interrupted"
         changed_at = max(start, *(mirror.changed_at for mirror in mirrors))
         idle = time.monotonic() - changed_at
-        is_late = time.monotonic() - start > TIMEOUT
-        if idle >= quiet or is_late:
-            work = [mirror.pending_work() if is_observed(mirror) else "the write is not observed" for mirror in mirrors]
-            if not any(work) or idle > 3 * patience or is_late:
-                found = list(differences(*(mirror.view() for mirror in mirrors)))
-                found += [(("Unsettled",), *work)] if any(work) else []
-                if not found or idle > patience or is_late:
-                    return found
-        time.sleep(min(0.2, 0.01 + idle / 4))
+        if idle < quiet:
+            return None
+        work = pending_work()
+        if any(work) and idle <= 3 * patience:
+            return None
+        found = compare(work)
+        return found if not found or idle > patience else None
+
+    try:
+        return until("both sides to settle", lasting_differences, lambda found: found is not None)
+    except Timeout:
+        return compare(pending_work())
 
 
 class Twin:

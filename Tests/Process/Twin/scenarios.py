@@ -8,7 +8,7 @@ import random
 
 import template_fields
 from control_plane import NO_SCHEDULER, path
-from harness import VERSIONS, make
+from objects import VERSIONS, make
 
 # `run(plane, namespace)` returns the output to compare. `is_immediate`: only `observedGeneration` is awaited.
 Step = collections.namedtuple("Step", "title run is_immediate", defaults=[False])
@@ -111,7 +111,8 @@ class Sequence:
         self.immutable = self.immutable_fields()
         yield apply(self.manifest(), *(each() for each in (self.service, self.budget) if self.random.random() < 0.5))
         operations = self.operations()
-        for self.index in range(1, self.length):
+        for index in range(1, self.length):
+            self.index = index
             exists = mirror.get(self.kind) or self.random.random() < 0.3
             yield from (self.pick(operations) if exists else self.reapply)()
         yield from self.inspect()
