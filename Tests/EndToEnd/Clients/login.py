@@ -13,19 +13,23 @@ import ipaddress
 import json
 import os
 import pathlib
+import signal
 import socket
 import ssl
-import subprocess
 import sys
-import tempfile
 import threading
-import time
 import urllib.parse
 
 import requests
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from Harness.sandbox import Sandbox
+from Harness.taffrail import Standalone, standalone_command
+from Harness.wait import LIMIT, until
 
 REDIRECT = "http://127.0.0.1/callback"
 
@@ -58,26 +62,16 @@ def write_certificate():
     )
 
 
-@contextlib.contextmanager
-def process(arguments, **options):
-    child = subprocess.Popen(arguments, text=True, **options)
-    try:
-        yield child
-    finally:
-        child.terminate()
-        child.wait(60)
-
-
-def provider(listener, lifetime=3600):
+def provider(sandbox, listener, lifetime=3600):
     arguments = [sys.executable, "-B", SCRIPT, "provider", str(listener.fileno()), str(lifetime)]
-    return process(arguments, pass_fds=[listener.fileno()], stderr=open("provider.log", "a"))
+    return sandbox.start(*arguments, pass_fds=[listener.fileno()])
 
 
 def call(method, url, **options):
     with requests.Session() as session:
         session.trust_env = False
         response = session.request(
-            method, url, verify="tls.crt", allow_redirects=False, timeout=60, **options
+            method, url, verify="tls.crt", allow_redirects=False, timeout=LIMIT, **options
         )
     assert response.status_code < 400, response.text
     return response
@@ -169,49 +163,36 @@ users: [{{name: a, user: {{token: secret}}}}]
     )
 
 
-def run(arguments, **options):
-    return subprocess.run(arguments, capture_output=True, text=True, timeout=60, **options)
-
-
 def expect(result, text):
     assert text in result.stdout + result.stderr, f"expected {text!r}: {result}"
-
-
-def eventually(check):
-    deadline = time.monotonic() + 60
-    while not (result := check()):
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.1)
-    return result
 
 
 def audit_events():
     return [json.loads(line) for line in pathlib.Path("audit.log").read_text().split("\n")[:-1]]
 
 
-def main(taffrail):
+def main(sandbox):
     write_certificate()
     # Nothing ever accepts the connections to the second issuer.
     listener, silent = (socket.create_server(("127.0.0.1", 0)) for _ in range(2))
     issuer, unreachable = (f"https://127.0.0.1:{s.getsockname()[1]}" for s in (listener, silent))
     write_files([issuer, unreachable], start_webhook())
-    server = [taffrail, "server", "--standalone", "--data", "data", "--controllers", "none"]
-    expect(run(server + ["--authentication-config", "policy.yaml"]), "expected kind: Auth")
+    data = f"{sandbox.directory}/data"
+    expect(sandbox.execute(*standalone_command(data, "--authentication-config", "policy.yaml")), "expected kind: Auth")
     flags = """--authentication-config authentication.yaml --audit-policy-file policy.yaml
         --audit-log-path audit.log --audit-webhook-config-file webhook.yaml""".split()
 
-    with process(server + flags, stdout=subprocess.PIPE) as child:
-        kubeconfig = child.stdout.readline().strip().split("KUBECONFIG=")[1]
-        kubectl = ["kubectl", "--kubeconfig", kubeconfig, "--cache-dir", "cache"]
-        expect(run(kubectl + ["config", "set-credentials", "sso"]), "set")
+    with Standalone(sandbox, *flags, data=data) as server:
+        kubectl = ["kubectl", "--kubeconfig", server.kubeconfig, "--cache-dir", "cache"]
+        expect(sandbox.execute(*kubectl, "config", "set-credentials", "sso"), "set")
 
         def as_user(token, *arguments):
-            return run(kubectl + ["--user", "sso", "--token", token, *arguments])
+            return sandbox.execute(*kubectl, "--user", "sso", "--token", token, *arguments)
 
         def review(token):
             path = "/apis/authentication.k8s.io/v1/tokenreviews"
             body = json.dumps({"spec": {"token": token}})
-            result = run(kubectl + ["create", "--raw", path, "-f", "-"], input=body)
+            result = sandbox.execute(*kubectl, "create", "--raw", path, "-f", "-", input=body)
             return json.loads(result.stdout)["status"]
 
         def expect_rejected(token, reason):
@@ -220,10 +201,10 @@ def main(taffrail):
             assert not status.get("authenticated") and reason in status["error"], status
 
         binding = "create rolebinding dev --clusterrole edit --group oidc:dev".split()
-        expect(run(kubectl + binding), "created")
-        with provider(listener):
+        expect(sandbox.execute(*kubectl, *binding), "created")
+        with provider(sandbox, listener):
             token = log_in(issuer)
-            user = eventually(lambda: review(token)["user"])
+            user = until("a valid token", lambda: review(token), lambda status: status["user"])["user"]
             assert user["groups"] == ["oidc:dev", "system:authenticated"], user
             expect(as_user(token, "auth", "whoami"), "oidc:ada@example.com")
             expect(as_user(token, "create", "configmap", "by-ada"), "created")
@@ -232,13 +213,16 @@ def main(taffrail):
             expect_rejected(log_in(issuer, headers={"Host": "other.test"}), "invalid bearer token")
             for other in with_other_algorithms(token, issuer):
                 expect_rejected(other, "unsupported signing algorithm")
+        print("Valid tokens are accepted, and others rejected.", flush=True)
         # The keys are cached while the provider is down, and replaced when it has new ones.
         expect(as_user(token, "get", "configmaps"), "by-ada")
-        with provider(listener, lifetime=1):
+        with provider(sandbox, listener, lifetime=1):
             rotated = log_in(issuer)
-            eventually(lambda: "expired" in review(rotated).get("error", ""))
+            until("the expiry", lambda: review(rotated), lambda status: "expired" in status.get("error", ""))
             expect_rejected(rotated, "expired")
             expect_rejected(token, "no key of the issuer")
+        # A server delivers its last audit batch when it stops.
+        server.process.stop(signal.SIGTERM)
 
     events = audit_events()
     assert sorted(map(json.dumps, events)) == sorted(map(json.dumps, Webhook.events))
@@ -252,7 +236,7 @@ def main(taffrail):
     assert {(ada, "list", 200), (ada, "list", 403), (None, "get", 401)} <= codes, codes
     [write] = [event for event in events if event.get("objectRef", {}).get("name") == "by-ada"]
     revision = write["annotations"]["taffrail.dev/revision"]
-    shown = run([taffrail, "log", "show", revision, "--data", "data/store"])
+    shown = sandbox.execute("taffrail", "log", "show", revision, "--data", "data/store")
     expect(shown, "by-ada")
     expect(shown, ada)
     print("All checks passed.")
@@ -262,7 +246,6 @@ SCRIPT = os.path.abspath(__file__)
 if sys.argv[1] == "provider":
     serve_provider(int(sys.argv[2]), int(sys.argv[3]))
 else:
-    binary = os.path.abspath(sys.argv[1])
-    with tempfile.TemporaryDirectory() as directory:
-        os.chdir(directory)
-        main(binary)
+    with contextlib.closing(Sandbox(binary=sys.argv[1])) as sandbox:
+        os.chdir(sandbox.directory)
+        main(sandbox)

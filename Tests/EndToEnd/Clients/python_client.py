@@ -10,6 +10,7 @@ import datetime
 import json
 import logging
 import os
+import pathlib
 import subprocess
 import sys
 import threading
@@ -25,9 +26,12 @@ from kubernetes.informer import ADDED, DELETED, MODIFIED, SharedInformer
 from kubernetes.leaderelection import electionconfig, leaderelection
 from kubernetes.leaderelection.resourcelock.leaselock import LeaseLock
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from Harness import wait
+from Harness.wait import LIMIT
+
 NAMESPACE, KILL_LEADER = sys.argv[1], sys.argv[2:]
-# How long anything may take on a busy machine, in seconds.
-LIMIT = 60
 STRATEGIC = "application/strategic-merge-patch+json"
 MERGE = "application/merge-patch+json"
 APPLY = "application/apply-patch+yaml"
@@ -531,14 +535,17 @@ def tokens_are_whom_they_were_made_for():
 
 def eventually(call, *statuses):
     """Calls again while the answer is a refusal with one of `statuses`."""
-    deadline = time.monotonic() + LIMIT
-    while True:
+    def attempt():
         try:
             return call()
         except ApiException as error:
-            if error.status not in statuses or time.monotonic() > deadline:
+            if error.status not in statuses:
                 raise
-            time.sleep(0.05)
+            return error
+
+    return wait.until(
+        f"a status other than {statuses}", attempt,
+        lambda result: not isinstance(result, ApiException))
 
 
 def definition(group):
@@ -921,6 +928,7 @@ def leaders_die_and_nobody_notices():
         lines = len(output)
         killing.join(LIMIT)
         assert len(output) > lines or not killing.is_alive(), f"it hangs after {output}"
+        print(f"    the command has reported {len(output)} lines", flush=True)
     assert kill.wait(LIMIT) == 0, b"".join(output).decode()
     over.set()
     for writer in writers:

@@ -7,7 +7,6 @@ TAFFRAIL_BINARY is the executable (default: .build/release/taffrail).
 import argparse
 import contextlib
 import importlib
-import os
 import pathlib
 import shutil
 import signal
@@ -16,12 +15,13 @@ import tempfile
 import threading
 import traceback
 
-from harness.checks import Failure, check, report
-from harness.cluster import SERVER, Cluster
-from harness.workloads import Workloads
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 
-REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
-BINARY = os.environ.get("TAFFRAIL_BINARY", REPOSITORY / ".build/release/taffrail")
+from Harness.sandbox import BINARY
+from support.checks import Failure, check, report
+from support.cluster import SERVER, Cluster
+from support.workloads import Workloads
+
 # A host, and scenarios that run on it one after the other.
 LANES = [
     (SERVER, ["features", "volume_limit"]),
@@ -95,7 +95,7 @@ def main():
     work = pathlib.Path(tempfile.mkdtemp(prefix="plugins-")).resolve()
     cluster, failures = Cluster(work, [host for host, _ in lanes]), []
     try:
-        if failures := run(cluster, os.path.abspath(BINARY), lanes):
+        if failures := run(cluster, BINARY, lanes):
             print(*(f"FAILED: {failure}" for failure in failures), sep="\n", file=sys.stderr)
             with contextlib.suppress(Failure):
                 print(cluster.describe(), file=sys.stderr)

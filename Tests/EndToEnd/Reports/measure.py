@@ -1,29 +1,42 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Measures plan, check and why on changes from public reports, in a local cluster with its own network namespace.
 
 Usage: measure.py BINARY [--prove-only] [CASE...]
 
 Needs root, and kubectl and containerd in PATH. Each command's output is kept in .build/reports.
 """
-import glob, json, os, re, shutil, signal, subprocess, sys, tempfile, time
+import glob
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from cases import CASES, PRELUDE, apply
+from Harness.wait import LIMIT, Timeout, until
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 BUILD = os.path.abspath(HERE + "/../../../.build")
 OUT = BUILD + "/reports"
-from cases import CASES, PRELUDE, apply
 
 
 class Unproved(Exception):
     pass
 
 
-def run(command, timeout=60):
+def run(command):
     """Return the exit code (124 on a timeout), standard output and standard error."""
     p = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True)
     try:
-        out, err = p.communicate(timeout=timeout)
+        out, err = p.communicate(timeout=LIMIT)
         return p.returncode, out, err
     except subprocess.TimeoutExpired:
         os.killpg(p.pid, signal.SIGKILL)
@@ -53,13 +66,19 @@ def measure(case):
     def must(step, script):
         if script and not shell(step, script): raise Unproved(step)
 
-    def wait(step, test, times=1):
-        deadline, held = time.time() + 50, 0
-        while time.time() < deadline:
+    def prove(step, test, times=1):
+        """Waits until the test passes this many times in a row."""
+        held = 0
+
+        def streak():
+            nonlocal held
             held = held + 1 if test() else 0
-            if held == times: return
-            time.sleep(1)
-        raise Unproved(step)
+            return held
+
+        try:
+            until(step, streak, lambda count: count == times, pause=1)
+        except Timeout:
+            raise Unproved(step) from None
 
     def settled():
         code, out, _ = run(["kubectl", "-n", ns, "get", "deployments,statefulsets,pods", "-o", "json"])
@@ -79,7 +98,7 @@ def measure(case):
         return pods == wanted
 
     def taffrail(suffix, *arguments):
-        code, out, err = run([BINARY, *arguments], 120)
+        code, out, err = run([BINARY, *arguments])
         save(suffix, out)
         save(suffix + ".stderr", f"{err}exit {code}\n")
         return code, out
@@ -88,7 +107,7 @@ def measure(case):
         must("namespace", "kubectl create namespace @NS@")
         must("set-up", apply(*case["setup"]))
         must("prepare", case["prepare"])
-        wait("control proof", lambda: settled() and shell("control proof", case["works"]))
+        prove("control proof", lambda: settled() and shell("control proof", case["works"]))
         script = expand(case["change"])
         save("change.sh", script)
         if not PROVE_ONLY:
@@ -104,9 +123,9 @@ def measure(case):
             must("trigger", case["trigger"])
         time.sleep(1)
         if case["outage"]:
-            wait("outage proof", lambda: shell("outage proof", case["broken"]), 2)
+            prove("outage proof", lambda: shell("outage proof", case["broken"]), 2)
         else:
-            wait("safety proof", lambda: settled() and shell("safety proof", case["works"]), 2)
+            prove("safety proof", lambda: settled() and shell("safety proof", case["works"]), 2)
             must("after", case["after"])
         result["proved"] = True
         if not PROVE_ONLY and case["outage"] and case["lasting"]:
@@ -160,7 +179,7 @@ if __name__ == "__main__":
     unknown = set(names) - {c["name"] for c in CASES}
     if unknown: sys.exit(f"Unknown cases: {' '.join(unknown)}. See cases.py.")
     if not os.environ.pop("REPORTS_UNSHARED", None):
-        os.execvpe("unshare", ["unshare", "-n", sys.executable, os.path.abspath(__file__), *sys.argv[1:]], {**os.environ, "REPORTS_UNSHARED": "1"})
+        os.execvpe("unshare", ["unshare", "-n", sys.executable, "-B", os.path.abspath(__file__), *sys.argv[1:]], {**os.environ, "REPORTS_UNSHARED": "1"})
     os.environ.setdefault("TAFFRAIL_IMAGES", BUILD + "/images")
     os.environ.pop("TAFFRAIL_HOME", None)
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
@@ -175,11 +194,11 @@ if __name__ == "__main__":
     pool = ThreadPoolExecutor(6)
     try:
         with open(OUT + "/cluster.log", "w") as log:
-            if subprocess.run([BINARY, "up"], stdout=log, stderr=log, timeout=180).returncode:
+            if subprocess.run([BINARY, "up"], stdout=log, stderr=log, timeout=LIMIT).returncode:
                 sys.exit(f"The cluster did not start. See {OUT}/cluster.log.")
         results = list(pool.map(measure, [c for c in chosen if not c["alone"]]))
         for case in (c for c in chosen if c["alone"]):
-            run(["kubectl", "wait", "--for=delete", "--timeout=30s", *(f"namespace/{c['namespace']}" for c in chosen)])
+            run(["kubectl", "wait", "--for=delete", f"--timeout={LIMIT}s", *(f"namespace/{c['namespace']}" for c in chosen)])
             results.append(measure(case))
         report(results)
         print(f"Duration: {time.time() - began:.0f} s")
@@ -187,7 +206,7 @@ if __name__ == "__main__":
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
         signal.signal(signal.SIGINT, signal.SIG_IGN)
         pool.shutdown(wait=False, cancel_futures=True)
-        code, out, err = run([BINARY, "down", "--wipe"], 120)
+        code, out, err = run([BINARY, "down", "--wipe"])
         os.chdir("/")
         if code: print(f"down failed in {directory}: {out}{err}", file=sys.stderr)
         else: shutil.rmtree(directory, ignore_errors=True)

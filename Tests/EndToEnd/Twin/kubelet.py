@@ -5,23 +5,29 @@ Without arguments it runs the quick part of the table.
 """
 import argparse
 import concurrent.futures
+import contextlib
 import json
 import os
+import pathlib
 import sys
 import threading
 import time
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
 import differences
 from cases import SHARED
 from generator import generate
+from Harness.client import APIError
+from Harness.wait import Timeout, until
 from observation import Observer, is_terminal
-from side import APIError, Side
+from side import Side
 from table import TABLE
 
 # Seconds for which both sides must show the same, or a difference must last.
 AGREEMENT_SECONDS, DISAGREEMENT_SECONDS = 2, 20
-# Seconds for a pod to settle on both sides, and without any change once it has settled on one.
-SETTLING_SECONDS, STALL_SECONDS = 180, 60
+# Seconds without any change after which a pod that has settled on only one side differs.
+STALL_SECONDS = 60
 # Upstream has races of its own, so only a difference that occurs in each of this many runs counts.
 RUNS = 3
 interrupted = threading.Event()
@@ -29,19 +35,27 @@ interrupted = threading.Event()
 
 def converge(observers, is_due, has_logs=True):
     """Waits until both sides have settled and stopped changing. Returns their differences."""
-    deadline = time.monotonic() + SETTLING_SECONDS
-    last, since = None, 0
-    while not interrupted.wait(1):
-        pods, settled, views = zip(*(observer.observe(has_logs) for observer in observers))
-        settled = [bool(pod) and is_settled and is_due(pod) for pod, is_settled in zip(pods, settled)]
+    last, since, found = None, 0, {}
+
+    def is_stable():
+        nonlocal last, since, found
+        if interrupted.is_set():
+            raise KeyboardInterrupt
+        pods, settled, views = zip(*(observer.observe(has_logs) for observer in observers), strict=True)
+        settled = [bool(pod) and is_settled and is_due(pod) for pod, is_settled in zip(pods, settled, strict=True)]
         found, now = differences.compare(*views), time.monotonic()
         if (views, settled) != last:
             last, since = (views, settled), now
-        if all(settled) and now - since >= (DISAGREEMENT_SECONDS if found else AGREEMENT_SECONDS):
-            return found
-        if now > deadline or any(settled) and now - since >= STALL_SECONDS:
-            return found if all(settled) else {"settled": tuple(settled), **found}
-    raise KeyboardInterrupt
+        if all(settled):
+            return now - since >= (DISAGREEMENT_SECONDS if found else AGREEMENT_SECONDS)
+        found = {"settled": tuple(settled), **found}
+        return any(settled) and now - since >= STALL_SECONDS
+
+    # The period of agreement must not begin with the views from before the request.
+    interrupted.wait(1)
+    with contextlib.suppress(Timeout):
+        until("both sides to settle", is_stable, pause=1)
+    return found
 
 
 def run_once(sides, case, name):
@@ -96,6 +110,7 @@ def run_case(sides, case, runs):
             print(f"ok    {case.name}" + (f" (run {number + 1}; before: {list(found)[:3]})" if found else "") + "\n", end="", flush=True)
             return True
         found = latest
+        print(f"      {case.name}: run {number + 1} of {runs} differs\n", end="", flush=True)
     lines = [f"  {key!r:.400}\n    upstream: {values[0]!r:.900}\n    taffrail: {values[1]!r:.900}" for key, values in found.items()]
     print("\n".join([f"DIFFERS {case.name}"] + lines[:20]) + "\n", end="", flush=True)
     return False
@@ -131,6 +146,7 @@ def main():
     try:
         for side in sides:
             side.wait_until_ready()
+            print(f"The {side.kind} cluster is ready.", flush=True)
             for item in SHARED:
                 side.create(item)
         results = list(pool.map(lambda case: run_case(sides, case, max(options.runs, 1)), cases))

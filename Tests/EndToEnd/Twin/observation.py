@@ -1,7 +1,7 @@
 """A user's view of a pod, as a flat dictionary without the values that differ between any two runs."""
 import re
 
-from side import APIError
+from Harness.client import APIError
 
 STATUS_LISTS = ("initContainerStatuses", "containerStatuses", "ephemeralContainerStatuses")
 # Waiting reasons and Events of pods that do not start until a user acts.

@@ -1,30 +1,15 @@
 """One side of the twin test: a one-node cluster, with a cache of its pods and Events."""
 import collections
-import http.client
 import json
 import pathlib
-import socket
 import subprocess
 import threading
 import time
 
+from Harness.client import CONNECTION_ERRORS, APIError, Client
+
 SCRIPT = pathlib.Path(__file__).resolve().parent.parent / "Host" / "twin-cluster"
 NAMESPACE = "/api/v1/namespaces/default"
-
-
-class APIError(Exception):
-    pass
-
-
-class Connection(http.client.HTTPConnection):
-    def __init__(self, path, timeout):
-        super().__init__("localhost", timeout=timeout)
-        self.path = path
-
-    def connect(self):
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.connect(self.path)
-        self.sock.settimeout(self.timeout)
 
 
 class Side:
@@ -40,7 +25,7 @@ class Side:
         line = next((line for line in self.process.stdout if line.startswith("ready ")), None)
         if line is None:
             raise SystemExit(f"The {self.kind} cluster did not start.")
-        self.socket = line.split(" ", 1)[1].strip()
+        self.api = Client("unix:" + line.split(" ", 1)[1].strip())
         self.ready_at = time.monotonic()
         self.node = json.loads(self.request("GET", "/api/v1/nodes/one"))
         for resource, store in ("pods", self.store_pod), ("events", self.store_event):
@@ -50,19 +35,12 @@ class Side:
         self.process.stdin.close()
 
     def request(self, method, path, body=None):
-        connection = Connection(self.socket, timeout=120)
         media = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
-        try:
-            connection.request(
-                method, path if path.startswith("/") else f"{NAMESPACE}/{path}",
-                None if body is None else json.dumps(body), {"Content-Type": media})
-            response = connection.getresponse()
-            text = response.read().decode(errors="backslashreplace")
-        finally:
-            connection.close()
+        target = path if path.startswith("/") else f"{NAMESPACE}/{path}"
+        response = self.api.request(method, target, body, {"Content-Type": media})
         if response.status >= 300:
-            raise APIError(f"{self.kind}: {method} {path}: {response.status} {text[:500]}")
-        return text
+            raise APIError(f"{self.kind}: {method} {path}: {response.status} {response.text[:500]}")
+        return response.text
 
     def create(self, item):
         self.request("POST", item["kind"].lower() + "s", {"apiVersion": "v1", **item})
@@ -75,14 +53,10 @@ class Side:
 
     def watch(self, resource, store):
         while not self.process.stdin.closed:
-            connection = Connection(self.socket, timeout=None)
             try:
-                connection.request("GET", f"{NAMESPACE}/{resource}?watch=true")
-                for line in connection.getresponse():
-                    change = json.loads(line)
-                    if change.get("type") in ("ADDED", "MODIFIED"):
-                        store(change["object"])
-            except (OSError, ValueError, http.client.HTTPException):
+                with self.api.stream("GET", f"{NAMESPACE}/{resource}?watch=true") as changes:
+                    for change in map(json.loads, changes):
+                        if change.get("type") in ("ADDED", "MODIFIED"):
+                            store(change["object"])
+            except (ValueError, *CONNECTION_ERRORS):
                 time.sleep(1)
-            finally:
-                connection.close()

@@ -48,9 +48,9 @@ class Protocol:
         handler = make(function, self._codecs(method, 0)[1], self._codecs(method, 1)[0])
         return grpc.method_handlers_generic_handler(self.service, {method: handler})
 
-    def call(self, socket, method, request):
+    def call(self, socket, method, request, timeout=None):
         options = [("grpc.default_authority", "localhost"), ("grpc.use_local_subchannel_pool", 1)]
         with grpc.insecure_channel(f"unix://{socket}", options) as channel:
             return channel.unary_unary(
                 f"/{self.service}/{method}", self._codecs(method, 0)[0], self._codecs(method, 1)[1]
-            )(request, timeout=60)
+            )(request, timeout=timeout)

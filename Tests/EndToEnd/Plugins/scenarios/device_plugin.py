@@ -2,9 +2,9 @@
 
 from drivers.device_plugin import WIDGETS
 from drivers.faults import Action
-from harness.checks import Containing, check, expect
-from harness.pod_resources import PodResources
-from harness.workloads import Workloads
+from support.checks import Containing, check, expect
+from support.pod_resources import PodResources
+from support.workloads import Workloads
 
 RESOURCE = "test.example/widget"
 

@@ -3,10 +3,10 @@
 import re
 
 from drivers.faults import Action
-from harness.checks import Containing, check, expect
-from harness.pod_resources import PodResources
-from harness.resource_claims import ResourceClaims
-from harness.workloads import Workloads
+from support.checks import Containing, check, expect
+from support.pod_resources import PodResources
+from support.resource_claims import ResourceClaims
+from support.workloads import Workloads
 
 DRIVER = "gadget.test"
 PREPARING = ["prepare-kept", "prepare-removed"]

@@ -1,8 +1,8 @@
 """A driver hangs, fails, leaves a mount behind and crashes. Only its own volumes are affected."""
 
 from drivers.faults import Action
-from harness.checks import Containing, check, expect
-from harness.workloads import Workloads
+from support.checks import Containing, check, expect
+from support.workloads import Workloads
 
 DRIVER = "faulty.test"
 

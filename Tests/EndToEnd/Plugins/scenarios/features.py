@@ -4,10 +4,10 @@ import hashlib
 import json
 
 from drivers.plugin import KUBELET
-from harness.checks import Containing, check, expect
-from harness.cluster import DRIVER
-from harness.host import HOME
-from harness.workloads import Workloads, claim_spec, inline_handle, pod_spec
+from support.checks import Containing, check, expect
+from support.cluster import DRIVER
+from support.host import HOME
+from support.workloads import Workloads, claim_spec, inline_handle, pod_spec
 
 SECRET_CALLS = {
     "node-stage": "NodeStageVolume",

@@ -1,9 +1,9 @@
 """The kubelet is killed after each CSI call has taken effect, before it has the response."""
 
 from drivers.faults import Action
-from harness.checks import check, expect
-from harness.cluster import DRIVER
-from harness.workloads import Workloads
+from support.checks import check, expect
+from support.cluster import DRIVER
+from support.workloads import Workloads
 
 SETUP = {"stage": "NodeStageVolume", "publish": "NodePublishVolume"}
 TEARDOWN = {"unpublish": "NodeUnpublishVolume", "unstage": "NodeUnstageVolume"}

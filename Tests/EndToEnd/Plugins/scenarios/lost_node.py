@@ -1,9 +1,9 @@
 """A StatefulSet moves with its data off a node that was cut from the network."""
 
 from drivers.csi_controller import OUT_OF_SERVICE
-from harness.checks import Containing, check, expect
-from harness.cluster import SERVER
-from harness.workloads import Workloads, claim_spec, pod_spec
+from support.checks import Containing, check, expect
+from support.cluster import SERVER
+from support.workloads import Workloads, claim_spec, pod_spec
 
 PODS = ["db-0", "db-1"]
 CLAIMS = [f"data-{pod}" for pod in PODS]

@@ -1,8 +1,8 @@
 """A host loses power. Its mounts and containers are gone, and its drivers start late."""
 
-from harness.checks import check, expect
-from harness.resource_claims import ResourceClaims
-from harness.workloads import Workloads
+from support.checks import check, expect
+from support.resource_claims import ResourceClaims
+from support.workloads import Workloads
 
 CLAIMS = ["reboot-kept", "reboot-deleted", "reboot-removed"]
 BLOCK_CLAIMS = ["reboot-block-kept", "reboot-block-removed"]

@@ -4,8 +4,8 @@ import contextlib
 import os
 import time
 
-from harness.checks import check, report
-from harness.workloads import Workloads
+from support.checks import check, report
+from support.workloads import Workloads
 
 
 @contextlib.contextmanager
@@ -17,7 +17,7 @@ def measured(cluster, host, title):
 
     before = sample()
     yield
-    elapsed, cpu, calls = (now - then for now, then in zip(sample(), before))
+    elapsed, cpu, calls = (now - then for now, then in zip(sample(), before, strict=True))
     report(f"{title}: {elapsed:.1f} s, {cpu:.2f} s of kubelet CPU, {calls} calls")
 
 

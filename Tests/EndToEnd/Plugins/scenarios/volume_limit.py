@@ -1,8 +1,8 @@
 """A driver that neither attaches nor stages, and allows one volume per node."""
 
 from drivers.plugin import KUBELET
-from harness.checks import Containing, check, expect
-from harness.workloads import Workloads
+from support.checks import Containing, check, expect
+from support.workloads import Workloads
 
 DRIVER = "small.test"
 

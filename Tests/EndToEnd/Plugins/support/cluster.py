@@ -12,6 +12,7 @@ from drivers.faults import Fault
 from drivers.journal import Journal
 from drivers.plugin import KUBELET
 from drivers.protocols import compile_protocols
+from Harness.wait import LIMIT
 
 from .api import API
 from .checks import check
@@ -68,7 +69,7 @@ class Cluster:
         hosts("destroy", self.work / "hosts")
 
     def kubectl(self, *arguments):
-        return self.hosts[SERVER].run("kubectl", "--request-timeout", "60s", *arguments)
+        return self.hosts[SERVER].run("kubectl", "--request-timeout", f"{LIMIT}s", *arguments)
 
     def ready_nodes(self):
         return {

@@ -7,6 +7,8 @@ import time
 
 import requests
 
+from Harness.wait import LIMIT
+
 from .checks import Failure, report
 
 # The API version of each kind, and whether it is namespaced.
@@ -57,7 +59,7 @@ class API:
             )
             # The server may close an idle connection.
             session.mount("https://", requests.adapters.HTTPAdapter(max_retries=2))
-        response = self._local.session.request(method, self._server + path, timeout=120, **options)
+        response = self._local.session.request(method, self._server + path, timeout=LIMIT, **options)
         if not response.ok and not (missing_ok and response.status_code == 404):
             raise Failure(f"{method} {path}: {response.text}")
         return response

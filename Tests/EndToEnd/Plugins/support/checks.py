@@ -4,7 +4,8 @@ import sys
 import threading
 import time
 
-DEADLINE_SECONDS = 180
+from Harness.wait import Timeout, until
+
 _start = time.monotonic()
 
 
@@ -28,15 +29,11 @@ def expect(description, expected, actual):
 
 def check(description, expected, observe):
     """Waits until `observe` returns `expected`. A missing field or file counts as another value."""
-    deadline = time.monotonic() + DEADLINE_SECONDS
-    while True:
-        try:
-            actual = observe()
-        except (LookupError, OSError, Failure) as error:
-            actual = error
-        if actual == expected or time.monotonic() > deadline:
-            return expect(description, expected, actual)
-        time.sleep(0.3)
+    try:
+        until(repr(expected), observe, lambda actual: actual == expected, tolerate=(LookupError, OSError, Failure), pause=0.3)
+    except Timeout as error:
+        raise Failure(f"{description}: {error}") from None
+    report(description)
 
 
 class Containing:

@@ -4,6 +4,7 @@ import grpc
 
 from drivers.plugin import KUBELET
 from drivers.protocols import Protocol
+from Harness.wait import LIMIT
 
 MESSAGES = {
     "List": ("ListPodResourcesRequest", "ListPodResourcesResponse"),
@@ -21,7 +22,7 @@ class PodResources:
     def _call(self, method):
         try:
             return self._protocol.call(
-                self._host.path(KUBELET / "pod-resources/kubelet.sock"), method, {}
+                self._host.path(KUBELET / "pod-resources/kubelet.sock"), method, {}, timeout=LIMIT
             )
         except grpc.RpcError as error:
             raise OSError(error.details()) from error
