@@ -70,9 +70,7 @@ def provider(sandbox, listener, lifetime=3600):
 def call(method, url, **options):
     with requests.Session() as session:
         session.trust_env = False
-        response = session.request(
-            method, url, verify="tls.crt", allow_redirects=False, timeout=LIMIT, **options
-        )
+        response = session.request(method, url, verify="tls.crt", allow_redirects=False, timeout=LIMIT, **options)
     assert response.status_code < 400, response.text
     return response
 
@@ -97,12 +95,13 @@ def with_other_algorithms(token, issuer):
     """The token's claims without a signature, and with the public key as an HMAC secret."""
     key = call("GET", issuer + "/jwks").json()["keys"][0]
     e, n = (int.from_bytes(base64.urlsafe_b64decode(key[name] + "=="), "big") for name in "en")
-    secret = rsa.RSAPublicNumbers(e, n).public_key().public_bytes(
-        serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
+    secret = (
+        rsa.RSAPublicNumbers(e, n)
+        .public_key()
+        .public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
     )
     unsigned, signed = (
-        encoded(json.dumps({"alg": name}).encode()) + "." + token.split(".")[1]
-        for name in ("none", "HS256")
+        encoded(json.dumps({"alg": name}).encode()) + "." + token.split(".")[1] for name in ("none", "HS256")
     )
     mac = hmac.new(secret, signed.encode(), hashlib.sha256).digest()
     return unsigned + ".", signed + "." + encoded(mac)

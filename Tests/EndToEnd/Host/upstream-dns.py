@@ -2,6 +2,7 @@
 
 usage: upstream-dns.py ADDRESS [TTL]
 """
+
 import socket
 import sys
 

@@ -2,6 +2,7 @@
 
 Appends the name and the time in milliseconds of each acknowledged write to LOG.
 """
+
 import http.client
 import itertools
 import json

@@ -39,9 +39,7 @@ def run_lane(cluster, host, names, failures):
         try:
             importlib.import_module(f"scenarios.{name}").run(cluster, cluster.hosts[host])
         except Exception as error:
-            failures.append(
-                f"{name}: {error if isinstance(error, Failure) else traceback.format_exc()}"
-            )
+            failures.append(f"{name}: {error if isinstance(error, Failure) else traceback.format_exc()}")
             report(f"FAILED: {failures[-1]}")
             return
 
@@ -51,10 +49,7 @@ def run(cluster, package, lanes):
     failures = []
     try:
         cluster.start(package)
-        threads = [
-            threading.Thread(target=run_lane, args=(cluster, *lane, failures), daemon=True)
-            for lane in lanes
-        ]
+        threads = [threading.Thread(target=run_lane, args=(cluster, *lane, failures), daemon=True) for lane in lanes]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -64,19 +59,13 @@ def run(cluster, package, lanes):
                 check(f"nothing is left on {name}", [], Workloads(cluster, host).leftovers)
     except Failure as error:
         failures.append(str(error))
-    return failures + [
-        f"{entry['key']}: {entry['rule']}" for entry in cluster.journal.find(phase="violation")
-    ]
+    return failures + [f"{entry['key']}: {entry['rule']}" for entry in cluster.journal.find(phase="violation")]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument(
-        "scenarios", nargs="*", help=f"any of {', '.join(SCENARIOS)} (default: all but scale)"
-    )
-    parser.add_argument(
-        "--keep", action="store_true", help="after a failure, leave the hosts running"
-    )
+    parser.add_argument("scenarios", nargs="*", help=f"any of {', '.join(SCENARIOS)} (default: all but scale)")
+    parser.add_argument("--keep", action="store_true", help="after a failure, leave the hosts running")
     parser.add_argument("--list", action="store_true", help="print the names of the scenarios")
     arguments = parser.parse_intermixed_args()
     if arguments.list:
@@ -84,11 +73,7 @@ def main():
     selected = set(arguments.scenarios) or set(SCENARIOS) - {"scale"}
     if unknown := selected - set(SCENARIOS):
         parser.error(f"unknown scenarios: {', '.join(sorted(unknown))}")
-    lanes = [
-        (host, [name for name in names if name in selected])
-        for host, names in LANES
-        if selected & set(names)
-    ]
+    lanes = [(host, [name for name in names if name in selected]) for host, names in LANES if selected & set(names)]
 
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     threading.current_thread().name = "cluster"

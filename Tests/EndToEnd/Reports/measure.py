@@ -5,6 +5,7 @@ Usage: measure.py BINARY [--prove-only] [CASE...]
 
 Needs root, and kubectl and containerd in PATH. Each command's output is kept in .build/reports.
 """
+
 import glob
 import json
 import os
@@ -34,7 +35,14 @@ class Unproved(Exception):
 
 def run(command):
     """Return the exit code (124 on a timeout), standard output and standard error."""
-    p = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True)
+    p = subprocess.Popen(
+        command,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    )
     try:
         out, err = p.communicate(timeout=LIMIT)
         return p.returncode, out, err
@@ -44,7 +52,9 @@ def run(command):
 
 
 def revision():
-    return int(json.loads(run(["kubectl", "get", "--raw", "/api/v1/namespaces?limit=1"])[1])["metadata"]["resourceVersion"])
+    return int(
+        json.loads(run(["kubectl", "get", "--raw", "/api/v1/namespaces?limit=1"])[1])["metadata"]["resourceVersion"]
+    )
 
 
 def measure(case):
@@ -56,7 +66,8 @@ def measure(case):
         return re.sub(r"\bkubectl (?!-n )", "kubectl -n @NS@ ", script).replace("@NS@", ns)
 
     def save(suffix, text):
-        with open(f"{OUT}/{name}.{suffix}", "a") as f: f.write(text)
+        with open(f"{OUT}/{name}.{suffix}", "a") as f:
+            f.write(text)
 
     def shell(step, script):
         code, out, err = run(["bash", "-ec", expand(PRELUDE + script)])
@@ -64,7 +75,8 @@ def measure(case):
         return code == 0
 
     def must(step, script):
-        if script and not shell(step, script): raise Unproved(step)
+        if script and not shell(step, script):
+            raise Unproved(step)
 
     def prove(step, test, times=1):
         """Waits until the test passes this many times in a row."""
@@ -82,19 +94,24 @@ def measure(case):
 
     def settled():
         code, out, _ = run(["kubectl", "-n", ns, "get", "deployments,statefulsets,pods", "-o", "json"])
-        if code: return False
+        if code:
+            return False
         pods = wanted = 0
         for o in json.loads(out)["items"]:
             status = o.get("status", {})
             if o["kind"] == "Pod":
                 pods += 1
                 if o["metadata"].get("deletionTimestamp") or not any(
-                        c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions", [])): return False
+                    c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions", [])
+                ):
+                    return False
                 continue
             n = o["spec"]["replicas"]
             wanted += n
             if status.get("observedGeneration") != o["metadata"]["generation"] or any(
-                    status.get(k, 0) != n for k in ("replicas", "readyReplicas", "updatedReplicas")): return False
+                status.get(k, 0) != n for k in ("replicas", "readyReplicas", "updatedReplicas")
+            ):
+                return False
         return pods == wanted
 
     def taffrail(suffix, *arguments):
@@ -134,18 +151,25 @@ def measure(case):
             result["offers"] = sorted({int(n) for n in re.findall(r"revert --change[ =](\d+)", text)})
             result["why"] = False
             for n in result["offers"]:
-                if not before < n <= after: continue
+                if not before < n <= after:
+                    continue
                 code, out = taffrail(f"show-{n}", "log", "show", str(n), "-o", "json")
                 key = json.loads(out.split("\n")[0]).get("object", "") if code == 0 else ""
-                if ns in key or key in case["owns"]: result["why"] = True
+                if ns in key or key in case["owns"]:
+                    result["why"] = True
     except Exception as error:
         result.update(proved=False, error=str(error) if isinstance(error, Unproved) else repr(error))
     finally:
         save("state", run(["kubectl", "-n", ns, "get", "pods,endpointslices,events", "-o", "wide"])[1])
-        if case["undo"]: shell("undo", case["undo"])
+        if case["undo"]:
+            shell("undo", case["undo"])
         shell("delete", "kubectl delete namespace @NS@ --wait=false")
     save("result", json.dumps(result) + "\n")
-    labels = "outage " + "".join(k[0] if case[k] else "-" for k in ("knowable", "lasting", "visible")) if case["outage"] else "safe"
+    labels = (
+        "outage " + "".join(k[0] if case[k] else "-" for k in ("knowable", "lasting", "visible"))
+        if case["outage"]
+        else "safe"
+    )
     verdicts = " ".join(f"{k}={result[k]}" for k in ("plan", "check_before", "check", "why") if k in result)
     state = "proved" if result["proved"] else f"NOT PROVED ({result['error']})"
     sys.stdout.write(f"{name:18} {labels:10} {time.time() - start:3.0f}s {state} {verdicts}\n")
@@ -156,37 +180,60 @@ def measure(case):
 def report(results):
     proved = [r for r in results if r["proved"]]
     outages = [r for r in proved if r["outage"]]
-    print(f"\nProved: {len(proved)} of {len(results)} ({len(outages)} outages, {len(proved) - len(outages)} safe changes)")
+    print(
+        f"\nProved: {len(proved)} of {len(results)} ({len(outages)} outages, {len(proved) - len(outages)} safe changes)"
+    )
     for title, names in (
-            ("Not proved, not counted", [r["name"] for r in results if not r["proved"]]),
-            ("plan exited with neither 0 nor 2", [r["name"] for r in proved if r.get("plan", 0) not in (0, 2)]),
-            ("check did not exit with 0 before the change", [r["name"] for r in proved if r.get("check_before", 0)])):
-        if names: print(f"{title}: {' '.join(names)}")
-    if PROVE_ONLY: return
+        ("Not proved, not counted", [r["name"] for r in results if not r["proved"]]),
+        ("plan exited with neither 0 nor 2", [r["name"] for r in proved if r.get("plan", 0) not in (0, 2)]),
+        ("check did not exit with 0 before the change", [r["name"] for r in proved if r.get("check_before", 0)]),
+    ):
+        if names:
+            print(f"{title}: {' '.join(names)}")
+    if PROVE_ONLY:
+        return
     for title, group, key, value in (
-            ("Knowable outages that fail the plan", [r for r in outages if r["knowable"]], "plan", 2),
-            ("Safe changes that fail the plan", [r for r in proved if not r["outage"]], "plan", 2),
-            ("Lasting knowable outages for which why offers the undo", [r for r in outages if r["lasting"] and r["knowable"]], "why", True),
-            ("Lasting visible outages that check reports", [r for r in outages if r["lasting"] and r["visible"]], "check", 2)):
+        ("Knowable outages that fail the plan", [r for r in outages if r["knowable"]], "plan", 2),
+        ("Safe changes that fail the plan", [r for r in proved if not r["outage"]], "plan", 2),
+        (
+            "Lasting knowable outages for which why offers the undo",
+            [r for r in outages if r["lasting"] and r["knowable"]],
+            "why",
+            True,
+        ),
+        (
+            "Lasting visible outages that check reports",
+            [r for r in outages if r["lasting"] and r["visible"]],
+            "check",
+            2,
+        ),
+    ):
         hits = sum(r.get(key) == value for r in group)
         print(f"{title}: {hits}/{len(group)}" + (f" ({hits / len(group):.0%})" if group else ""))
 
 
 if __name__ == "__main__":
     arguments = [a for a in sys.argv[1:] if a != "--prove-only"]
-    if not arguments or arguments[0].startswith("-"): sys.exit(__doc__)
+    if not arguments or arguments[0].startswith("-"):
+        sys.exit(__doc__)
     PROVE_ONLY, BINARY, names = "--prove-only" in sys.argv, os.path.abspath(arguments[0]), arguments[1:]
     unknown = set(names) - {c["name"] for c in CASES}
-    if unknown: sys.exit(f"Unknown cases: {' '.join(unknown)}. See cases.py.")
+    if unknown:
+        sys.exit(f"Unknown cases: {' '.join(unknown)}. See cases.py.")
     if not os.environ.pop("REPORTS_UNSHARED", None):
-        os.execvpe("unshare", ["unshare", "-n", sys.executable, "-B", os.path.abspath(__file__), *sys.argv[1:]], {**os.environ, "REPORTS_UNSHARED": "1"})
+        os.execvpe(
+            "unshare",
+            ["unshare", "-n", sys.executable, "-B", os.path.abspath(__file__), *sys.argv[1:]],
+            {**os.environ, "REPORTS_UNSHARED": "1"},
+        )
     os.environ.setdefault("TAFFRAIL_IMAGES", BUILD + "/images")
     os.environ.pop("TAFFRAIL_HOME", None)
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     chosen = [c for c in CASES if not names or c["name"] in names]
     os.makedirs(OUT, exist_ok=True)
     for case in chosen:
-        for path in glob.glob(f"{OUT}/{case['name']}.*"): os.remove(path)
+        for path in glob.glob(f"{OUT}/{case['name']}.*"):
+            os.remove(path)
     directory, began = tempfile.mkdtemp(prefix="taffrail-reports-"), time.time()
     os.chdir(directory)
     os.environ.update(KUBECONFIG=directory + "/.taffrail/kubeconfig", KUBECACHEDIR=directory + "/cache")
@@ -198,7 +245,15 @@ if __name__ == "__main__":
                 sys.exit(f"The cluster did not start. See {OUT}/cluster.log.")
         results = list(pool.map(measure, [c for c in chosen if not c["alone"]]))
         for case in (c for c in chosen if c["alone"]):
-            run(["kubectl", "wait", "--for=delete", f"--timeout={LIMIT}s", *(f"namespace/{c['namespace']}" for c in chosen)])
+            run(
+                [
+                    "kubectl",
+                    "wait",
+                    "--for=delete",
+                    f"--timeout={LIMIT}s",
+                    *(f"namespace/{c['namespace']}" for c in chosen),
+                ]
+            )
             results.append(measure(case))
         report(results)
         print(f"Duration: {time.time() - began:.0f} s")
@@ -208,5 +263,7 @@ if __name__ == "__main__":
         pool.shutdown(wait=False, cancel_futures=True)
         code, out, err = run([BINARY, "down", "--wipe"])
         os.chdir("/")
-        if code: print(f"down failed in {directory}: {out}{err}", file=sys.stderr)
-        else: shutil.rmtree(directory, ignore_errors=True)
+        if code:
+            print(f"down failed in {directory}: {out}{err}", file=sys.stderr)
+        else:
+            shutil.rmtree(directory, ignore_errors=True)

@@ -4,6 +4,7 @@ A container's program is a shell script whose behaviour depends only on its atte
 a state in which it stays. A program that keeps running prints "idle" when it has nothing more to report.
 In any string of a case, @ stands for the pod's name.
 """
+
 import base64
 import dataclasses
 import json
@@ -47,10 +48,16 @@ class Case:
     def named(self, name):
         """Returns the objects to create, the pod last, and the edits."""
         metadata = {
-            "name": "@", "labels": {"app": "twin", "tier": "a"}, "annotations": {"note": 'two\n"lines" é'},
+            "name": "@",
+            "labels": {"app": "twin", "tier": "a"},
+            "annotations": {"note": 'two\n"lines" é'},
             "finalizers": ["example.com/twin"],
         }
-        pod = {"kind": "Pod", "metadata": metadata, "spec": {"nodeName": "one", "terminationGracePeriodSeconds": 20, **self.spec}}
+        pod = {
+            "kind": "Pod",
+            "metadata": metadata,
+            "spec": {"nodeName": "one", "terminationGracePeriodSeconds": 20, **self.spec},
+        }
         return json.loads(json.dumps([self.objects + [pod], self.edits]).replace("@", name))
 
 
@@ -98,7 +105,9 @@ def encoded(data):
 def pull_secret(password, name="@"):
     login = {"auths": {REGISTRY: {"username": "robot", "password": password}}}
     return {
-        "kind": "Secret", "metadata": {"name": name}, "type": "kubernetes.io/dockerconfigjson",
+        "kind": "Secret",
+        "metadata": {"name": name},
+        "type": "kubernetes.io/dockerconfigjson",
         "data": {".dockerconfigjson": encoded(json.dumps(login))},
     }
 
@@ -110,11 +119,14 @@ def service(name, address, *ports):
 # Objects that all pods share.
 SHARED = [
     {
-        "kind": "ConfigMap", "metadata": {"name": "settings"}, "binaryData": {"binary": encoded(b"\x01\xff")},
+        "kind": "ConfigMap",
+        "metadata": {"name": "settings"},
+        "binaryData": {"binary": encoded(b"\x01\xff")},
         "data": {"MODE": "fast", "app.conf": "a = 1\nb = $(MODE)", "empty": "", "1st-key": "é", ".hidden": "h"},
     },
     {
-        "kind": "Secret", "metadata": {"name": "keys"},
+        "kind": "Secret",
+        "metadata": {"name": "keys"},
         "data": {"MODE": encoded("secret"), "tls.key": encoded("line 1\nline 2\n"), "empty": ""},
     },
     service("web-app", "10.96.0.80", {"name": "http-alt", "port": 80}, {"name": "dns", "port": 53, "protocol": "UDP"}),

@@ -1,4 +1,5 @@
 """Compares two observations, and knows the differences that are no faults."""
+
 import pathlib
 import re
 
@@ -17,7 +18,11 @@ NEWER_KEYS = r"status\.(resources|allocatedResources)\.|event pod Normal ResizeS
 # keys and values of both sides.
 ACCEPTED = [
     ("An Event's message is cut", r"(?s)^(event \S+ \w+ \w+: .{1000}).*", r"\1"),
-    ("The error about a `subPath`", r'(failed to prepare subPath for volumeMount "[^"]+" of container "[^"]+"): .*', r"\1"),
+    (
+        "The error about a `subPath`",
+        r'(failed to prepare subPath for volumeMount "[^"]+" of container "[^"]+"): .*',
+        r"\1",
+    ),
     ("An image's `USER` with a group", r"^uid=1234 gid=4321 groups=4321", "uid=1234 gid=0(root) groups=0(root)"),
 ]
 # Deliberate differences that the generator avoids or an observation omits.
@@ -27,7 +32,11 @@ AVOIDED = ["A pod with `runAsGroup` and no `runAsUser`", "A probe that fails whi
 def undocumented():
     """Returns the accepted differences that the manual does not list."""
     lines = MANUAL.read_text().splitlines()
-    return [text for text in [text for text, _, _ in ACCEPTED] + AVOIDED if not any(line.startswith("- " + text) for line in lines)]
+    return [
+        text
+        for text in [text for text, _, _ in ACCEPTED] + AVOIDED
+        if not any(line.startswith("- " + text) for line in lines)
+    ]
 
 
 def rewritten(text):
@@ -40,5 +49,7 @@ def compare(*observations):
     """Takes upstream's observation and ours. Returns both values for each key at which they differ without a reason."""
     upstream, ours = ({rewritten(key): rewritten(value) for key, value in each.items()} for each in observations)
     return {
-        key: (upstream.get(key), ours.get(key)) for key in sorted(upstream.keys() | ours.keys())
-        if upstream.get(key) != ours.get(key) and (key in upstream or not re.match(NEWER_KEYS, key))}
+        key: (upstream.get(key), ours.get(key))
+        for key in sorted(upstream.keys() | ours.keys())
+        if upstream.get(key) != ours.get(key) and (key in upstream or not re.match(NEWER_KEYS, key))
+    }

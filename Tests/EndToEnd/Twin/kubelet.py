@@ -3,6 +3,7 @@
 Needs root, upstream's programs in PATH, and the executable in TAFFRAIL_BINARY (default: .build/release/taffrail).
 Without arguments it runs the quick part of the table.
 """
+
 import argparse
 import concurrent.futures
 import contextlib
@@ -72,7 +73,12 @@ def run_once(sides, case, name):
         for number, requests in enumerate(edits, 1):
             for request in requests:
                 on_both(*request)
-            yield f"edit {number}", converge(observers, lambda pod: pod["status"].get("observedGeneration") == pod["metadata"]["generation"])
+            yield (
+                f"edit {number}",
+                converge(
+                    observers, lambda pod: pod["status"].get("observedGeneration") == pod["metadata"]["generation"]
+                ),
+            )
         # Upstream updates a pod that has ended only if its worker happens to exist still.
         if is_terminal(sides[0].pods[name]):
             return
@@ -107,11 +113,18 @@ def run_case(sides, case, runs):
         except APIError as error:
             latest = {"request": (str(error), "")}
         if not latest:
-            print(f"ok    {case.name}" + (f" (run {number + 1}; before: {list(found)[:3]})" if found else "") + "\n", end="", flush=True)
+            print(
+                f"ok    {case.name}" + (f" (run {number + 1}; before: {list(found)[:3]})" if found else "") + "\n",
+                end="",
+                flush=True,
+            )
             return True
         found = latest
         print(f"      {case.name}: run {number + 1} of {runs} differs\n", end="", flush=True)
-    lines = [f"  {key!r:.400}\n    upstream: {values[0]!r:.900}\n    taffrail: {values[1]!r:.900}" for key, values in found.items()]
+    lines = [
+        f"  {key!r:.400}\n    upstream: {values[0]!r:.900}\n    taffrail: {values[1]!r:.900}"
+        for key, values in found.items()
+    ]
     print("\n".join([f"DIFFERS {case.name}"] + lines[:20]) + "\n", end="", flush=True)
     return False
 
@@ -124,7 +137,9 @@ def main():
     parser.add_argument("--from", type=int, default=0, dest="first", help="first seed (default: 0)")
     parser.add_argument("--parallel", type=int, default=30, help="pods per side at a time (default: 30)")
     parser.add_argument("--runs", type=int, default=RUNS, help=f"runs of a pod that differs (default: {RUNS})")
-    parser.add_argument("--control", action="store_true", help="run upstream on both sides, to find nondeterministic pods")
+    parser.add_argument(
+        "--control", action="store_true", help="run upstream on both sides, to find nondeterministic pods"
+    )
     parser.add_argument("--show", action="store_true", help="print the selected pods as JSON, and run nothing")
     options = parser.parse_args()
     known = {case.name: case for case in TABLE}

@@ -1,4 +1,5 @@
 """A user's view of a pod, as a flat dictionary without the values that differ between any two runs."""
+
 import re
 
 from Harness.client import APIError
@@ -6,12 +7,17 @@ from Harness.client import APIError
 STATUS_LISTS = ("initContainerStatuses", "containerStatuses", "ephemeralContainerStatuses")
 # Waiting reasons and Events of pods that do not start until a user acts.
 BLOCKING_REASONS = {
-    "CreateContainerConfigError", "CreateContainerError", "ErrImageNeverPull", "InvalidImageName",
+    "CreateContainerConfigError",
+    "CreateContainerError",
+    "ErrImageNeverPull",
+    "InvalidImageName",
 }
 BLOCKING_EVENTS = {"FailedMount", "FailedCreatePodSandBox"}
 # Events that depend on timing: a slow API server, and a mount or probe for a pod that has just stopped.
 RACY_EVENT = re.compile(
-    r"failed to sync (configmap|secret) cache|not registered$|probe errored .*(code = NotFound|CONTAINER_EXITED|stopped|deleted state)")
+    r"failed to sync (configmap|secret) cache|not registered$"
+    r"|probe errored .*(code = NotFound|CONTAINER_EXITED|stopped|deleted state)"
+)
 VOLATILE = [
     (r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UID"),
     (r"[0-9a-f]{64}", "ID"),
@@ -86,7 +92,9 @@ class Observer:
         if any(status["state"].get("waiting", {}).get("reason") in BLOCKING_REASONS for status in statuses(pod)):
             return True
         spec = pod["spec"]
-        policies = {container["name"]: container.get("restartPolicy", "") for container in spec.get("initContainers", [])}
+        policies = {
+            container["name"]: container.get("restartPolicy", "") for container in spec.get("initContainers", [])
+        }
         policies |= {each["name"]: each.get("restartPolicy", spec["restartPolicy"]) for each in spec["containers"]}
         policies |= {each["name"]: "Never" for each in spec.get("ephemeralContainers", [])}
 
@@ -108,8 +116,10 @@ class Observer:
         if pod is None:
             return {}, False, {}
         events = [
-            event for event in list(self.side.events[self.name].values())
-            if event["source"].get("component") == "kubelet" and not RACY_EVENT.search(event["message"])]
+            event
+            for event in list(self.side.events[self.name].values())
+            if event["source"].get("component") == "kubelet" and not RACY_EVENT.search(event["message"])
+        ]
         logs = {status["name"]: self.log(status) if has_logs else None for status in statuses(pod)}
         view = {}
         flatten(pod["status"], "status", view)
@@ -139,7 +149,9 @@ class Observer:
             racy.append(" Warning Unhealthy: ")
             # 1.34 resets this condition when a sidecar stops before any container has run, and 1.36 does not.
             has_sidecar = any("restartPolicy" in each for each in pod["spec"].get("initContainers", []))
-            if has_sidecar and not any("containerID" in status for status in pod["status"].get("containerStatuses", [])):
+            if has_sidecar and not any(
+                "containerID" in status for status in pod["status"].get("containerStatuses", [])
+            ):
                 racy.append("[Initialized]")
         view = {stable(key): stable(value) for key, value in view.items() if not any(part in key for part in racy)}
         return pod, self.is_settled(pod, events, logs), view

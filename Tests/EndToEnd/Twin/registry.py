@@ -3,6 +3,7 @@
 The first part of a repository's name selects the image configuration in CONFIGURATIONS; other names do not
 exist. `private/NAME` needs a login whose password does not begin with "revoked".
 """
+
 import base64
 import hashlib
 import http.server
@@ -37,12 +38,16 @@ with tarfile.open(sys.argv[1]) as archive:
 def manifest(repository):
     settings = {"Env": ["PATH=/bin"], "Labels": {"name": repository}, **CONFIGURATIONS[repository.split("/")[0]]}
     config = {
-        "architecture": "arm64" if platform.machine() == "aarch64" else "amd64", "os": "linux", "config": settings,
+        "architecture": "arm64" if platform.machine() == "aarch64" else "amd64",
+        "os": "linux",
+        "config": settings,
         "rootfs": {"type": "layers", "diff_ids": [layer["digest"]]},
     }
     document = {
-        "schemaVersion": 2, "mediaType": MEDIA + "manifest.v1+json",
-        "config": add(json.dumps(config).encode(), "config.v1+json"), "layers": [layer],
+        "schemaVersion": 2,
+        "mediaType": MEDIA + "manifest.v1+json",
+        "config": add(json.dumps(config).encode(), "config.v1+json"),
+        "layers": [layer],
     }
     return add(json.dumps(document).encode(), "manifest.v1+json")["digest"]
 

@@ -1,4 +1,5 @@
 """One side of the twin test: a one-node cluster, with a cache of its pods and Events."""
+
 import collections
 import json
 import pathlib
@@ -19,7 +20,8 @@ class Side:
         self.pods = {}
         self.events = collections.defaultdict(dict)
         self.process = subprocess.Popen(
-            [SCRIPT, kind], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True)
+            [SCRIPT, kind], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True
+        )
 
     def wait_until_ready(self):
         line = next((line for line in self.process.stdout if line.startswith("ready ")), None)

@@ -26,7 +26,8 @@ class ServerTest(unittest.TestCase):
         # Apart from the sandbox's own files, whose modes are not under test.
         self.directory = tempfile.mkdtemp(dir=self.sandbox.directory)
         self.ca, self.certificate, self.key = (
-            self.path("data/pki/" + name) for name in ["ca.crt", "admin.crt", "admin.key"])
+            self.path("data/pki/" + name) for name in ["ca.crt", "admin.crt", "admin.key"]
+        )
 
     def path(self, name):
         return os.path.join(self.directory, name)
@@ -48,16 +49,15 @@ class ServerTest(unittest.TestCase):
         return context
 
     def connect(self, context, session=None):
-        link = context.wrap_socket(
-            socket.create_connection(("127.0.0.1", self.port), LIMIT), session=session)
+        link = context.wrap_socket(socket.create_connection(("127.0.0.1", self.port), LIMIT), session=session)
         self.addCleanup(link.close)
         return link
 
     def curl(self, *arguments):
-        return self.sandbox.output("curl", "--silent", "--show-error", "--noproxy", "*", "--cacert", self.ca,
-                   *arguments)
+        return self.sandbox.output(
+            "curl", "--silent", "--show-error", "--noproxy", "*", "--cacert", self.ca, *arguments
+        )
 
     def admin(self, path, body=None):
         data = ["-H", "Content-Type: application/json", "-d", json.dumps(body)] if body else []
-        return json.loads(self.curl(
-            "--fail", "--cert", self.certificate, "--key", self.key, *data, self.url + path))
+        return json.loads(self.curl("--fail", "--cert", self.certificate, "--key", self.key, *data, self.url + path))

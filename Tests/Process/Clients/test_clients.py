@@ -23,13 +23,18 @@ class Clients(ServerTest):
         self.admin(MAPS, {"metadata": {"name": "first"}})
         accounts = "/api/v1/namespaces/default/serviceaccounts"
         self.admin(accounts, {"metadata": {"name": "robot"}})
-        self.admin("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", {
-            "metadata": {"name": "robot"},
-            "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"},
-            "subjects": [{"kind": "ServiceAccount", "name": "robot", "namespace": "default"}]})
-        audiences = ["https://kubernetes.default.svc"] + [random.Random(seed).randbytes(16).hex() for seed in range(700)]
-        self.token = self.admin(
-            accounts + "/robot/token", {"spec": {"audiences": audiences}})["status"]["token"]
+        self.admin(
+            "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings",
+            {
+                "metadata": {"name": "robot"},
+                "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"},
+                "subjects": [{"kind": "ServiceAccount", "name": "robot", "namespace": "default"}],
+            },
+        )
+        audiences = ["https://kubernetes.default.svc"] + [
+            random.Random(seed).randbytes(16).hex() for seed in range(700)
+        ]
+        self.token = self.admin(accounts + "/robot/token", {"spec": {"audiences": audiences}})["status"]["token"]
         self.assertGreater(len(self.token), 32_000)
         self.bearer = ["-H", "Authorization: Bearer " + self.token]
 
@@ -40,8 +45,16 @@ class Clients(ServerTest):
 
     def check_watch(self, url, *options):
         watch = self.sandbox.start(
-            "curl", "--silent", "--no-buffer", "--noproxy", "*", "--cacert",
-            self.ca, *options, url + MAPS + "?watch=1&fieldSelector=metadata.name!%3Dother")
+            "curl",
+            "--silent",
+            "--no-buffer",
+            "--noproxy",
+            "*",
+            "--cacert",
+            self.ca,
+            *options,
+            url + MAPS + "?watch=1&fieldSelector=metadata.name!%3Dother",
+        )
         listed = len(self.admin(MAPS)["items"])
         for index in range(listed):
             self.assertEqual(json.loads(watch.line(index))["type"], "ADDED")
@@ -81,15 +94,17 @@ class Clients(ServerTest):
         script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "client.js")
         output = self.sandbox.output("node", script, self.url, self.ca, self.certificate, self.key, self.token, MAPS)
         self.assertEqual(
-            output.splitlines(),
-            ["http/1.1 200 false"] + ["http/1.1 200 true"] * 2 + ["h2 200"] * 3 + ["ADDED"])
+            output.splitlines(), ["http/1.1 200 false"] + ["http/1.1 200 true"] * 2 + ["h2 200"] * 3 + ["ADDED"]
+        )
 
     def test_taffrail(self):
         self.check_taffrail(self.url)
 
     def test_nginx(self):
         kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-        self.check_proxy(["nginx", "-e", "stderr", "-p", self.directory, "-c"], f"""
+        self.check_proxy(
+            ["nginx", "-e", "stderr", "-p", self.directory, "-c"],
+            f"""
             daemon off; master_process off; pid {self.path("nginx.pid")}; events {{}}
             http {{
               access_log off; large_client_header_buffers 4 64k;
@@ -104,14 +119,18 @@ class Clients(ServerTest):
                   proxy_ssl_certificate {self.certificate}; proxy_ssl_certificate_key {self.key};
                 }}
               }}
-            }}""")
+            }}""",
+        )
 
     def test_haproxy(self):
         client = self.write("client.pem", read(self.certificate) + "\n" + read(self.key) + "\n")
-        serving = self.write("serving.pem", "".join(
-            read(self.path("data/pki/api." + part)) + "\n" for part in ["crt", "key"]))
+        serving = self.write(
+            "serving.pem", "".join(read(self.path("data/pki/api." + part)) + "\n" for part in ["crt", "key"])
+        )
         for protocol in ["http/1.1", "h2"]:
-            self.check_proxy(["haproxy", "-db", "-q", "-f"], f"""
+            self.check_proxy(
+                ["haproxy", "-db", "-q", "-f"],
+                f"""
                 global
                   maxconn 100
                   tune.bufsize 131072
@@ -123,7 +142,9 @@ class Clients(ServerTest):
                   bind 127.0.0.1:PORT ssl crt {serving} alpn h2,http/1.1
                   http-reuse never
                   server one 127.0.0.1:{self.port} ssl ca-file {self.ca} crt {client} alpn {protocol}
-                """.rstrip() + "\n")
+                """.rstrip()
+                + "\n",
+            )
 
 
 if __name__ == "__main__":

@@ -19,7 +19,8 @@ class Files(ServerTest):
         modes = {
             os.path.relpath(path, self.directory): stat.S_IMODE(os.lstat(path).st_mode)
             for parent, directories, files in os.walk(self.directory)
-            for path in (os.path.join(parent, name) for name in directories + files)}
+            for path in (os.path.join(parent, name) for name in directories + files)
+        }
         self.assertEqual([path for path, mode in modes.items() if mode & 0o022], [])
         for path in ["backup", "data/kubeconfig", "data/pki/ca.key"]:
             self.assertEqual(modes[path], 0o600, path)

@@ -30,9 +30,24 @@ class Sessions(ServerTest):
     def issue(self, name, issuer, is_ca=False, seconds=3600):
         """Returns the certificate and key of `name`. `issuer` is such a pair."""
         certificate, key, request = (self.path(name + part) for part in [".crt", ".key", ".csr"])
-        self.sandbox.output("openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-            "-keyout", key, "-out", request, "-subj", "/CN=" + name)
-        configuration = self.write("ca.conf", f"""
+        self.sandbox.output(
+            "openssl",
+            "req",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-keyout",
+            key,
+            "-out",
+            request,
+            "-subj",
+            "/CN=" + name,
+        )
+        configuration = self.write(
+            "ca.conf",
+            f"""
             [ca]
             default_ca = own
             [own]
@@ -46,11 +61,27 @@ class Sessions(ServerTest):
             commonName = supplied
             [extensions]
             basicConstraints = critical, CA:{is_ca}
-            """.replace("True", "true").replace("False", "false"))
+            """.replace("True", "true").replace("False", "false"),
+        )
         end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=seconds)
-        self.sandbox.output("openssl", "ca", "-batch", "-notext", "-config", configuration, "-cert", issuer[0],
-            "-keyfile", issuer[1], "-in", request, "-out", certificate,
-            "-enddate", end.strftime("%y%m%d%H%M%SZ"))
+        self.sandbox.output(
+            "openssl",
+            "ca",
+            "-batch",
+            "-notext",
+            "-config",
+            configuration,
+            "-cert",
+            issuer[0],
+            "-keyfile",
+            issuer[1],
+            "-in",
+            request,
+            "-out",
+            certificate,
+            "-enddate",
+            end.strftime("%y%m%d%H%M%SZ"),
+        )
         return certificate, key
 
     def setUp(self):
@@ -65,8 +96,22 @@ class Sessions(ServerTest):
 
     def trust_another_ca(self):
         other = self.path("other.crt"), self.path("other.key")
-        self.sandbox.output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-            "-nodes", "-keyout", other[1], "-out", other[0], "-subj", "/CN=other")
+        self.sandbox.output(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-keyout",
+            other[1],
+            "-out",
+            other[0],
+            "-subj",
+            "/CN=other",
+        )
         self.write("data/pki/ca.crt", read(self.ca) + "\n" + read(other[0]))
         return other
 
@@ -152,7 +197,8 @@ class Stopping(ServerTest):
             fields = {":method": "POST", ":scheme": "https", ":authority": "a", ":path": MAPS}
             block = b"".join(
                 bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode()
-                for name, value in fields.items())
+                for name, value in fields.items()
+            )
             link.sendall(frame(HEADERS, 4, 1, block) + frame(DATA, 1, 1, BODY))
             body = b"".join(data for kind, stream, data in received if (kind, stream) == (DATA, 1))
             self.assertIn(b'"late"', body)

@@ -1,4 +1,5 @@
 """The namespace of one case or test: its changes, and observations of its workloads."""
+
 import json
 
 from Harness.wait import LIMIT, until
@@ -51,9 +52,17 @@ class Namespace:
         """Binds ClusterRoles to a new account in this namespace, and returns the account's kubeconfig."""
         subjects = [{"kind": "ServiceAccount", "name": "tenant"}]
         path = self.cluster.account("tenant", self.name)
-        self.do([make("RoleBinding", f"tenant-{index}", subjects=subjects, roleRef={
-            "apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role})
-            for index, role in enumerate(roles)])
+        self.do(
+            [
+                make(
+                    "RoleBinding",
+                    f"tenant-{index}",
+                    subjects=subjects,
+                    roleRef={"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role},
+                )
+                for index, role in enumerate(roles)
+            ]
+        )
         self.await_success("the tenant's permissions", f"--kubeconfig {path} get pods")
         return path
 
@@ -63,15 +72,21 @@ class Namespace:
         return result.stdout
 
     def pods(self, value, label="owner"):
-        return [pod for pod in self.list(f"pods?labelSelector={label}={value}")
-                if "deletionTimestamp" not in pod["metadata"]]
+        return [
+            pod
+            for pod in self.list(f"pods?labelSelector={label}={value}")
+            if "deletionTimestamp" not in pod["metadata"]
+        ]
 
     def endpoints(self, name="web", port=None):
-        slices = self.list(f"endpointslices?labelSelector=kubernetes.io/service-name={name}",
-                           "discovery.k8s.io/v1")
-        return [endpoint["targetRef"]["name"] for part in slices
-                if any(port in (None, each["name"]) for each in part.get("ports") or [])
-                for endpoint in part.get("endpoints") or [] if endpoint["conditions"]["ready"]]
+        slices = self.list(f"endpointslices?labelSelector=kubernetes.io/service-name={name}", "discovery.k8s.io/v1")
+        return [
+            endpoint["targetRef"]["name"]
+            for part in slices
+            if any(port in (None, each["name"]) for each in part.get("ports") or [])
+            for endpoint in part.get("endpoints") or []
+            if endpoint["conditions"]["ready"]
+        ]
 
     def unsettled(self):
         """Returns a workload that is not rolled out and ready, a stale Service, budget or quota, or None."""
@@ -80,10 +95,13 @@ class Namespace:
                 status, name = workload["status"], workload["metadata"]["name"]
                 wanted = workload["spec"].get("replicas", status.get("desiredNumberScheduled"))
                 pods = self.pods(name, *workload["spec"]["selector"]["matchLabels"])
-                if (status.get("observedGeneration") != workload["metadata"]["generation"]
-                        or status.get("updatedReplicas", status.get("updatedNumberScheduled", 0)) != wanted
-                        or status.get("readyReplicas", status.get("numberReady", 0)) != wanted
-                        or len(pods) != wanted or not all(map(is_ready, pods))):
+                if (
+                    status.get("observedGeneration") != workload["metadata"]["generation"]
+                    or status.get("updatedReplicas", status.get("updatedNumberScheduled", 0)) != wanted
+                    or status.get("readyReplicas", status.get("numberReady", 0)) != wanted
+                    or len(pods) != wanted
+                    or not all(map(is_ready, pods))
+                ):
                     return f"{resource}/{name}: {status}"
         for each in self.list("services"):
             selector = ",".join(f"{key}={value}" for key, value in each["spec"]["selector"].items())

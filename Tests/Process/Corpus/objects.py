@@ -2,13 +2,23 @@
 
 IMAGE = "taffrail/busybox:1"
 VERSIONS = {
-    "Deployment": "apps/v1", "StatefulSet": "apps/v1", "DaemonSet": "apps/v1", "Job": "batch/v1",
-    "CronJob": "batch/v1", "Ingress": "networking.k8s.io/v1", "NetworkPolicy": "networking.k8s.io/v1",
-    "Role": "rbac.authorization.k8s.io/v1", "RoleBinding": "rbac.authorization.k8s.io/v1",
-    "PriorityClass": "scheduling.k8s.io/v1", "RuntimeClass": "node.k8s.io/v1",
-    "StorageClass": "storage.k8s.io/v1", "CSIDriver": "storage.k8s.io/v1",
-    "PodDisruptionBudget": "policy/v1", "HorizontalPodAutoscaler": "autoscaling/v2",
-    "APIService": "apiregistration.k8s.io/v1", "HTTPRoute": "gateway.networking.k8s.io/v1",
+    "Deployment": "apps/v1",
+    "StatefulSet": "apps/v1",
+    "DaemonSet": "apps/v1",
+    "Job": "batch/v1",
+    "CronJob": "batch/v1",
+    "Ingress": "networking.k8s.io/v1",
+    "NetworkPolicy": "networking.k8s.io/v1",
+    "Role": "rbac.authorization.k8s.io/v1",
+    "RoleBinding": "rbac.authorization.k8s.io/v1",
+    "PriorityClass": "scheduling.k8s.io/v1",
+    "RuntimeClass": "node.k8s.io/v1",
+    "StorageClass": "storage.k8s.io/v1",
+    "CSIDriver": "storage.k8s.io/v1",
+    "PodDisruptionBudget": "policy/v1",
+    "HorizontalPodAutoscaler": "autoscaling/v2",
+    "APIService": "apiregistration.k8s.io/v1",
+    "HTTPRoute": "gateway.networking.k8s.io/v1",
     "Gateway": "gateway.networking.k8s.io/v1",
     "CustomResourceDefinition": "apiextensions.k8s.io/v1",
     "ValidatingWebhookConfiguration": "admissionregistration.k8s.io/v1",
@@ -26,7 +36,9 @@ def make(kind, name, spec=None, **fields):
 def template(name, container=None, labels=None, **spec):
     """Returns the template of a pod that serves HTTP on port 8080."""
     app = {
-        "name": "app", "image": IMAGE, "ports": [{"name": "http", "containerPort": 8080}],
+        "name": "app",
+        "image": IMAGE,
+        "ports": [{"name": "http", "containerPort": 8080}],
         "command": ["sh", "-c", "echo ok >/tmp/index.html; exec httpd -f -p 8080 -h /tmp"],
         "resources": {"requests": {"memory": "8Mi"}},
     }
@@ -52,9 +64,11 @@ def definition(plural, kind, group, properties=None, **metadata):
     spec = {"properties": properties} if properties else {"x-kubernetes-preserve-unknown-fields": True}
     schema = {"type": "object", "properties": {"spec": {"type": "object"} | spec}}
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
-    body = make("CustomResourceDefinition", f"{plural}.{group}", {
-        "group": group, "scope": "Namespaced", "names": {"plural": plural, "kind": kind},
-        "versions": [version]})
+    body = make(
+        "CustomResourceDefinition",
+        f"{plural}.{group}",
+        {"group": group, "scope": "Namespaced", "names": {"plural": plural, "kind": kind}, "versions": [version]},
+    )
     body["metadata"] |= metadata
     return body
 
@@ -62,4 +76,5 @@ def definition(plural, kind, group, properties=None, **metadata):
 def is_ready(pod):
     return "deletionTimestamp" not in pod["metadata"] and any(
         condition["type"] == "Ready" and condition["status"] == "True"
-        for condition in pod["status"].get("conditions", []))
+        for condition in pod["status"].get("conditions", [])
+    )

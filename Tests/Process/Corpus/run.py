@@ -10,6 +10,7 @@ With hollow nodes, a reader of the cluster and the namespace's administrator pla
 verdict must be the cluster administrator's, or say that they cannot tell. They plan only a sample,
 unless cases are named or TAFFRAIL_TEST_EVERY_CASE is set.
 """
+
 import json
 import os
 import pathlib
@@ -44,8 +45,13 @@ def plan(ns, case, kubeconfig=None):
 
 
 def describe(report):
-    return "".join(f"\n  {each['severity']} {each['type']} {each['name']}: {each['message']}"
-                   for each in report["findings"]) + "\n  " + report.get("error", "")
+    return (
+        "".join(
+            f"\n  {each['severity']} {each['type']} {each['name']}: {each['message']}" for each in report["findings"]
+        )
+        + "\n  "
+        + report.get("error", "")
+    )
 
 
 def grant(kubectl, kind, account, role):
@@ -82,9 +88,11 @@ def judge(cluster, case, users):
     assert status in (0, 2), report
     if case.finding:
         assert status == 2 and any(
-            each["type"] == case.finding and each["severity"] in ("harm", "unknown")
+            each["type"] == case.finding
+            and each["severity"] in ("harm", "unknown")
             and each["namespace"] in ("", ns.name)
-            for each in findings), f"expected {case.finding}:{report}"
+            for each in findings
+        ), f"expected {case.finding}:{report}"
     else:
         assert (status == 2) == case.fails, f"unexpected exit status {status}:{report}"
     if is_proved or not case.proof and case.is_made:
@@ -100,8 +108,9 @@ def judge(cluster, case, users):
 
 def main():
     names = [word for word in sys.argv[1:] if not word.startswith("--")]
-    cases = [case for case in OUTAGES + SAFE
-             if (not names or case.name in names) and (case.containers or not HAS_CONTAINERS)]
+    cases = [
+        case for case in OUTAGES + SAFE if (not names or case.name in names) and (case.containers or not HAS_CONTAINERS)
+    ]
     cluster = Cluster(os.environ["KUBECONFIG"] if HAS_CONTAINERS else None, IS_UPSTREAM)
     failed, errors, done, lock = set(), [], [], threading.Lock()
 

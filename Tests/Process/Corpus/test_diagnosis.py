@@ -1,4 +1,5 @@
 """`taffrail check`, `log why` and the page's banner against a real server."""
+
 import json
 import os
 import pathlib
@@ -53,6 +54,7 @@ class DiagnosisTests(unittest.TestCase):
         def examined():
             incident = self.lanes(ns)["lanes"][0].get("incident", {})
             return incident.get("isExamined") and incident
+
         return until("an incident", examined)
 
     def counts(self, ns):
@@ -61,8 +63,10 @@ class DiagnosisTests(unittest.TestCase):
     def undo(self, ns, target):
         """Returns the objects of the changes that `why` offers to undo."""
         revisions = re.findall(r"revert --change (\d+)", ns.taffrail(f"log why {target}"))
-        return {json.loads(self.cluster.run(f"taffrail log show {each} -o json").stdout.split("\n")[0])["object"]
-                for each in revisions}
+        return {
+            json.loads(self.cluster.run(f"taffrail log show {each} -o json").stdout.split("\n")[0])["object"]
+            for each in revisions
+        }
 
     def test_the_readme_goes_from_a_broken_service_to_its_cure(self):
         ns = Namespace(self.cluster, "demo")
@@ -73,8 +77,10 @@ class DiagnosisTests(unittest.TestCase):
         for _ in range(2):
             bad = self.revision(ns, "set selector service/web app=www", "service/web")
             until("no endpoints", lambda: not ns.endpoints())
-            self.assertIn("services/demo/web: has no ready endpoints: no pod matches its selector app=www",
-                          ns.taffrail("check", status=2))
+            self.assertIn(
+                "services/demo/web: has no ready endpoints: no pod matches its selector app=www",
+                ns.taffrail("check", status=2),
+            )
             why = ns.taffrail("log why services/demo/web")
             command = re.search("To undo this change: (.*)", why)[1]
             self.assertEqual(command, f"taffrail log revert --change {bad}", why)
@@ -106,7 +112,10 @@ class DiagnosisTests(unittest.TestCase):
         hook = json.loads(json.dumps(WEBHOOK).replace('"name": "hook"', '"name": "web", "port": 80'))
         ns.do(hook, "delete pods --all --now")
         until("no endpoints", lambda: not ns.endpoints())
-        until("the webhook as a cause", lambda: "validatingwebhookconfigurations/webhook" in ns.taffrail("log why deploy/web"))
+        until(
+            "the webhook as a cause",
+            lambda: "validatingwebhookconfigurations/webhook" in ns.taffrail("log why deploy/web"),
+        )
 
     def test_why_names_what_a_change_has_taken_from_a_workload(self):
         ns = Namespace(self.cluster, "losses")
@@ -129,16 +138,24 @@ class DiagnosisTests(unittest.TestCase):
         output = self.cluster.run(f"taffrail log revert --change {bad} --yes").stdout
         self.assertRegex(output, "deployments/token/web: .* the service account token")
         self.assertNotRegex(output, "token/other|\nRestored")
-        self.assertIn("token/web restarted", self.cluster.run(f"taffrail log revert --change {bad} --yes --restart").stdout)
+        self.assertIn(
+            "token/web restarted", self.cluster.run(f"taffrail log revert --change {bad} --yes --restart").stdout
+        )
         ns.settle()
         self.assertIn("serviceAccountToken", json.dumps(ns.pods("web")[0]["spec"]["volumes"]))
 
     def test_a_revert_names_a_pod_that_keeps_a_default_limit(self):
         ns = Namespace(self.cluster, "limits")
-        bad = self.revision(ns, make("LimitRange", "small", {"limits": [
-            {"type": "Container", "default": {"memory": "16Mi"}}]}), "limitrange/small")
-        ns.do("run bare --image app", """run own --image app --overrides '{"spec": {"containers": [
-            {"name": "own", "image": "app", "resources": {"limits": {"memory": "1Gi"}}}]}}'""".replace("\n", ""))
+        bad = self.revision(
+            ns,
+            make("LimitRange", "small", {"limits": [{"type": "Container", "default": {"memory": "16Mi"}}]}),
+            "limitrange/small",
+        )
+        ns.do(
+            "run bare --image app",
+            """run own --image app --overrides '{"spec": {"containers": [
+            {"name": "own", "image": "app", "resources": {"limits": {"memory": "1Gi"}}}]}}'""".replace("\n", ""),
+        )
         output = self.cluster.run(f"taffrail log revert --change {bad} --yes --restart").stdout
         self.assertRegex(output, "pods/limits/bare: .* resources")
         self.assertNotRegex(output, "limits/own|\nRestored")
@@ -154,7 +171,9 @@ class DiagnosisTests(unittest.TestCase):
         ns = self.shop("wide")
         tenant = ns.tenant("admin")
         ns.do("create clusterrolebinding NS --clusterrole taffrail:history-reader --serviceaccount NS:tenant")
-        until("a passing check", lambda: self.cluster.run(f"taffrail check --kubeconfig {tenant} -n wide").returncode == 0)
+        until(
+            "a passing check", lambda: self.cluster.run(f"taffrail check --kubeconfig {tenant} -n wide").returncode == 0
+        )
         result = self.cluster.run(f"taffrail plan --kubeconfig {tenant} -n wide -- {ns.script(ROLL)}")
         self.assertEqual(result.returncode, 0, result.stdout)
 
@@ -185,10 +204,15 @@ class DiagnosisTests(unittest.TestCase):
 
     def test_why_names_the_deleted_definition(self):
         ns = Namespace(self.cluster, "custom")
-        ns.do(definition("routes", "Route", "example.com"), "wait crd/routes.example.com --for condition=Established",
-              make("Route", "shop", apiVersion="example.com/v1"), "delete crd routes.example.com")
-        self.assertIn("with customresourcedefinitions/routes.example.com",
-                      ns.taffrail("log why routes.example.com/shop"))
+        ns.do(
+            definition("routes", "Route", "example.com"),
+            "wait crd/routes.example.com --for condition=Established",
+            make("Route", "shop", apiVersion="example.com/v1"),
+            "delete crd routes.example.com",
+        )
+        self.assertIn(
+            "with customresourcedefinitions/routes.example.com", ns.taffrail("log why routes.example.com/shop")
+        )
 
     def test_a_policy_is_suspected_and_an_annotation_is_not(self):
         ns = self.shop("suspect")
@@ -196,7 +220,11 @@ class DiagnosisTests(unittest.TestCase):
         # Stands in for a readiness probe that fails. A hollow node would make the pod ready again.
         self.cluster.kubelet.send_signal(signal.SIGSTOP)
         self.addCleanup(self.cluster.kubelet.send_signal, signal.SIGCONT)
-        status = {"status": {"conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": "2100-01-01T00:00:00Z"}]}}
+        status = {
+            "status": {
+                "conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": "2100-01-01T00:00:00Z"}]
+            }
+        }
         ns.do(f"patch pod {ns.pods('web')[0]['metadata']['name']} --subresource status -p '{json.dumps(status)}'")
         incident = self.incident(ns)
         self.assertEqual((incident["suspect"]["object"], incident["finding"]), ("networkpolicies/suspect/deny", ""))

@@ -1,4 +1,5 @@
 """Every documented type of finding has a case, and a team can accept one for good."""
+
 import json
 import os
 import pathlib
@@ -32,8 +33,10 @@ PLANS = {
     "volumeDeleted": (DATA, ["delete pv $(kubectl -n NS get pvc data -o jsonpath={.spec.volumeName}) --wait=false"]),
     "objectsDeleted": ([make("ConfigMap", "kept")], ["delete namespace NS --wait=false"]),
     "deletionBlocked": ([HELD], ["delete configmap held --wait=false"]),
-    "evictionBlocked": ([WEB + [BUDGET]], [
-        f"drain $(kubectl -n NS get pod {FIRST_POD} -o jsonpath={{.spec.nodeName}}) --pod-selector owner=web --force"]),
+    "evictionBlocked": (
+        [WEB + [BUDGET]],
+        [f"drain $(kubectl -n NS get pod {FIRST_POD} -o jsonpath={{.spec.nodeName}}) --pod-selector owner=web --force"],
+    ),
     "invalid": ([WEB], ["scale deploy/web --replicas 1", "label deploy/web a=b", make("Service", "none", {})]),
     "rolloutIncomplete": ([WEB], ["set resources deploy/web --requests cpu=999"]),
     "endpointsLost": ([[deployment(replicas=3), deployment("green"), service()]], [service(app="green")]),
@@ -48,13 +51,28 @@ PLANS = {
 # The steps after which `check -A` has the type.
 CHECKS = {
     "podsNotReady": [deployment(nodeSelector={"pool": "absent"})],
-    "jobFailed": [make("Job", "late", {"activeDeadlineSeconds": 1, "template": template(
-        "late", restartPolicy="Never", nodeSelector={"pool": "absent"})})],
-    "statusFailed": [GADGETS, "wait crd/widgets.NS.example.com --for condition=Established",
-                     make("Widget", "a", {}, apiVersion="NS.example.com/v1", status=STALLED)],
+    "jobFailed": [
+        make(
+            "Job",
+            "late",
+            {
+                "activeDeadlineSeconds": 1,
+                "template": template("late", restartPolicy="Never", nodeSelector={"pool": "absent"}),
+            },
+        )
+    ],
+    "statusFailed": [
+        GADGETS,
+        "wait crd/widgets.NS.example.com --for condition=Established",
+        make("Widget", "a", {}, apiVersion="NS.example.com/v1", status=STALLED),
+    ],
     "nodeDegraded": [make("Node", "lost", status=NODE)],
-    "serverDegraded": ["-n kube-system create configmap taffrail-health --from-literal " + shlex.quote(
-        "server-9=" + json.dumps([{"component": "OIDC", "cause": "no issuer", "since": "2020-01-01T00:00:00Z"}]))],
+    "serverDegraded": [
+        "-n kube-system create configmap taffrail-health --from-literal "
+        + shlex.quote(
+            "server-9=" + json.dumps([{"component": "OIDC", "cause": "no issuer", "since": "2020-01-01T00:00:00Z"}])
+        )
+    ],
 }
 # A user who may create Deployments, and list neither their pods nor their ReplicaSets.
 BLIND = {"notReconciled", "unreadable"}
@@ -92,8 +110,14 @@ class FindingTests(unittest.TestCase):
 
     def test_what_a_user_cannot_see_is_reported(self):
         ns = Namespace(self.cluster, "blind")
-        ns.do(make("ClusterRole", "NS", apiVersion="rbac.authorization.k8s.io/v1", rules=[
-            {"apiGroups": ["", "apps"], "resources": ["pods", "deployments"], "verbs": ["list"]}]))
+        ns.do(
+            make(
+                "ClusterRole",
+                "NS",
+                apiVersion="rbac.authorization.k8s.io/v1",
+                rules=[{"apiGroups": ["", "apps"], "resources": ["pods", "deployments"], "verbs": ["list"]}],
+            )
+        )
         tenant = ns.tenant("taffrail:history-reader", "blind")
         self.assertLessEqual(BLIND, self.plan(ns, deployment(), flags=f"--kubeconfig {tenant}"))
 
@@ -110,13 +134,19 @@ class FindingTests(unittest.TestCase):
         ns.settle()
         change = "-n accepted -- kubectl set selector service/web app=www"
         self.assertEqual(self.cluster.run(f"taffrail plan {change}").returncode, 2)
-        self.cluster.run(r"printf '\xef\xbb\xbf# Ours\r\nserviceWithoutEndpoints:services/accepted/web # standby\r\n' >ours")
-        self.assertIn("passes with 1 accepted finding", self.cluster.run(f"taffrail plan --accept-file ours {change}").stdout)
+        self.cluster.run(
+            r"printf '\xef\xbb\xbf# Ours\r\nserviceWithoutEndpoints:services/accepted/web # standby\r\n' >ours"
+        )
+        self.assertIn(
+            "passes with 1 accepted finding", self.cluster.run(f"taffrail plan --accept-file ours {change}").stdout
+        )
         ns.do("set selector service/web app=www")
         until("no endpoints", lambda: not ns.endpoints())
         ns.taffrail("check", status=2)
         self.assertIn("no fault found, besides 1 accepted finding", ns.taffrail("check --accept-file ours"))
-        self.assertIn("bad:2:", self.cluster.run(r"printf '\nserviceGone\n' >bad; taffrail check --accept-file bad").stderr)
+        self.assertIn(
+            "bad:2:", self.cluster.run(r"printf '\nserviceGone\n' >bad; taffrail check --accept-file bad").stderr
+        )
         ns.do("annotate service/web taffrail.dev/accept=foreignPods,serviceWithoutEndpoints")
         report = json.loads(ns.taffrail("check -o json"))
         self.assertEqual((report["verdict"], [each["accepted"] for each in report["findings"]]), ("harmful", [True]))

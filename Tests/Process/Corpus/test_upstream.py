@@ -1,4 +1,5 @@
 """`taffrail plan`, `check` and `fork` against upstream's control plane."""
+
 import json
 import pathlib
 import shlex
@@ -15,9 +16,15 @@ from namespaces import Namespace
 from objects import definition, deployment, make, service
 
 TO_WEB = {"to": [{"podSelector": {"matchLabels": {"app": "web"}}}]}
-TO_DNS = {"to": [{"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "kube-system"}},
-                  "podSelector": {"matchLabels": {"k8s-app": "kube-dns"}}}],
-          "ports": [{"port": 53, "protocol": "UDP"}]}
+TO_DNS = {
+    "to": [
+        {
+            "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "kube-system"}},
+            "podSelector": {"matchLabels": {"k8s-app": "kube-dns"}},
+        }
+    ],
+    "ports": [{"port": 53, "protocol": "UDP"}],
+}
 
 
 class UpstreamTests(unittest.TestCase):
@@ -26,11 +33,27 @@ class UpstreamTests(unittest.TestCase):
         cls.cluster = Cluster(is_upstream=True)
         cls.addClassCleanup(cls.cluster.close)
         system = Namespace(cls.cluster, "kube-system")
-        system.do([deployment("coredns", labels={"k8s-app": "kube-dns"}, container={"ports": [{"containerPort": 53, "protocol": "UDP"}]}),
-                   service("kube-dns", [{"port": 53, "protocol": "UDP"}], "coredns")])
+        system.do(
+            [
+                deployment(
+                    "coredns",
+                    labels={"k8s-app": "kube-dns"},
+                    container={"ports": [{"containerPort": 53, "protocol": "UDP"}]},
+                ),
+                service("kube-dns", [{"port": 53, "protocol": "UDP"}], "coredns"),
+            ]
+        )
         cls.shop = Namespace(cls.cluster, "shop")
-        cls.shop.do(WEB + [CLIENT, claim("data"), with_claim("data", "db"), widgets("size"),
-                           make("Secret", "login", stringData={"password": "correct-horse"})])
+        cls.shop.do(
+            WEB
+            + [
+                CLIENT,
+                claim("data"),
+                with_claim("data", "db"),
+                widgets("size"),
+                make("Secret", "login", stringData={"password": "correct-horse"}),
+            ]
+        )
         until("the custom resource", lambda: cls.shop.get("widgets", "shop.example.com/v1").get("items") == [])
         cls.shop.do(make("Widget", "a", {"size": "large"}, apiVersion="shop.example.com/v1"))
         cls.shop.settle()
@@ -63,16 +86,23 @@ class UpstreamTests(unittest.TestCase):
             self.plan(policy("client", "client", egress=[TO_WEB, TO_DNS]), flags=flags)
 
     def test_an_api_that_the_cluster_lacks_fails_the_plan(self):
-        findings, _ = self.plan(make("MutatingAdmissionPolicyBinding", "b", {"policyName": "p"},
-                                     apiVersion="admissionregistration.k8s.io/v1"), status=2)
+        findings, _ = self.plan(
+            make(
+                "MutatingAdmissionPolicyBinding", "b", {"policyName": "p"}, apiVersion="admissionregistration.k8s.io/v1"
+            ),
+            status=2,
+        )
         self.assertIn("does not serve", findings["harm", "invalid", "b"])
 
     def test_a_tenant_is_read_with_gets_only(self):
         self.assertIn("no fault found in what you may read", self.shop.taffrail(f"check --kubeconfig {self.tenant}"))
         self.plan("scale deploy/web --replicas 3", flags=f"--kubeconfig {self.tenant}")
         with open(f"{self.cluster.directory}/server/audit.log") as log:
-            verbs = {event["verb"] for event in map(json.loads, filter(lambda line: line.endswith("\n"), log))
-                     if event.get("userAgent", "").startswith("taffrail")}
+            verbs = {
+                event["verb"]
+                for event in map(json.loads, filter(lambda line: line.endswith("\n"), log))
+                if event.get("userAgent", "").startswith("taffrail")
+            }
         self.assertEqual(verbs, {"get", "list"})
 
     def test_a_fork_has_custom_objects_and_hides_secrets(self):
@@ -87,8 +117,11 @@ class UpstreamTests(unittest.TestCase):
     def test_deleting_a_definition_that_serves_no_version_is_not_harmless(self):
         hidden = definition("relics", "Relic", "old.example.com")
         hidden["spec"]["versions"][0]["served"] = False
-        self.addCleanup(self.shop.do, "patch crd relics.old.example.com --type json -p "
-                        + """'[{"op": "replace", "path": "/spec/versions/0/served", "value": true}]'""")
+        self.addCleanup(
+            self.shop.do,
+            "patch crd relics.old.example.com --type json -p "
+            + """'[{"op": "replace", "path": "/spec/versions/0/served", "value": true}]'""",
+        )
         self.shop.do(hidden)
         until("the CRD", lambda: "Established" in self.shop.do("get crd relics.old.example.com -o yaml"))
         findings, _ = self.plan("delete crd relics.old.example.com", status=2)
@@ -99,9 +132,11 @@ class UpstreamTests(unittest.TestCase):
         self.assertIn("the permissions of users and groups", " ".join(report["notSimulated"]))
 
     def test_a_namespace_that_waits_for_a_pod_loses_its_data_all_the_same(self):
-        hold = self.shop.script("patch pod $(kubectl -n NS get pods -l app=db -o jsonpath={.items[0].metadata.name}) "
-                                + """-p '{"metadata": {"finalizers": ["example.com/hold"]}}'""",
-                                "delete namespace shop --wait=false")
+        hold = self.shop.script(
+            "patch pod $(kubectl -n NS get pods -l app=db -o jsonpath={.items[0].metadata.name}) "
+            + """-p '{"metadata": {"finalizers": ["example.com/hold"]}}'""",
+            "delete namespace shop --wait=false",
+        )
         result = self.cluster.run(f"taffrail plan -- bash -ec {shlex.quote(hold)}")
         self.assertEqual(result.returncode, 2, result.stderr)
         self.assertRegex(result.stdout, "persistentvolumeclaims/shop/data: deleted; the data of volume .* is lost")
@@ -110,16 +145,33 @@ class UpstreamTests(unittest.TestCase):
     def test_history_commands_say_that_there_is_none(self):
         for arguments in "secrets status", "cluster status":
             self.assertIn("not Taffrail", self.cluster.run(f"taffrail {arguments}").stderr)
-        for arguments in "log list", "log why deploy/web", "log serve", "check --at 5m", f"log list --kubeconfig {self.tenant}":
+        for arguments in (
+            "log list",
+            "log why deploy/web",
+            "log serve",
+            "check --at 5m",
+            f"log list --kubeconfig {self.tenant}",
+        ):
             result = self.cluster.run(f"taffrail {arguments}")
             self.assertEqual(result.returncode, 1, arguments)
             self.assertIn("not Taffrail, so it has no history", result.stderr)
 
     def test_unavailable_apis_are_named_and_stop_nothing(self):
         self.addCleanup(self.shop.do, "delete apiservice v1.down.example.com")
-        self.shop.do(make("APIService", "v1.down.example.com", {
-            "group": "down.example.com", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1,
-            "insecureSkipTLSVerify": True, "service": {"namespace": "shop", "name": "absent"}}))
+        self.shop.do(
+            make(
+                "APIService",
+                "v1.down.example.com",
+                {
+                    "group": "down.example.com",
+                    "version": "v1",
+                    "groupPriorityMinimum": 1,
+                    "versionPriority": 1,
+                    "insecureSkipTLSVerify": True,
+                    "service": {"namespace": "shop", "name": "absent"},
+                },
+            )
+        )
         result = self.cluster.run("taffrail check -A")
         self.assertIn("The aggregated API down.example.com/v1 is unavailable", result.stderr)
         self.assertRegex(result.stdout, r"apiservices/v1.down.example.com: (?s:.*)Check: 1 fault [^:]*$")

@@ -4,6 +4,7 @@ upstream.py DIRECTORY [FEATURE_GATE...]
 
 Writes DIRECTORY/kubeconfig, prints `ready`, and runs until it is killed. Its processes end with it.
 """
+
 import os
 import pathlib
 import signal

@@ -10,9 +10,11 @@ NAMES = "subjectAltName=DNS:localhost,DNS:backend.default.svc"
 CA = ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign"]
 NO_KEY_IDS = ["subjectKeyIdentifier=none", "authorityKeyIdentifier=none"]
 KEYS = {
-    "rsa": ["RSA", "-pkeyopt", "rsa_keygen_bits:2048"], "ed25519": ["ED25519"],
+    "rsa": ["RSA", "-pkeyopt", "rsa_keygen_bits:2048"],
+    "ed25519": ["ED25519"],
     **{f"rsa{bits}": ["RSA", "-pkeyopt", f"rsa_keygen_bits:{bits}"] for bits in (1000, 1024)},
-    **{f"p{bits}": ["EC", "-pkeyopt", f"ec_paramgen_curve:P-{bits}"] for bits in (256, 384, 521)}}
+    **{f"p{bits}": ["EC", "-pkeyopt", f"ec_paramgen_curve:P-{bits}"] for bits in (256, 384, 521)},
+}
 
 Certificate = collections.namedtuple("Certificate", "path key")
 # `chain` is the file that the server sends, and `bundle` the one that the client trusts.
@@ -41,18 +43,35 @@ def make(directory):
 
     def issue(issuer, *extensions, subject=None, key="p256", days=2, flags=()):
         key = openssl("genpkey", "-algorithm", *KEYS[key]) if key in KEYS else key
-        request = openssl("req", "-new", "-config", os.devnull, "-key", key,
-                          "-subj", f"/CN=name-{next(numbers)}" if subject is None else subject)
+        request = openssl(
+            "req",
+            "-new",
+            "-config",
+            os.devnull,
+            "-key",
+            key,
+            "-subj",
+            f"/CN=name-{next(numbers)}" if subject is None else subject,
+        )
         signer = ["-CA", issuer.path, "-CAkey", issuer.key] if issuer else ["-signkey", key]
         listed = ["-extfile", file("\n".join(extensions))] if extensions else []
         serial = [] if "-set_serial" in flags else ["-set_serial", str(next(numbers))]
         return Certificate(
-            openssl("x509", "-req", "-in", request, "-days", str(days), *signer, *listed, *serial, *flags), key)
+            openssl("x509", "-req", "-in", request, "-days", str(days), *signer, *listed, *serial, *flags), key
+        )
 
     def add(name, is_trusted, chain, bundle, tls12=False):
         texts = [read(part.path) if isinstance(part, Certificate) else part for part in bundle]
-        shapes.append(Shape(name, is_trusted, file("".join(read(part.path) for part in chain)), chain[0].key,
-                            file("".join(texts)), tls12))
+        shapes.append(
+            Shape(
+                name,
+                is_trusted,
+                file("".join(read(part.path) for part in chain)),
+                chain[0].key,
+                file("".join(texts)),
+                tls12,
+            )
+        )
         print(".", end="", flush=True)
 
     def own(name, is_trusted, *extensions, **options):
@@ -79,22 +98,36 @@ def make(directory):
     add("intermediate as the only anchor", True, [below], [middle])
     add("leaf as the only anchor", True, [below], [below])
     add("leaf beside an unrelated root", True, [leaf], [stranger, leaf])
-    add("bundle with text, a key and a broken block", True, [leaf], [
-        "# comment\n", read(root.key), "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n", root])
+    add(
+        "bundle with text, a key and a broken block",
+        True,
+        [leaf],
+        ["# comment\n", read(root.key), "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n", root],
+    )
     add("bundle with CRLF", True, [leaf], [read(root.path).replace("\n", "\r\n")])
-    own("cert-manager SelfSigned", True, NAMES.replace("=", "=critical,"), *not_a_ca, *NO_KEY_IDS, subject="/",
-        key=rsa)
+    own("cert-manager SelfSigned", True, NAMES.replace("=", "=critical,"), *not_a_ca, *NO_KEY_IDS, subject="/", key=rsa)
     own("Helm genSelfSignedCert", True, NAMES, *not_a_ca, "extendedKeyUsage=serverAuth,clientAuth", key=rsa)
     own("self-signed CA as the server", True, NAMES, *CA, key=rsa)
     for tls12 in (False, True):
         version = " in TLS 1.2" if tls12 else ""
-        signed("RSA without digitalSignature" + version, True, NAMES, "keyUsage=keyEncipherment,dataEncipherment",
-               key=rsa, tls12=tls12)
+        signed(
+            "RSA without digitalSignature" + version,
+            True,
+            NAMES,
+            "keyUsage=keyEncipherment,dataEncipherment",
+            key=rsa,
+            tls12=tls12,
+        )
         for key in ("ed25519", "p384", "p521"):
             signed(f"{key} keys" + version, True, NAMES, by=issue(None, *CA, key=key), key=key, tls12=tls12)
     signed("RSA of 1024 bits", True, NAMES, by=issue(None, *CA, key="rsa1024"), key="rsa1024")
-    signed("RSA-PSS signature", True, NAMES, by=rsa_root,
-           flags=["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"])
+    signed(
+        "RSA-PSS signature",
+        True,
+        NAMES,
+        by=rsa_root,
+        flags=["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"],
+    )
     signed("SHA-512 signature", True, NAMES, flags=["-sha512"])
     signed("root signed with SHA-1", True, NAMES, by=issue(None, *CA, key=rsa, flags=["-sha1"]))
     signed("root without extensions", True, NAMES, by=issue(None))
@@ -102,8 +135,12 @@ def make(directory):
     twins = [issue(None, *CA, *NO_KEY_IDS, subject="/CN=same") for _ in range(2)]
     signed("leaf with its issuer's subject", True, NAMES, *NO_KEY_IDS, by=twins[0], subject="/CN=same")
     add("roots with equal subjects", True, [issue(twins[1], NAMES, *NO_KEY_IDS)], twins)
-    add("expired root before its renewal", True, [leaf],
-        [issue(None, *CA, subject="/CN=root", key=root.key, days=-1), root])
+    add(
+        "expired root before its renewal",
+        True,
+        [leaf],
+        [issue(None, *CA, subject="/CN=root", key=root.key, days=-1), root],
+    )
     through("within name constraints", True, *CA, "nameConstraints=critical,permitted;DNS:localhost,permitted;DNS:.svc")
     explicit = [*CA, "certificatePolicies=1.2.3", "policyConstraints=requireExplicitPolicy:0"]
     through("with a required policy", True, *explicit, leaf=["certificatePolicies=1.2.3"])

@@ -79,20 +79,41 @@ def create(api, path, body):
 def call_webhooks(api, clients):
     """Registers a webhook for each URL and shape, and returns the message of one call to each."""
     prefix = os.urandom(4).hex()
-    create(api, "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", {
-        "metadata": {"name": prefix},
-        "webhooks": [{
-            "name": f"n{index}.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "None",
-            "timeoutSeconds": 30, "objectSelector": {"matchLabels": {prefix: str(index)}},
-            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"],
-                       "resources": ["configmaps"]}],
-            "clientConfig": {"url": url, "caBundle": encoded(shape.bundle)}}
-            for index, (url, shape) in enumerate(clients)]})
+    create(
+        api,
+        "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations",
+        {
+            "metadata": {"name": prefix},
+            "webhooks": [
+                {
+                    "name": f"n{index}.example.com",
+                    "admissionReviewVersions": ["v1"],
+                    "sideEffects": "None",
+                    "timeoutSeconds": 30,
+                    "objectSelector": {"matchLabels": {prefix: str(index)}},
+                    "rules": [
+                        {
+                            "apiGroups": [""],
+                            "apiVersions": ["v1"],
+                            "operations": ["CREATE"],
+                            "resources": ["configmaps"],
+                        }
+                    ],
+                    "clientConfig": {"url": url, "caBundle": encoded(shape.bundle)},
+                }
+                for index, (url, shape) in enumerate(clients)
+            ],
+        },
+    )
 
     def denial(index):
-        response = api.request("POST", "/api/v1/namespaces/default/configmaps?dryRun=All",
-                                 {"metadata": {"name": "c", "labels": {prefix: str(index)}}})
+        response = api.request(
+            "POST",
+            "/api/v1/namespaces/default/configmaps?dryRun=All",
+            {"metadata": {"name": "c", "labels": {prefix: str(index)}}},
+        )
         return response.status != 201 and response.json()["message"]
+
     return [until("the webhook's call", lambda: denial(index)) for index in range(len(clients))]
 
 
@@ -114,9 +135,19 @@ def check(path, **variables):
 
 
 def s3(url, shape, **variables):
-    return SANDBOX.start("taffrail", "backup", "verify", "s3://bucket/prefix", "--passphrase-file", SANDBOX.write("long enough words"),
-                   "--s3-endpoint", url, "--s3-ca-file", shape.bundle,
-                   variables={"AWS_ACCESS_KEY_ID": "example", "AWS_SECRET_ACCESS_KEY": "example", **variables})
+    return SANDBOX.start(
+        "taffrail",
+        "backup",
+        "verify",
+        "s3://bucket/prefix",
+        "--passphrase-file",
+        SANDBOX.write("long enough words"),
+        "--s3-endpoint",
+        url,
+        "--s3-ca-file",
+        shape.bundle,
+        variables={"AWS_ACCESS_KEY_ID": "example", "AWS_SECRET_ACCESS_KEY": "example", **variables},
+    )
 
 
 def etcd(url, shape, **variables):
@@ -126,10 +157,19 @@ def etcd(url, shape, **variables):
 
 
 def issuers(clients):
-    return SANDBOX.write({
-        "apiVersion": "apiserver.config.k8s.io/v1", "kind": "AuthenticationConfiguration",
-        "jwt": [{"issuer": {"url": url, "audiences": ["k"], "certificateAuthority": read(shape.bundle)},
-                 "claimMappings": {"username": {"claim": "sub", "prefix": "oidc:"}}} for url, shape in clients]})
+    return SANDBOX.write(
+        {
+            "apiVersion": "apiserver.config.k8s.io/v1",
+            "kind": "AuthenticationConfiguration",
+            "jwt": [
+                {
+                    "issuer": {"url": url, "audiences": ["k"], "certificateAuthority": read(shape.bundle)},
+                    "claimMappings": {"username": {"claim": "sub", "prefix": "oidc:"}},
+                }
+                for url, shape in clients
+            ],
+        }
+    )
 
 
 class PeerTest(unittest.TestCase):
@@ -145,12 +185,20 @@ class Certificates(PeerTest):
 
     def setUp(self):
         self.servers = [self.listen(Server(shape)) for shape in SHAPES]
-        self.clients = [(f"https://localhost:{server.port}", shape) for server, shape in zip(self.servers, SHAPES, strict=True)]
+        self.clients = [
+            (f"https://localhost:{server.port}", shape) for server, shape in zip(self.servers, SHAPES, strict=True)
+        ]
 
     def assert_verdicts(self, verdicts=None):
         verdicts = verdicts or [server.verdict() for server in self.servers]
-        self.assertEqual([(shape.name, verdict) for (_, shape), verdict in zip(self.clients, verdicts, strict=True)
-                          if verdict != shape.is_trusted], [])
+        self.assertEqual(
+            [
+                (shape.name, verdict)
+                for (_, shape), verdict in zip(self.clients, verdicts, strict=True)
+                if verdict != shape.is_trusted
+            ],
+            [],
+        )
 
     def sample(self):
         """Keeps a few shapes of either verdict, for clients that need a process per shape."""
@@ -187,11 +235,15 @@ class Certificates(PeerTest):
                 server.verdicts.queue.clear()
             self.assertNotRegex("".join(messages), INTERNALS)
             # Without the details, which have the time and Go's internal names.
-            return {shape.name: re.findall(r"x509: ([^:(]*[^:( ])", message)[:1]
-                    for shape, message in zip(SHAPES, messages, strict=True)}
+            return {
+                shape.name: re.findall(r"x509: ([^:(]*[^:( ])", message)[:1]
+                for shape, message in zip(SHAPES, messages, strict=True)
+            }
+
         # Go's TLS reports the small key, so upstream has no x509 cause for it.
-        self.assertEqual(causes(UPSTREAM.api) | {"RSA of 1000 bits": ["1000-bit RSA keys are insecure"]},
-                         causes(OURS.api))
+        self.assertEqual(
+            causes(UPSTREAM.api) | {"RSA of 1000 bits": ["1000-bit RSA keys are insecure"]}, causes(OURS.api)
+        )
 
     def test_kubeconfig(self):
         self.assert_program(lambda url, shape: check(kubeconfig(url, shape)), ["expired"])
@@ -222,23 +274,58 @@ class Certificates(PeerTest):
 
     def test_aggregated_apis(self):
         with Standalone(SANDBOX) as ours:
-            create(ours.api, "/api/v1/namespaces/default/services", {
-                "metadata": {"name": "backend"}, "spec": {"type": "ExternalName", "externalName": "localhost"}})
+            create(
+                ours.api,
+                "/api/v1/namespaces/default/services",
+                {"metadata": {"name": "backend"}, "spec": {"type": "ExternalName", "externalName": "localhost"}},
+            )
             for server, shape in zip(self.servers, SHAPES, strict=True):
-                create(ours.api, "/apis/apiregistration.k8s.io/v1/apiservices", {
-                    "metadata": {"name": f"v1.g{server.port}.example.com"},
-                    "spec": {"group": f"g{server.port}.example.com", "version": "v1", "groupPriorityMinimum": 1,
-                             "versionPriority": 1, "caBundle": encoded(shape.bundle),
-                             "service": {"namespace": "default", "name": "backend", "port": server.port}}})
+                create(
+                    ours.api,
+                    "/apis/apiregistration.k8s.io/v1/apiservices",
+                    {
+                        "metadata": {"name": f"v1.g{server.port}.example.com"},
+                        "spec": {
+                            "group": f"g{server.port}.example.com",
+                            "version": "v1",
+                            "groupPriorityMinimum": 1,
+                            "versionPriority": 1,
+                            "caBundle": encoded(shape.bundle),
+                            "service": {"namespace": "default", "name": "backend", "port": server.port},
+                        },
+                    },
+                )
             self.assert_verdicts()
 
     def test_a_client_certificate_still_needs_digital_signature(self):
         def status(usage):
             key, certificate = SANDBOX.write(""), SANDBOX.write("")
-            SANDBOX.output("openssl", "req", "-x509", "-config", os.devnull, "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=ada",
-                 "-CA", f"{OURS.data}/pki/ca.crt", "-CAkey", f"{OURS.data}/pki/ca.key", "-keyout", key,
-                 "-out", certificate, "-addext", f"keyUsage={usage}", "-addext", "extendedKeyUsage=clientAuth")
+            SANDBOX.output(
+                "openssl",
+                "req",
+                "-x509",
+                "-config",
+                os.devnull,
+                "-newkey",
+                "rsa:2048",
+                "-nodes",
+                "-subj",
+                "/CN=ada",
+                "-CA",
+                f"{OURS.data}/pki/ca.crt",
+                "-CAkey",
+                f"{OURS.data}/pki/ca.key",
+                "-keyout",
+                key,
+                "-out",
+                certificate,
+                "-addext",
+                f"keyUsage={usage}",
+                "-addext",
+                "extendedKeyUsage=clientAuth",
+            )
             return Client(OURS.api.url, OURS.api.ca, (certificate, key)).request("GET", "/api").status
+
         self.assertEqual(status("digitalSignature"), 200)
         self.assertRaises(OSError, status, "keyEncipherment")
 
@@ -247,25 +334,44 @@ class Responses(PeerTest):
     def test_the_same_responses_parse(self):
         def responder(template):
             def respond(head, request):
-                body = json.dumps({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {
-                    "uid": json.loads(request)["request"]["uid"], "allowed": False, "status": {"message": "parsed"}}})
+                body = json.dumps(
+                    {
+                        "apiVersion": "admission.k8s.io/v1",
+                        "kind": "AdmissionReview",
+                        "response": {
+                            "uid": json.loads(request)["request"]["uid"],
+                            "allowed": False,
+                            "status": {"message": "parsed"},
+                        },
+                    }
+                )
                 text = RESPONSES["usual"] if head[0].startswith("POST /hook/ ") else template
                 text = text.replace("SIZE", str(len(body))).replace("HEX", f"{len(body):x}")
                 return text.replace("BODY", body).encode("latin-1").replace(b"GZIP", gzip.compress(body.encode()))
+
             return respond
-        clients = [(f"https://localhost:{self.listen(Server(SHAPES[0], responder(template))).port}", SHAPES[0])
-                   for template in RESPONSES.values()]
+
+        clients = [
+            (f"https://localhost:{self.listen(Server(SHAPES[0], responder(template))).port}", SHAPES[0])
+            for template in RESPONSES.values()
+        ]
         upstream, ours = (
-            {name: message.endswith("denied the request: parsed")
-             for name, message in zip(RESPONSES, call_webhooks(api, clients), strict=True)} for api in (UPSTREAM.api, OURS.api))
+            {
+                name: message.endswith("denied the request: parsed")
+                for name, message in zip(RESPONSES, call_webhooks(api, clients), strict=True)
+            }
+            for api in (UPSTREAM.api, OURS.api)
+        )
         self.assertEqual(upstream, ours)
         self.assertEqual(set(upstream.values()), {True, False})
 
     def test_an_error_page_without_a_type_is_quoted(self):
         server = self.listen(Server(SHAPES[0], lambda head, body: b"HTTP/1.1 502 Bad\r\n\r\nno backend"))
         for api in (UPSTREAM.api, OURS.api):
-            self.assertIn('an error on the server ("no backend")',
-                          call_webhooks(api, [(f"https://localhost:{server.port}", SHAPES[0])])[0])
+            self.assertIn(
+                'an error on the server ("no backend")',
+                call_webhooks(api, [(f"https://localhost:{server.port}", SHAPES[0])])[0],
+            )
 
 
 class Proxies(PeerTest):
@@ -275,34 +381,50 @@ class Proxies(PeerTest):
     def route(self, start, variables, proxy_shape=None):
         """Returns the CONNECT request that a proxy received, and the Host header at the server."""
         server, proxy = self.listen(Server(SHAPES[0])), self.listen(Proxy(proxy_shape))
-        variables = {name: value.replace("PROXY", f"localhost:{proxy.port}").replace("PORT", str(server.port))
-                     for name, value in variables.items()}
+        variables = {
+            name: value.replace("PROXY", f"localhost:{proxy.port}").replace("PORT", str(server.port))
+            for name, value in variables.items()
+        }
         with start(f"https://{self.HOST}:{server.port}", SHAPES[0], **variables):
             self.assertIs(server.verdict(), True)
         lines = [line for head in proxy.heads[:1] + server.heads[:1] for line in head]
-        return [line.replace(str(server.port), "PORT").lower() for line in lines
-                if line.lower().startswith(("connect ", "proxy-authorization:", "host:"))]
+        return [
+            line.replace(str(server.port), "PORT").lower()
+            for line in lines
+            if line.lower().startswith(("connect ", "proxy-authorization:", "host:"))
+        ]
 
     def test_commands_choose_the_proxy_that_kubectl_chooses(self):
-        cases = [{"https_proxy": "PROXY"}, {"HTTP_PROXY": "http://PROXY"}, {"HTTPS_PROXY": "http://a:p%40w@PROXY/"},
-                 {"HTTPS_PROXY": "https://PROXY"}, {"HTTPS_PROXY": "PROXY", "https_proxy": "localhost:1"}]
-        cases += [{"HTTPS_PROXY": "PROXY", "no_proxy": exemptions} for exemptions in
-                  ["*", "a, localhost", ".localhost", "host", "localhost:PORT", "localhost:1", "127.0.0.1"]]
+        cases = [
+            {"https_proxy": "PROXY"},
+            {"HTTP_PROXY": "http://PROXY"},
+            {"HTTPS_PROXY": "http://a:p%40w@PROXY/"},
+            {"HTTPS_PROXY": "https://PROXY"},
+            {"HTTPS_PROXY": "PROXY", "https_proxy": "localhost:1"},
+        ]
+        cases += [
+            {"HTTPS_PROXY": "PROXY", "no_proxy": exemptions}
+            for exemptions in ["*", "a, localhost", ".localhost", "host", "localhost:PORT", "localhost:1", "127.0.0.1"]
+        ]
         for variables in cases:
             print(variables, flush=True)
             with self.subTest(variables):
                 shape = SHAPES[0] if "https://" in str(variables) else None
                 upstream, ours = (
                     self.route(lambda url, shape, **rest: client(kubeconfig(url, shape), **rest), variables, shape)
-                    for client in (kubectl, check))
+                    for client in (kubectl, check)
+                )
                 self.assertEqual(upstream, ours)
 
     def test_an_error_names_the_dead_proxy(self):
         def command(url, shape, **variables):
             return check(kubeconfig(url, shape), **variables)
+
         for client in (command, s3, etcd):
-            with self.subTest(client.__name__), client(
-                    f"https://{self.HOST}:2", SHAPES[0], HTTPS_PROXY="127.0.0.1:1") as process:
+            with (
+                self.subTest(client.__name__),
+                client(f"https://{self.HOST}:2", SHAPES[0], HTTPS_PROXY="127.0.0.1:1") as process,
+            ):
                 process.printed("through the proxy 127.0.0.1:1: Connection refused")
                 self.assertNotRegex(process.output(), INTERNALS)
 
@@ -314,11 +436,14 @@ class Proxies(PeerTest):
 
         @contextlib.contextmanager
         def audit(url, shape, **variables):
-            with Standalone(SANDBOX, "--audit-webhook-config-file", kubeconfig(url, shape), variables=variables) as ours:
+            with Standalone(
+                SANDBOX, "--audit-webhook-config-file", kubeconfig(url, shape), variables=variables
+            ) as ours:
                 yield ours.api.request("GET", "/api/v1/namespaces")
 
         def oidc(url, shape, **variables):
             return Standalone(SANDBOX, "--authentication-config", issuers([(url, shape)]), variables=variables)
+
         for client in (webhook, audit, oidc, s3, etcd):
             with self.subTest(client.__name__):
                 self.assertIn("connect localhost:port http/1.1", self.route(client, {"HTTPS_PROXY": "PROXY"}))

@@ -5,6 +5,7 @@ inference.py [CASE...]
 It makes each change on a recorded Taffrail cluster, whose own log has the true authors and causes, and on
 upstream's recorded control plane. It takes a sample, unless cases are named or TAFFRAIL_TEST_EVERY_CASE is set.
 """
+
 import collections
 import contextlib
 import json
@@ -41,8 +42,11 @@ def guilty_objects(recording, case):
     ns = Namespace(cluster, "corpus-" + case.name)
     ns.do(*case.setup)
     ns.settle()
-    subjects = {f"{resource}/{ns.name}/{each['metadata']['name']}"
-                for resource, group in SUBJECTS.items() for each in ns.list(resource, group)}
+    subjects = {
+        f"{resource}/{ns.name}/{each['metadata']['name']}"
+        for resource, group in SUBJECTS.items()
+        for each in ns.list(resource, group)
+    }
     before = int(ns.get("pods")["metadata"]["resourceVersion"])
     ns.do(*case.change)
     after = int(ns.get("pods")["metadata"]["resourceVersion"])
@@ -50,10 +54,16 @@ def guilty_objects(recording, case):
         case.proof(ns, before)
     recording.catch_up()
     findings = json.loads(cluster.run(f"taffrail check -A -o json {flags}").stdout)["findings"]
-    subjects |= {"/".join(filter(None, (each["resource"], each["namespace"], each["name"])))
-                 for each in findings if ns.name in each["namespace"] + each["name"]}
-    offers = {revision for subject in subjects
-              for revision in re.findall(r"--change (\d+)", cluster.run(f"taffrail why {subject} {flags}").stdout)}
+    subjects |= {
+        "/".join(filter(None, (each["resource"], each["namespace"], each["name"])))
+        for each in findings
+        if ns.name in each["namespace"] + each["name"]
+    }
+    offers = {
+        revision
+        for subject in subjects
+        for revision in re.findall(r"--change (\d+)", cluster.run(f"taffrail why {subject} {flags}").stdout)
+    }
     writes = [lines(cluster, f"log show {revision} {flags}")[0] for revision in offers]
     ns.do(*case.undo or [])
     cluster.api.request("DELETE", f"/api/v1/namespaces/{ns.name}")
@@ -86,11 +96,17 @@ def compare(recording):
         true = truth.get((version(write), write["key"]))
         if not true or "/mark-" in write["key"]:
             continue
-        results = {"author": program(write) == program(true), "cause": versions.get(write["cause"]) == true["cause"],
-                   "origin": inferred_origins[write["revision"]] == true_origins[true["revision"]]}
+        results = {
+            "author": program(write) == program(true),
+            "cause": versions.get(write["cause"]) == true["cause"],
+            "origin": inferred_origins[write["revision"]] == true_origins[true["revision"]],
+        }
         counts.update(["writes"] + [name for name in results if results[name]] + ["unknown"] * (not write["agent"]))
-        misses.update((name, write["key"].split("/")[0], write["verb"], program(write), program(true))
-                      for name in results if not results[name])
+        misses.update(
+            (name, write["key"].split("/")[0], write["verb"], program(write), program(true))
+            for name in results
+            if not results[name]
+        )
     for miss, count in misses.most_common(30):
         print(count, *miss)
     return counts
@@ -98,7 +114,8 @@ def compare(recording):
 
 def main():
     cases = [case for case in OUTAGES if case.name in sys.argv] or OUTAGES[
-        ::1 if "TAFFRAIL_TEST_EVERY_CASE" in os.environ else 10]
+        :: 1 if "TAFFRAIL_TEST_EVERY_CASE" in os.environ else 10
+    ]
     named = both = 0
     with contextlib.ExitStack() as stack, ThreadPoolExecutor(2) as pool:
         recordings = []

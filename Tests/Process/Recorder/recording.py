@@ -1,4 +1,5 @@
 """A `taffrail record` process, and the commands that read its directory."""
+
 import json
 import re
 import signal

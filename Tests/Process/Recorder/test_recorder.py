@@ -1,4 +1,5 @@
 """`taffrail record` and the commands on its directory, against upstream's control plane."""
+
 import base64
 import http.server
 import json
@@ -35,8 +36,14 @@ def setUpModule():
     other = Cluster()
     unittest.addModuleCleanup(other.close)
     reader = account("reader", "reader")
-    cluster.api.call("POST", "/apis/rbac.authorization.k8s.io/v1/clusterroles", {
-        "metadata": {"name": "reader"}, "rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list", "watch"]}]})
+    cluster.api.call(
+        "POST",
+        "/apis/rbac.authorization.k8s.io/v1/clusterroles",
+        {
+            "metadata": {"name": "reader"},
+            "rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list", "watch"]}],
+        },
+    )
     until("the role", lambda: cluster.run(f"kubectl --kubeconfig {reader} get nodes").returncode == 0)
     main = Recording(cluster, "main", "--kubeconfig", reader).start()
 
@@ -47,8 +54,10 @@ def account(name, role):
 
 
 def undo_command(recording, subject):
-    return until(f"the cause of {subject}", lambda: re.findall(
-        r"taffrail log revert --change .*", recording.run(f"why {subject}", None).stdout))[0]
+    return until(
+        f"the cause of {subject}",
+        lambda: re.findall(r"taffrail log revert --change .*", recording.run(f"why {subject}", None).stdout),
+    )[0]
 
 
 class Receiver(http.server.BaseHTTPRequestHandler):
@@ -97,8 +106,10 @@ class RecorderTests(unittest.TestCase):
             past = self.serve(main, *command, "--at", str(good))
             self.assertEqual(ns.do(f"--kubeconfig {past} get service web -o jsonpath={{.spec.selector.app}}"), "web")
         ns.do(f"--kubeconfig {past} {ROLL}", f"--kubeconfig {past} rollout status deploy/web")
-        for flags, error in (f"--yes --kubeconfig {other.environment['KUBECONFIG']}", "is not the cluster that"), (
-                "</dev/null", "nothing was written"):
+        for flags, error in (
+            (f"--yes --kubeconfig {other.environment['KUBECONFIG']}", "is not the cluster that"),
+            ("</dev/null", "nothing was written"),
+        ):
             self.assertIn(error, cluster.run(f"{undo} {flags}").stderr)
         self.assertFalse(ns.endpoints())
         result = cluster.run(undo + " --yes")
@@ -121,11 +132,20 @@ class RecorderTests(unittest.TestCase):
         os.remove(f"{recording.data}/progress.json")
         ns.do("set selector service/web app=www --field-manager '<b>ci</b>'")
         recording.start()
-        self.assertEqual([each["evidence"]["seen"] for each in recording.lines("log list service/web")],
-                         ["late", "late", "relisted"])
+        self.assertEqual(
+            [each["evidence"]["seen"] for each in recording.lines("log list service/web")], ["late", "late", "relisted"]
+        )
         undo_command(recording, "service/web")
-        for view in ("log list", "log changes", "log diff 1h", "log blame service/web", "log at 0s get pods",
-                     "why service/web", "check", "log stats"):
+        for view in (
+            "log list",
+            "log changes",
+            "log diff 1h",
+            "log blame service/web",
+            "log at 0s get pods",
+            "why service/web",
+            "check",
+            "log stats",
+        ):
             self.assertEqual(recording.run(view, None).stderr.count("Gap from"), 2, view)
         browser = Browser(cluster.directory)
         self.addCleanup(browser.close)
@@ -146,9 +166,15 @@ class RecorderTests(unittest.TestCase):
         valued = self.record("valued", "--secret-values", "-n", ns.name)
         for step, password in enumerate(["first-password", "second-password"]):
             ns.do(make("Secret", "login", stringData={"user": "same", "password": password}))
-            cluster.api.request(["POST", "PUT"][step], ns.path("leases" + "/beat" * step, "coordination.k8s.io/v1"), {
-                "metadata": {"name": "beat"} | (ns.get("leases/beat", "coordination.k8s.io/v1")["metadata"] if step else {}),
-                "spec": {"renewTime": f"2030-01-01T00:00:0{step}.000000Z"}})
+            cluster.api.request(
+                ["POST", "PUT"][step],
+                ns.path("leases" + "/beat" * step, "coordination.k8s.io/v1"),
+                {
+                    "metadata": {"name": "beat"}
+                    | (ns.get("leases/beat", "coordination.k8s.io/v1")["metadata"] if step else {}),
+                    "spec": {"renewTime": f"2030-01-01T00:00:0{step}.000000Z"},
+                },
+            )
         self.assertIn(":01.", ns.get("leases/beat", "coordination.k8s.io/v1")["spec"]["renewTime"])
         encoded = base64.b64encode(b"first-password").decode()
         for recording in main, valued:
@@ -173,8 +199,11 @@ class RecorderTests(unittest.TestCase):
         start = recording.catch_up(ns.name)
         ns.do("delete serviceaccount tenant")
         recording.printed("the credentials are not accepted")
-        ns.do("create serviceaccount tenant", "create rolebinding more --clusterrole admin --serviceaccount NS:tenant",
-              f"--kubeconfig {path} config set-credentials admin --token $(kubectl -n NS create token tenant)")
+        ns.do(
+            "create serviceaccount tenant",
+            "create rolebinding more --clusterrole admin --serviceaccount NS:tenant",
+            f"--kubeconfig {path} config set-credentials admin --token $(kubectl -n NS create token tenant)",
+        )
         recording.printed(" Recording ", 2)
         self.assertEqual(recording.lines("log list role/kept")[0]["evidence"]["seen"], "existing")
         # The role was there all the time, although the recording lacks it at the target.
@@ -200,9 +229,12 @@ class RecorderTests(unittest.TestCase):
         cluster.run(f"mkdir stored; tar -C stored -xf {archive}").check_returncode()
         stored = Recording(cluster, "stored/recording")
         self.assertEqual(
-            [(each["change"], each["evidence"]["seen"], each["evidence"]["fieldManager"])
-             for each in stored.lines("log list configmaps/demo/settings")],
-            [("created", "watched", "kubectl-create"), ("data.color red→blue", "relisted", "kubectl-patch")])
+            [
+                (each["change"], each["evidence"]["seen"], each["evidence"]["fieldManager"])
+                for each in stored.lines("log list configmaps/demo/settings")
+            ],
+            [("created", "watched", "kubectl-create"), ("data.color red→blue", "relisted", "kubectl-patch")],
+        )
         self.assertIn("the recorder was not running", stored.run("log changes").stderr)
 
     def test_b_a_revert_still_protects_volumes(self):
@@ -258,8 +290,17 @@ class RecorderTests(unittest.TestCase):
             self.addCleanup(slack.server_close)
             self.addCleanup(slack.shutdown)
             follower = source.start(
-                "taffrail", "check", "--follow", "--for", "1s", "-n", ns.name, *flags,
-                "--webhook", f"http://127.0.0.1:{slack.server_port}/secret")
+                "taffrail",
+                "check",
+                "--follow",
+                "--for",
+                "1s",
+                "-n",
+                ns.name,
+                *flags,
+                "--webhook",
+                f"http://127.0.0.1:{slack.server_port}/secret",
+            )
             follower.printed("(?m)^Checking")
             ns.do(ROLL)
             ns.settle()
@@ -276,25 +317,56 @@ class RecorderTests(unittest.TestCase):
         ns = Namespace(cluster, "audit")
         address, server = f"127.0.0.1:{allocate_port()}", cluster.upstream.data
         by_file = self.record("file", "-n", ns.name, "--audit-log", f"{server}/audit.log")
-        by_hook = self.record("hook", "-n", ns.name, "--audit-listen", address, "--audit-token-file", "token",
-                              "--audit-tls-cert", f"{server}/apiserver.crt", "--audit-tls-key", f"{server}/apiserver.key")
-        self.assertEqual(cluster.run(f"curl -s --noproxy '*' --cacert {server}/apiserver.crt -d '{{}}' -o /dev/null "
-                                     f"-w '%{{http_code}}' https://{address}/guess").stdout, "401")
+        by_hook = self.record(
+            "hook",
+            "-n",
+            ns.name,
+            "--audit-listen",
+            address,
+            "--audit-token-file",
+            "token",
+            "--audit-tls-cert",
+            f"{server}/apiserver.crt",
+            "--audit-tls-key",
+            f"{server}/apiserver.key",
+        )
+        self.assertEqual(
+            cluster.run(
+                f"curl -s --noproxy '*' --cacert {server}/apiserver.crt -d '{{}}' -o /dev/null "
+                f"-w '%{{http_code}}' https://{address}/guess"
+            ).stdout,
+            "401",
+        )
         cluster.run(f"""export KUBECONFIG={server}/hook.conf
-            kubectl config set-cluster a --server https://{address}/$(cat token) --certificate-authority {server}/apiserver.crt
+            kubectl config set-cluster a --server https://{address}/$(cat token)
+            kubectl config set-cluster a --certificate-authority {server}/apiserver.crt
             kubectl config set-context a --cluster a; kubectl config use-context a""").check_returncode()
         users = {name: account(name, "edit") for name in ("one", "two")}
-        cluster.upstream.restart_api_server(f"--audit-webhook-config-file={server}/hook.conf", "--audit-webhook-batch-max-wait=2s")
+        cluster.upstream.restart_api_server(
+            f"--audit-webhook-config-file={server}/hook.conf", "--audit-webhook-batch-max-wait=2s"
+        )
         for recording in by_file, by_hook:
             recording.printed(" Recording ", 2)
-        steps = [("one", "create configmap a"), ("two", "label configmap a x=1"), ("one", "label configmap a y=1"),
-                 ("two", "label configmap a y-"), ("one", "delete configmap a")]
+        steps = [
+            ("one", "create configmap a"),
+            ("two", "label configmap a x=1"),
+            ("one", "label configmap a y=1"),
+            ("two", "label configmap a y-"),
+            ("one", "delete configmap a"),
+        ]
         for user, step in steps:
             ns.do(f"--kubeconfig {users[user]} {step}")
         for recording in by_file, by_hook:
-            until("the users", lambda: [each["user"] for each in recording.lines("log list configmap/a")] == [
-                f"system:serviceaccount:default:{user}" for user, _ in steps])
-            self.assertIn("user system:serviceaccount:default:two (kubectl", recording.run("log changes --user two").stdout)
+            until(
+                "the users",
+                lambda: (
+                    [each["user"] for each in recording.lines("log list configmap/a")]
+                    == [f"system:serviceaccount:default:{user}" for user, _ in steps]
+                ),
+            )
+            self.assertIn(
+                "user system:serviceaccount:default:two (kubectl", recording.run("log changes --user two").stdout
+            )
 
     def test_e_the_recording_equals_its_source_after_random_writes_kills_and_compactions(self):
         seed = int(os.environ.get("TAFFRAIL_SIMULATION_FROM", 1))
@@ -304,11 +376,17 @@ class RecorderTests(unittest.TestCase):
 
         def write(rng):
             name, value = f"o{rng.randrange(12)}", str(rng.random())
-            path, body = rng.choice([
-                (ns.path("configmaps"), make("ConfigMap", name, data={"a": value})),
-                (ns.path("secrets"), make("Secret", name, stringData={"a": value})),
-                (ns.path("deployments", "apps/v1"), deployment(name[:2], rng.randrange(3))),
-                (ns.path("widgets", "example.com/v1"), make("Widget", name, {"a": value}, apiVersion="example.com/v1"))])
+            path, body = rng.choice(
+                [
+                    (ns.path("configmaps"), make("ConfigMap", name, data={"a": value})),
+                    (ns.path("secrets"), make("Secret", name, stringData={"a": value})),
+                    (ns.path("deployments", "apps/v1"), deployment(name[:2], rng.randrange(3))),
+                    (
+                        ns.path("widgets", "example.com/v1"),
+                        make("Widget", name, {"a": value}, apiVersion="example.com/v1"),
+                    ),
+                ]
+            )
             method = rng.choice(["POST", "POST", "PUT", "DELETE"])
             if rng.random() < 0.03:
                 path, body = definitions, crd
@@ -347,9 +425,15 @@ class RecorderTests(unittest.TestCase):
             copy = self.serve(recording, "log", "serve", "--show-secrets")
             source, recorded = (objects(resources, flags) for flags in ("", f"--kubeconfig {copy}"))
             differences.clear()
-            differences.update({key: (source.get(key), recorded.get(key)) for key in source | recorded
-                                if source.get(key) != recorded.get(key)})
+            differences.update(
+                {
+                    key: (source.get(key), recorded.get(key))
+                    for key in source | recorded
+                    if source.get(key) != recorded.get(key)
+                }
+            )
             return len(source) > 200 and not differences
+
         try:
             until("equal states", is_equal)
         except Timeout:

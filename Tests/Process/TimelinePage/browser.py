@@ -11,15 +11,33 @@ import subprocess
 from Harness.wait import LIMIT, Timeout, until
 
 FLAGS = [
-    "--headless", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--no-first-run",
-    "--disable-extensions", "--disable-background-networking", "--disable-component-update",
-    "--disable-sync", "--disable-breakpad", "--no-proxy-server", "--password-store=basic",
+    "--headless",
+    "--remote-debugging-pipe",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--no-first-run",
+    "--disable-extensions",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    "--disable-breakpad",
+    "--no-proxy-server",
+    "--password-store=basic",
     # Every other name and address fails to resolve.
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 ]
 KEY_CODES = {
-    "Tab": 9, "Enter": 13, "Escape": 27, "PageUp": 33, "PageDown": 34, "End": 35, "Home": 36,
-    "ArrowLeft": 37, "ArrowUp": 38, "ArrowRight": 39, "ArrowDown": 40,
+    "Tab": 9,
+    "Enter": 13,
+    "Escape": 27,
+    "PageUp": 33,
+    "PageDown": 34,
+    "End": 35,
+    "Home": 36,
+    "ArrowLeft": 37,
+    "ArrowUp": 38,
+    "ArrowRight": 39,
+    "ArrowDown": 40,
 }
 # Shorthands for the expressions of the tests.
 PRELUDE = """
@@ -37,16 +55,20 @@ class Browser:
         self.replies, replies = os.pipe()
 
         def connect_pipes():
-            for number, pipe in enumerate([fcntl.fcntl(p, fcntl.F_DUPFD, 10)
-                                           for p in (commands, replies)], start=3):
+            for number, pipe in enumerate([fcntl.fcntl(p, fcntl.F_DUPFD, 10) for p in (commands, replies)], start=3):
                 os.dup2(pipe, number)
 
         with open(f"{directory}/chromium.log", "w") as log:
             self.process = subprocess.Popen(
                 ["chromium", *FLAGS, f"--user-data-dir={directory}/chromium", "about:blank"],
                 env={"PATH": os.environ["PATH"], "HOME": directory, "TZ": "UTC"},
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, close_fds=False,
-                preexec_fn=connect_pipes, start_new_session=True)
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                close_fds=False,
+                preexec_fn=connect_pipes,
+                start_new_session=True,
+            )
         os.close(commands)
         os.close(replies)
         self.buffer, self.sequence, self.session = b"", 0, None
@@ -91,23 +113,25 @@ class Browser:
             self.errors.append(details["entry"]["text"])
 
     def evaluate(self, expression):
-        reply = self.call("Runtime.evaluate", expression=f"{{{PRELUDE} ({expression})}}",
-                          returnByValue=True, awaitPromise=True)
+        reply = self.call(
+            "Runtime.evaluate", expression=f"{{{PRELUDE} ({expression})}}", returnByValue=True, awaitPromise=True
+        )
         assert "exceptionDetails" not in reply, f"{expression}: {reply['exceptionDetails']}"
         return reply["result"].get("value")
 
     def until(self, expression, expected=True):
         """Waits until the expression has the expected value."""
         try:
-            until(f"{expression} to be {expected!r}", lambda: self.evaluate(expression), lambda value: value == expected)
+            until(
+                f"{expression} to be {expected!r}", lambda: self.evaluate(expression), lambda value: value == expected
+            )
         except Timeout as error:
             page = self.evaluate("location.hash + '\\n' + document.body.innerText")
             raise Timeout(f"{error}; errors: {self.errors}; the page:\n{page}") from None
 
     def shows(self, selector, *parts):
         """Waits until the text of the matching elements contains all parts."""
-        self.until(f"{json.dumps(parts)}.filter((p) => !text({json.dumps(selector)}).includes(p))",
-                   [])
+        self.until(f"{json.dumps(parts)}.filter((p) => !text({json.dumps(selector)}).includes(p))", [])
 
     def open(self, url):
         """Loads a new document, even if only the fragment differs."""
@@ -126,11 +150,16 @@ class Browser:
         """Presses the mouse at the first fraction of the width, and releases it at the last."""
         box = self.evaluate(f"one({json.dumps(selector)}).getBoundingClientRect().toJSON()")
         moves = [("mouseMoved", fraction) for fraction in fractions[1:]]
-        for kind, fraction in [("mousePressed", fractions[0]), *moves,
-                               ("mouseReleased", fractions[-1])]:
-            self.call("Input.dispatchMouseEvent", type=kind, button="left", clickCount=1,
-                      buttons=int(kind != "mouseReleased"),
-                      x=box["x"] + fraction * box["width"], y=box["y"] + box["height"] / 2)
+        for kind, fraction in [("mousePressed", fractions[0]), *moves, ("mouseReleased", fractions[-1])]:
+            self.call(
+                "Input.dispatchMouseEvent",
+                type=kind,
+                button="left",
+                clickCount=1,
+                buttons=int(kind != "mouseReleased"),
+                x=box["x"] + fraction * box["width"],
+                y=box["y"] + box["height"] / 2,
+            )
 
     def click(self, selector):
         self.until(f"Boolean(one({json.dumps(selector)})?.offsetParent)")
@@ -138,12 +167,10 @@ class Browser:
         self.drag(selector, 0.5)
 
     def resize(self, width, height):
-        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height,
-                  deviceScaleFactor=1, mobile=False)
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
 
     def prefer(self, scheme):
-        self.call("Emulation.setEmulatedMedia",
-                  features=[{"name": "prefers-color-scheme", "value": scheme}])
+        self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
 
     def screenshot(self, path):
         with open(path, "wb") as file:

@@ -15,13 +15,25 @@ def now(fraction=""):
 def pod_status(pod):
     [container] = pod["spec"]["containers"]
     ready = not container["image"].endswith("broken")
-    state = {"running": {"startedAt": now()}} if ready else {"waiting": {
-        "reason": "ImagePullBackOff", "message": f"Back-off pulling image {container['image']}"}}
-    return {"phase": "Running" if ready else "Pending",
-            "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now()}],
-            "containerStatuses": [{"name": container["name"], "image": container["image"],
-                                   "imageID": "", "ready": ready, "restartCount": 0,
-                                   "state": state}]}
+    state = (
+        {"running": {"startedAt": now()}}
+        if ready
+        else {"waiting": {"reason": "ImagePullBackOff", "message": f"Back-off pulling image {container['image']}"}}
+    )
+    return {
+        "phase": "Running" if ready else "Pending",
+        "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now()}],
+        "containerStatuses": [
+            {
+                "name": container["name"],
+                "image": container["image"],
+                "imageID": "",
+                "ready": ready,
+                "restartCount": 0,
+                "state": state,
+            }
+        ],
+    }
 
 
 class Kubelet(threading.Thread):
@@ -30,10 +42,15 @@ class Kubelet(threading.Thread):
     def __init__(self, cluster, node):
         super().__init__(daemon=True)
         self.cluster, self.node, self.stopped = cluster, node, threading.Event()
-        self.send("POST", "/api/v1/nodes", {
-            "metadata": {"name": node}, "spec": {"unschedulable": True},
-            "status": {"conditions": [
-                {"type": "Ready", "status": "True", "lastHeartbeatTime": now()}]}})
+        self.send(
+            "POST",
+            "/api/v1/nodes",
+            {
+                "metadata": {"name": node},
+                "spec": {"unschedulable": True},
+                "status": {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": now()}]},
+            },
+        )
         self.send("POST", LEASES, {"metadata": {"name": node}})
         self.start()
 
@@ -50,8 +67,7 @@ class Kubelet(threading.Thread):
             try:
                 # The last digit of the seconds is ignored: one renewal in ten seconds.
                 if renewed != (renewed := now()[:-2]):
-                    self.send("PATCH", f"{LEASES}/{self.node}",
-                              {"spec": {"renewTime": now(".000000")}})
+                    self.send("PATCH", f"{LEASES}/{self.node}", {"spec": {"renewTime": now(".000000")}})
                 self.synchronize()
             except (APIError, *CONNECTION_ERRORS):
                 renewed = ""  # An election; the next round repeats the work.

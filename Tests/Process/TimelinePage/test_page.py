@@ -42,10 +42,17 @@ def deploy(namespace, name):
     """Creates a Deployment with one replica in a new namespace."""
     create("/api/v1/namespaces", namespace)
     labels = {"app": name}
-    create(f"/apis/apps/v1/namespaces/{namespace}/deployments", name, spec={
-        "selector": {"matchLabels": labels},
-        "template": {"metadata": {"labels": labels},
-                     "spec": {"containers": [{"name": name, "image": "taffrail/busybox:1"}]}}})
+    create(
+        f"/apis/apps/v1/namespaces/{namespace}/deployments",
+        name,
+        spec={
+            "selector": {"matchLabels": labels},
+            "template": {
+                "metadata": {"labels": labels},
+                "spec": {"containers": [{"name": name, "image": "taffrail/busybox:1"}]},
+            },
+        },
+    )
 
 
 def running_pods(namespace, count):
@@ -53,6 +60,7 @@ def running_pods(namespace, count):
         pods = cluster.api.call("GET", f"/api/v1/namespaces/{namespace}/pods")["items"]
         names = [pod["metadata"]["name"] for pod in pods if pod["status"]["phase"] == "Running"]
         return len(names) == count and names
+
     return until(f"{count} running pods in {namespace}", probe, tolerate=(OSError,))
 
 
@@ -125,20 +133,28 @@ class Queries(unittest.TestCase):
         revisions = list(range(scaled - 2, min(scaled + 20, last)))
         for at in revisions + revisions[::-3]:
             rows = fetch(f"api/objects?tab=pods&selector=app%3Dweb&at={at}").json()["rows"]
-            listed = cluster.api.call("GET", "/api/v1/namespaces/shop/pods"
-                                 f"?resourceVersion={at}&resourceVersionMatch=Exact")["items"]
+            listed = cluster.api.call(
+                "GET", f"/api/v1/namespaces/shop/pods?resourceVersion={at}&resourceVersionMatch=Exact"
+            )["items"]
             self.assertEqual(
                 [(row["key"], row["status"], row["node"]) for row in rows],
-                [("pods/shop/" + pod["metadata"]["name"], pod["status"]["phase"],
-                  pod["spec"].get("nodeName", "")) for pod in listed], at)
+                [
+                    ("pods/shop/" + pod["metadata"]["name"], pod["status"]["phase"], pod["spec"].get("nodeName", ""))
+                    for pod in listed
+                ],
+                at,
+            )
 
     def test_histogram_counts_each_write_once(self):
         create("/api/v1/namespaces", "chart")
         since = fetch("api/range").json()["firstTime"] // 10000 * 10000
         query = f"api/histogram?since={since}&width=10000&buckets=200&selector=counted"
         for count in range(1, 4):
-            cluster.api.call("POST", "/api/v1/namespaces/chart/configmaps",
-                        {"metadata": {"name": f"c{count}", "labels": {"counted": ""}}})
+            cluster.api.call(
+                "POST",
+                "/api/v1/namespaces/chart/configmaps",
+                {"metadata": {"name": f"c{count}", "labels": {"counted": ""}}},
+            )
             self.assertEqual(sum(fetch(query).json()["counts"]), count)
 
 
@@ -148,8 +164,9 @@ class BrowserTest(unittest.TestCase):
             browser.screenshot(f"{directory}/{self._testMethodName}.png")
         errors, browser.errors = browser.errors, []
         self.assertEqual(errors, [])
-        self.assertEqual([request for request in browser.requests
-                          if not request.startswith(("http://127.0.0.1:", "about:"))], [])
+        self.assertEqual(
+            [request for request in browser.requests if not request.startswith(("http://127.0.0.1:", "about:"))], []
+        )
 
 
 class Page(BrowserTest):
@@ -177,8 +194,9 @@ class Page(BrowserTest):
         browser.until(NAMES, pods)
         browser.press("ArrowDown", "Enter", "t", "t", "[")
         browser.until("location.hash.includes('at=')")
-        view = f"[{REVISION}, one('#search').value, text('#object-name'), " \
-               "getComputedStyle(document.body).backgroundColor]"
+        view = (
+            f"[{REVISION}, one('#search').value, text('#object-name'), getComputedStyle(document.body).backgroundColor]"
+        )
         expected = [browser.evaluate(REVISION), "web", pods[1], "rgb(15, 19, 24)"]
         browser.until(view, expected)
         browser.open(browser.evaluate("location.href"))
@@ -207,10 +225,8 @@ class Page(BrowserTest):
             ("tab=resources&kind=no&namespace=shop", ["worker-1", "worker-2"]),
             ("tab=pods&selector=app%3Dweb&status=Running", pods),
             ("tab=nodes&namespace=shop&status=Ready", ["worker-1", "worker-2"]),
-            ("tab=writes&namespace=shop&external=1&search=deployments",
-             ["deployments/shop/web"] * 2),
-            (f"tab=writes&namespace=shop&user=admin&at={scaled}&search=deployments",
-             ["deployments/shop/web"] * 2),
+            ("tab=writes&namespace=shop&external=1&search=deployments", ["deployments/shop/web"] * 2),
+            (f"tab=writes&namespace=shop&user=admin&at={scaled}&search=deployments", ["deployments/shop/web"] * 2),
         ]:
             browser.open(f"{url}#{fragment}")
             # Lanes are ordered by health, and a pod may have waited for the first node.
@@ -234,9 +250,12 @@ class Page(BrowserTest):
     def test_cluster_data_stays_text(self):
         # The names of roles may contain almost any character.
         name = MARKUP + "&a=#\u202e"
-        cluster.api.call("POST", f"{RBAC}/namespaces/shop/roles", {"metadata": {
-            "name": name, "annotations": {"note": "</pre><script>alert(2)</script>"}}},
-            headers={"User-Agent": "<b>agent"})
+        cluster.api.call(
+            "POST",
+            f"{RBAC}/namespaces/shop/roles",
+            {"metadata": {"name": name, "annotations": {"note": "</pre><script>alert(2)</script>"}}},
+            headers={"User-Agent": "<b>agent"},
+        )
         browser.open(url + "#tab=writes&namespace=shop&search=roles")
         browser.shows("#list", MARKUP, "<b>agent")
         browser.click("#list .rows .row")
@@ -248,22 +267,37 @@ class Page(BrowserTest):
         self.assertEqual(browser.evaluate("texts('main :is(img, script, b)')"), [])
 
     def test_custom_resource_with_events(self):
-        create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "ships.example.com", spec={
-            "group": "example.com", "scope": "Namespaced",
-            "names": {"plural": "ships", "kind": "Ship"},
-            "versions": [{
-                "name": "v1", "served": True, "storage": True,
-                "additionalPrinterColumns": [{"name": "Port", "type": "string", "jsonPath": ".port"}],
-                "schema": {"openAPIV3Schema": {
-                    "type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
+        create(
+            "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
+            "ships.example.com",
+            spec={
+                "group": "example.com",
+                "scope": "Namespaced",
+                "names": {"plural": "ships", "kind": "Ship"},
+                "versions": [
+                    {
+                        "name": "v1",
+                        "served": True,
+                        "storage": True,
+                        "additionalPrinterColumns": [{"name": "Port", "type": "string", "jsonPath": ".port"}],
+                        "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}},
+                    }
+                ],
+            },
+        )
         ships = "/apis/example.com/v1/namespaces/shop/ships"
         until("the CRD", lambda: cluster.api.request("GET", ships).status == 200, tolerate=(OSError,))
         created = create(ships, "ark", apiVersion="example.com/v1", kind="Ship", port=MARKUP)
-        for kind, name, reason in [("Ship", "ark", "Leak"), ("Ship", "arka", "Other"),
-                                   ("Pod", "ark", "Other")]:
-            create("/api/v1/namespaces/shop/events", f"{kind}-{name}".lower(), type="Warning",
-                   reason=reason, message=MARKUP, count=3,
-                   involvedObject={"kind": kind, "name": name, "namespace": "shop"})
+        for kind, name, reason in [("Ship", "ark", "Leak"), ("Ship", "arka", "Other"), ("Pod", "ark", "Other")]:
+            create(
+                "/api/v1/namespaces/shop/events",
+                f"{kind}-{name}".lower(),
+                type="Warning",
+                reason=reason,
+                message=MARKUP,
+                count=3,
+                involvedObject={"kind": kind, "name": name, "namespace": "shop"},
+            )
         browser.open(url + "#tab=resources")
         browser.shows("#kinds", "ships.example.com", "configmaps")
         browser.click("#kind")
@@ -305,8 +339,12 @@ class Page(BrowserTest):
         browser.shows("#moment-notice", "neither a revision nor a time")
 
     def test_reason_in_words(self):
-        cluster.api.call("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "timed"}},
-                    headers={"Taffrail-Reason": urllib.parse.quote("<i>deadline ran out")})
+        cluster.api.call(
+            "POST",
+            "/api/v1/namespaces/shop/configmaps",
+            {"metadata": {"name": "timed"}},
+            headers={"Taffrail-Reason": urllib.parse.quote("<i>deadline ran out")},
+        )
         browser.open(url + "#object=configmaps/shop/timed")
         browser.shows("#tree .reason", "<i>deadline ran out")
 
@@ -324,12 +362,20 @@ class Page(BrowserTest):
         denied = sandbox.start("taffrail", "ui", "--kubeconfig", kubeconfig)
         self.assertEqual(denied.wait(LIMIT), 1)
         self.assertIn("taffrail:history-reader", denied.output())
-        create(f"{RBAC}/namespaces/shop/roles", "clerk", rules=[
-            {"apiGroups": ["history.taffrail.dev"], "resources": ["*"], "verbs": ["get", "list"]},
-            {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]}])
-        create(f"{RBAC}/namespaces/shop/rolebindings", "clerk",
-               roleRef={"kind": "Role", "name": "clerk"},
-               subjects=[{"kind": "ServiceAccount", "name": "clerk", "namespace": "shop"}])
+        create(
+            f"{RBAC}/namespaces/shop/roles",
+            "clerk",
+            rules=[
+                {"apiGroups": ["history.taffrail.dev"], "resources": ["*"], "verbs": ["get", "list"]},
+                {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]},
+            ],
+        )
+        create(
+            f"{RBAC}/namespaces/shop/rolebindings",
+            "clerk",
+            roleRef={"kind": "Role", "name": "clerk"},
+            subjects=[{"kind": "ServiceAccount", "name": "clerk", "namespace": "shop"}],
+        )
         browser.open(f"{start_ui(kubeconfig)}#tab=pods&object=pods/shop/{first_pod}")
         browser.until(NAMES, pods)
         browser.shows("#replica-notice", "permission")
@@ -358,7 +404,9 @@ class Page(BrowserTest):
         cluster.servers[leader].send_signal(signal.SIGSTOP)
         self.addCleanup(cluster.servers[leader].send_signal, signal.SIGCONT)
         browser.shows("#replicas", f"{leader} down", "leader")
-        cluster.clients[leader % 3 + 1].call("POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "thawed"}})
+        cluster.clients[leader % 3 + 1].call(
+            "POST", "/api/v1/namespaces/shop/configmaps", {"metadata": {"name": "thawed"}}
+        )
         browser.shows("#list", "configmaps/shop/thawed")
         cluster.servers[leader].send_signal(signal.SIGCONT)
         browser.shows("#replicas", f"{leader} follower")
@@ -379,26 +427,37 @@ class Rollout(BrowserTest):
 
     def set_image(self, image, user):
         container = {"name": "app", "image": image}
-        return revision(cluster.api.call(
-            "PATCH", f"{self.PATH}/checkout",
-            {"spec": {"template": {"spec": {"containers": [container]}}}},
-            headers={"Impersonate-User": user, "Impersonate-Group": "system:masters"}))
+        return revision(
+            cluster.api.call(
+                "PATCH",
+                f"{self.PATH}/checkout",
+                {"spec": {"template": {"spec": {"containers": [container]}}}},
+                headers={"Impersonate-User": user, "Impersonate-Group": "system:masters"},
+            )
+        )
 
     def test_bad_rollout(self):
         self.addCleanup(Kubelet(cluster, "edge").stop)
         create("/api/v1/namespaces", "fleet")
         for name in ("api", "checkout"):
-            create(self.PATH, name, spec={
-                "replicas": 2, "selector": {"matchLabels": {"app": name}},
-                "template": {"metadata": {"labels": {"app": name}}, "spec": {
-                    "nodeName": "edge", "containers": [{"name": "app", "image": "app:1"}]}}})
+            create(
+                self.PATH,
+                name,
+                spec={
+                    "replicas": 2,
+                    "selector": {"matchLabels": {"app": name}},
+                    "template": {
+                        "metadata": {"labels": {"app": name}},
+                        "spec": {"nodeName": "edge", "containers": [{"name": "app", "image": "app:1"}]},
+                    },
+                },
+            )
         browser.open(url + "#namespace=fleet")
         browser.shows("#statuses", "2 Healthy")
         self.assertTrue(browser.evaluate("one('#incident').hidden"))
 
         bad = self.set_image("app:broken", MARKUP)
-        browser.shows("#incident", "fleet/checkout is degraded since", "ImagePullBackOff", MARKUP,
-                      "app:1→app:broken")
+        browser.shows("#incident", "fleet/checkout is degraded since", "ImagePullBackOff", MARKUP, "app:1→app:broken")
         browser.until(NAMES, ["checkout", "api"])
         self.assertEqual(browser.evaluate("texts('main img')"), [])
         self.assertEqual(cluster.api.call("GET", f"{self.PATH}/checkout")["status"]["readyReplicas"], 2)

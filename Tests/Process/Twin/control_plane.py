@@ -1,4 +1,5 @@
 """One side of the controller twin test: a cluster, its watched objects, and a user's view of a namespace."""
+
 import collections
 import json
 import os
@@ -12,37 +13,64 @@ from Harness.cluster import Cluster
 from objects import is_ready
 
 RESOURCES = {
-    "Deployment": "apis/apps/v1 deployments", "ReplicaSet": "apis/apps/v1 replicasets",
-    "StatefulSet": "apis/apps/v1 statefulsets", "DaemonSet": "apis/apps/v1 daemonsets",
-    "CronJob": "apis/batch/v1 cronjobs", "Job": "apis/batch/v1 jobs",
-    "ReplicationController": "api/v1 replicationcontrollers", "ControllerRevision": "apis/apps/v1 controllerrevisions",
-    "Pod": "api/v1 pods", "Service": "api/v1 services", "Endpoints": "api/v1 endpoints",
-    "EndpointSlice": "apis/discovery.k8s.io/v1 endpointslices", "ResourceQuota": "api/v1 resourcequotas",
+    "Deployment": "apis/apps/v1 deployments",
+    "ReplicaSet": "apis/apps/v1 replicasets",
+    "StatefulSet": "apis/apps/v1 statefulsets",
+    "DaemonSet": "apis/apps/v1 daemonsets",
+    "CronJob": "apis/batch/v1 cronjobs",
+    "Job": "apis/batch/v1 jobs",
+    "ReplicationController": "api/v1 replicationcontrollers",
+    "ControllerRevision": "apis/apps/v1 controllerrevisions",
+    "Pod": "api/v1 pods",
+    "Service": "api/v1 services",
+    "Endpoints": "api/v1 endpoints",
+    "EndpointSlice": "apis/discovery.k8s.io/v1 endpointslices",
+    "ResourceQuota": "api/v1 resourcequotas",
     "PodDisruptionBudget": "apis/policy/v1 poddisruptionbudgets",
-    "PersistentVolumeClaim": "api/v1 persistentvolumeclaims", "ServiceAccount": "api/v1 serviceaccounts",
+    "PersistentVolumeClaim": "api/v1 persistentvolumeclaims",
+    "ServiceAccount": "api/v1 serviceaccounts",
     "Event": "api/v1 events",
 }
 # A `kubectl` that dispatches to the server's version would be another program on each side.
-KUBECTL = shutil.which("kubectl.1.33", path=os.path.dirname(os.path.realpath(shutil.which("kubectl") or "."))) or "kubectl"
+KUBECTL = (
+    shutil.which("kubectl.1.33", path=os.path.dirname(os.path.realpath(shutil.which("kubectl") or "."))) or "kubectl"
+)
 # Gates that 1.34 has, that are on by default in 1.36, and that affect workloads.
-FEATURE_GATES = ("ContainerRestartRules", "DeploymentReplicaSetTerminatingReplicas", "EnvFiles", "HostnameOverride",
-                 "ImageVolume")
+FEATURE_GATES = (
+    "ContainerRestartRules",
+    "DeploymentReplicaSetTerminatingReplicas",
+    "EnvFiles",
+    "HostnameOverride",
+    "ImageVolume",
+)
 # Pods with this scheduler stay pending until a step writes their status.
 NO_SCHEDULER = "none"
 # Upstream records these Events only if it loses a race with its own caches.
 RACY_EVENTS = {
-    "FailedToUpdateEndpoint", "FailedToCreateEndpoint", "FailedToUpdateEndpointSlices", "NoPods", "FailedCreate",
-    "FailedDelete", "CalculateExpectedPodCountFailed", "UnmanagedPods", "MissingJob", "UnexpectedJob",
-    "RecreatingFailedPod", "RecreatingTerminatedPod",
+    "FailedToUpdateEndpoint",
+    "FailedToCreateEndpoint",
+    "FailedToUpdateEndpointSlices",
+    "NoPods",
+    "FailedCreate",
+    "FailedDelete",
+    "CalculateExpectedPodCountFailed",
+    "UnmanagedPods",
+    "MissingJob",
+    "UnexpectedJob",
+    "RecreatingFailedPod",
+    "RecreatingTerminatedPod",
 }
 # Which of these a stalled rollout shows depends on the order of upstream's status writes.
 IN_PROGRESS = {"NewReplicaSetCreated", "FoundNewReplicaSet", "ReplicaSetUpdated"}
-GENERATED = [(re.compile(pattern), name) for pattern, name in [
-    (r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UID"),
-    (r"\b20(?!20)\d\d-\d\d-\d\dT[\d:.]+Z", "TIME"),
-    (r"\b(10|100|172|198)(\.\d+){3}\b", "IP"),
-    (r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{5}\b", "RANDOM"),
-]]
+GENERATED = [
+    (re.compile(pattern), name)
+    for pattern, name in [
+        (r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UID"),
+        (r"\b20(?!20)\d\d-\d\d-\d\dT[\d:.]+Z", "TIME"),
+        (r"\b(10|100|172|198)(\.\d+){3}\b", "IP"),
+        (r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{5}\b", "RANDOM"),
+    ]
+]
 
 
 def path(kind, namespace, name=""):
@@ -68,7 +96,9 @@ class ControlPlane:
     def watch(self, kind, url, version):
         while not self.is_stopped:
             try:
-                with self.cluster.api.stream("GET", f"{url}?watch&allowWatchBookmarks=true&resourceVersion={version}") as stream:
+                with self.cluster.api.stream(
+                    "GET", f"{url}?watch&allowWatchBookmarks=true&resourceVersion={version}"
+                ) as stream:
                     for line in stream:
                         event = json.loads(line)
                         assert event.get("type", "ERROR") != "ERROR" or self.is_stopped, event
@@ -89,7 +119,9 @@ class ControlPlane:
         return response.status, response.json()
 
     def kubectl(self, namespace, words, body=None):
-        result = self.cluster.execute(KUBECTL, "-n", namespace, *words, input=json.dumps(body), variables={"GOGC": "off"})
+        result = self.cluster.execute(
+            KUBECTL, "-n", namespace, *words, input=json.dumps(body), variables={"GOGC": "off"}
+        )
         return result.returncode, result.stdout + result.stderr
 
 
@@ -146,8 +178,10 @@ class NamespaceMirror:
         annotations.pop("endpoints.kubernetes.io/last-change-trigger-time", None)
         status["conditions"] = {each["type"]: each for each in status.get("conditions") or []}
         if kind == "Pod":
-            body["status"] = {"phase": status["phase"], "ready": is_ready(body | {"status": {
-                "conditions": status["conditions"].values()}})}
+            body["status"] = {
+                "phase": status["phase"],
+                "ready": is_ready(body | {"status": {"conditions": status["conditions"].values()}}),
+            }
         elif kind == "Job" and body["spec"]["suspend"]:
             # 1.36 clears it at the suspension, and 1.34 does not.
             status.pop("startTime", None)
@@ -163,7 +197,8 @@ class NamespaceMirror:
             body["ports"] = in_order(body.get("ports") or [])
         elif kind == "Endpoints":
             body["subsets"] = in_order(
-                {name: in_order(members) for name, members in subset.items()} for subset in body.get("subsets", []))
+                {name: in_order(members) for name, members in subset.items()} for subset in body.get("subsets", [])
+            )
         elif kind == "ReplicaSet" and "pod-template-hash" in meta.get("labels", {}):
             # The number of steps in a rolling update depends on timing.
             del meta["generation"]
@@ -188,7 +223,9 @@ class NamespaceMirror:
         uids = {body["metadata"]["uid"] for body in objects}
         is_quota_full = any(
             int(quota["status"].get("used", {}).get("pods", 0)) >= int(quota["spec"]["hard"]["pods"])
-            for quota in objects if quota["kind"] == "ResourceQuota")
+            for quota in objects
+            if quota["kind"] == "ResourceQuota"
+        )
         for body in objects:
             kind, meta, spec, status = body["kind"], body["metadata"], body.get("spec", {}), body.get("status", {})
             name = f"{kind} {meta['name']}"
@@ -197,8 +234,11 @@ class NamespaceMirror:
             if any(owner["uid"] not in uids for owner in meta.get("ownerReferences", [])):
                 return f"{name} has lost its owner"
             if kind == "Pod":
-                if status["phase"] == "Pending" and spec["schedulerName"] != NO_SCHEDULER and not any(
-                        each.get("reason") == "Unschedulable" for each in status.get("conditions", [])):
+                if (
+                    status["phase"] == "Pending"
+                    and spec["schedulerName"] != NO_SCHEDULER
+                    and not any(each.get("reason") == "Unschedulable" for each in status.get("conditions", []))
+                ):
                     return f"{name} is starting"
                 if status["phase"] in ("Succeeded", "Failed") and meta.get("finalizers"):
                     return f"{name} is not counted"
@@ -206,15 +246,24 @@ class NamespaceMirror:
                 if status.get("observedGeneration") != meta["generation"] and "SyncFailed" not in str(status):
                     return f"{name} is not observed"
             if kind in ("ReplicaSet", "ReplicationController", "Job"):
-                active = [pod for pod in objects if pod["kind"] == "Pod"
-                          and pod["status"]["phase"] in ("Pending", "Running")
-                          and any(owner["uid"] == meta["uid"] for owner in pod["metadata"].get("ownerReferences", []))]
-                counts = (status.get("active" if kind == "Job" else "replicas", 0),
-                          status.get("ready" if kind == "Job" else "readyReplicas", 0))
+                active = [
+                    pod
+                    for pod in objects
+                    if pod["kind"] == "Pod"
+                    and pod["status"]["phase"] in ("Pending", "Running")
+                    and any(owner["uid"] == meta["uid"] for owner in pod["metadata"].get("ownerReferences", []))
+                ]
+                counts = (
+                    status.get("active" if kind == "Job" else "replicas", 0),
+                    status.get("ready" if kind == "Job" else "readyReplicas", 0),
+                )
                 if counts != (len(active), sum(map(is_ready, active))) or not status:
                     return f"{name} has a stale status"
-                if kind != "Job" and len(active) != spec["replicas"] and not (
-                        is_quota_full and status.get("conditions")):
+                if (
+                    kind != "Job"
+                    and len(active) != spec["replicas"]
+                    and not (is_quota_full and status.get("conditions"))
+                ):
                     return f"{name} is scaling"
         return None
 

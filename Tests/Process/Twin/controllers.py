@@ -3,6 +3,7 @@
 
 Needs TAFFRAIL_BINARY, and kubectl, etcd and upstream's control plane in PATH. Without options, runs a quick set.
 """
+
 import argparse
 import concurrent.futures
 import itertools
@@ -87,7 +88,7 @@ class Twin:
         self.node_pools = queue.SimpleQueue()
         names = sorted(planes[0].cluster.nodes())
         for index in range(0, len(names), NODES_PER_WORKER):
-            self.node_pools.put(names[index:index + NODES_PER_WORKER])
+            self.node_pools.put(names[index : index + NODES_PER_WORKER])
 
     def run(self, scenario):
         """Returns the verdict, and the report of the last attempt that differed."""
@@ -117,8 +118,9 @@ class Twin:
 
                 def is_observed(mirror):
                     generation = (outputs[mirror.plane] or {}).get("generation")
-                    return not generation or any(body["metadata"]["generation"] == generation
-                                                 for body in mirror.list(*scenarios.ROLLING_KINDS))
+                    return not generation or any(
+                        body["metadata"]["generation"] == generation for body in mirror.list(*scenarios.ROLLING_KINDS)
+                    )
 
                 found = settle(mirrors, 0 if step.is_immediate else quiet, patience, is_observed)
                 found += differences(*outputs.values(), ("Output",))
@@ -126,9 +128,10 @@ class Twin:
                     topic = accepted_differences.explanation(mirrors[0], titles[-1], [each[0] for each in found])
                     if topic:
                         return "accepted", [topic]
-                    return "different", titles[-3 if step.is_immediate else 0:] + [
+                    return "different", titles[-3 if step.is_immediate else 0 :] + [
                         f"  {'.'.join(location)}: upstream {brief(upstream)}, Taffrail {brief(ours)}"
-                        for location, upstream, ours in found[:12]]
+                        for location, upstream, ours in found[:12]
+                    ]
             return "equal", []
         finally:
             self.clean_up(namespace, nodes)
@@ -140,22 +143,32 @@ class Twin:
                 if kind != "ServiceAccount" and plane.namespace(namespace).list(kind):
                     plane.request("DELETE", path(kind, namespace) + "?propagationPolicy=Background")
             for node in nodes:
-                plane.request("PATCH", f"/api/v1/nodes/{node}", {
-                    "metadata": {"labels": {"excluded": None}}, "spec": {"taints": None, "unschedulable": None},
-                }, "application/merge-patch+json")
+                plane.request(
+                    "PATCH",
+                    f"/api/v1/nodes/{node}",
+                    {
+                        "metadata": {"labels": {"excluded": None}},
+                        "spec": {"taints": None, "unschedulable": None},
+                    },
+                    "application/merge-patch+json",
+                )
 
 
 def select_scenarios(options):
     """Returns the scenarios by the option that repeats each."""
+
     def sequences(seeds):
         return {f"--seed {seed}": scenarios.Sequence(seed, STEPS) for seed in seeds}
 
     def fields(pairs, is_complete):
         selected = {}
         for kind, owner in pairs:
-            edited = [field for field in template_fields.TYPES[owner]
-                      if template_fields.key(field) not in template_fields.GATED
-                      and (is_complete or field.type in template_fields.TYPES or field.type == "map:Quantity")]
+            edited = [
+                field
+                for field in template_fields.TYPES[owner]
+                if template_fields.key(field) not in template_fields.GATED
+                and (is_complete or field.type in template_fields.TYPES or field.type == "map:Quantity")
+            ]
             if edited:
                 selected[f"--fields {kind}/{owner}"] = scenarios.field_edits(kind, edited, is_complete)
         return selected
@@ -163,7 +176,8 @@ def select_scenarios(options):
     every_pair = list(itertools.product(scenarios.ROLLING_KINDS, template_fields.PATHS))
     if options.seed or options.fields:
         return sequences(options.seed) | fields(
-            [pair for pair in every_pair if {"all", pair[0], "/".join(pair)} & set(options.fields)], True)
+            [pair for pair in every_pair if {"all", pair[0], "/".join(pair)} & set(options.fields)], True
+        )
     if options.seeds is not None:
         return sequences(range(options.seeds)) | fields(every_pair, True)
     return sequences(QUICK_SEEDS) | fields(zip(itertools.cycle(scenarios.ROLLING_KINDS), template_fields.PATHS), False)
@@ -171,12 +185,22 @@ def select_scenarios(options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seeds", type=int, metavar="N", help="run N sequences, and every edit of every template field")
+    parser.add_argument(
+        "--seeds", type=int, metavar="N", help="run N sequences, and every edit of every template field"
+    )
     parser.add_argument("--seed", type=int, nargs="+", default=[], help="run only these sequences")
-    parser.add_argument("--fields", nargs="+", default=[], metavar="KIND[/TYPE]",
-                        help="run only these template edits, such as Deployment/PodSpec, DaemonSet or all")
-    parser.add_argument("--upstream-only", action="store_true",
-                        help="compare upstream with itself, to find comparisons that are not deterministic")
+    parser.add_argument(
+        "--fields",
+        nargs="+",
+        default=[],
+        metavar="KIND[/TYPE]",
+        help="run only these template edits, such as Deployment/PodSpec, DaemonSet or all",
+    )
+    parser.add_argument(
+        "--upstream-only",
+        action="store_true",
+        help="compare upstream with itself, to find comparisons that are not deterministic",
+    )
     options = parser.parse_args()
     selected = select_scenarios(options)
     if not selected:
@@ -200,10 +224,18 @@ def main():
         for plane in planes:
             plane.stop()
     if "different" not in verdicts:
-        errors += [f"upstream rejects the sample of {template_fields.key(field)}; add a valid one to template_fields.py"
-                   for field in sorted(scenarios.rejected_fields)]
-    counts = ", ".join(f"{verdicts.count(each)} {each}" for each in ("equal", "equal on a retry", "accepted", "different"))
-    print(*errors, f"{len(verdicts)} scenarios, {next(twin.steps)} steps, {time.monotonic() - start:.0f} s: {counts}", sep="\n")
+        errors += [
+            f"upstream rejects the sample of {template_fields.key(field)}; add a valid one to template_fields.py"
+            for field in sorted(scenarios.rejected_fields)
+        ]
+    counts = ", ".join(
+        f"{verdicts.count(each)} {each}" for each in ("equal", "equal on a retry", "accepted", "different")
+    )
+    print(
+        *errors,
+        f"{len(verdicts)} scenarios, {next(twin.steps)} steps, {time.monotonic() - start:.0f} s: {counts}",
+        sep="\n",
+    )
     return 1 if errors or "different" in verdicts else 0
 
 

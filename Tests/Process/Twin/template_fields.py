@@ -1,4 +1,5 @@
 """Pod templates that differ in one field, for every field that the catalogue has below PodTemplateSpec."""
+
 import collections
 import os
 
@@ -12,67 +13,141 @@ LOCALHOST = {"type": "Localhost"}
 
 # Valid values, by `Type.field` or by field name, where the value that follows from the type is invalid.
 SAMPLES = {
-    "accessModes": ["ReadWriteOnce"], "action": "Restart", "apiGroup": "example.com", "apiVersion": "v1",
-    "cachingMode": "None", "devicePath": "/dev/a", "diskURI": "https://example.com/a", "divisor": "1",
-    "dnsPolicy": "Default", "effect": "NoExecute", "expirationSeconds": 600, "fieldPath": "metadata.name",
-    "fieldsType": "FieldsV1", "finalizers": ["example.com/a"], "fsGroupChangePolicy": "Always",
-    "hostIP": "192.0.2.1", "imagePullPolicy": "Never", "initiatorName": "iqn.2001-04.com.example:b",
-    "ip": "192.0.2.1", "iqn": "iqn.2001-04.com.example:a", "medium": "Memory", "mountPath": "/a",
-    "mountPropagation": "HostToContainer", "nameservers": ["192.0.2.1"], "nodeAffinityPolicy": "Ignore",
-    "nodeTaintsPolicy": "Honor", "operation": "Update", "operator": "Exists", "preemptionPolicy": "Never",
-    "procMount": "Default", "protocol": "UDP", "pullPolicy": "Never", "recursiveReadOnly": "Disabled",
-    "registry": "a:1", "resource": "limits.cpu", "resourceName": "cpu", "scheme": "HTTPS",
-    "seLinuxChangePolicy": "Recursive", "successThreshold": 1, "supplementalGroupsPolicy": "Strict",
-    "terminationMessagePolicy": "FallbackToLogsOnError", "volumeMode": "Block", "whenUnsatisfiable": "ScheduleAnyway",
-    "matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a"]}], "nodeSelectorTerms": [TERM],
-    "AppArmorProfile.type": "RuntimeDefault", "AzureDiskVolumeSource.kind": "Shared",
-    "Container.restartPolicy": "Always", "ContainerResizePolicy.restartPolicy": "NotRequired",
-    "ContainerRestartRuleOnExitCodes.operator": "In", "HostPathVolumeSource.type": "Directory",
-    "NFSVolumeSource.path": "/a", "PodOS.name": "linux", "PodSpec.restartPolicy": "Always",
-    "PodSpec.initContainers": [{"name": "init", "image": "a"}], "SeccompProfile.type": "RuntimeDefault",
-    "VolumeDevice.name": "claim", "VolumeMount.name": "scratch", "FileKeySelector.volumeName": "scratch",
-    "WindowsSecurityContextOptions.hostProcess": False, "Lifecycle.stopSignal": "SIGINT",
-    "Time": "2020-01-01T00:00:00Z", "Quantity": "1Ki", "IntOrString": 80, "FieldsV1": {"f:a": {}},
+    "accessModes": ["ReadWriteOnce"],
+    "action": "Restart",
+    "apiGroup": "example.com",
+    "apiVersion": "v1",
+    "cachingMode": "None",
+    "devicePath": "/dev/a",
+    "diskURI": "https://example.com/a",
+    "divisor": "1",
+    "dnsPolicy": "Default",
+    "effect": "NoExecute",
+    "expirationSeconds": 600,
+    "fieldPath": "metadata.name",
+    "fieldsType": "FieldsV1",
+    "finalizers": ["example.com/a"],
+    "fsGroupChangePolicy": "Always",
+    "hostIP": "192.0.2.1",
+    "imagePullPolicy": "Never",
+    "initiatorName": "iqn.2001-04.com.example:b",
+    "ip": "192.0.2.1",
+    "iqn": "iqn.2001-04.com.example:a",
+    "medium": "Memory",
+    "mountPath": "/a",
+    "mountPropagation": "HostToContainer",
+    "nameservers": ["192.0.2.1"],
+    "nodeAffinityPolicy": "Ignore",
+    "nodeTaintsPolicy": "Honor",
+    "operation": "Update",
+    "operator": "Exists",
+    "preemptionPolicy": "Never",
+    "procMount": "Default",
+    "protocol": "UDP",
+    "pullPolicy": "Never",
+    "recursiveReadOnly": "Disabled",
+    "registry": "a:1",
+    "resource": "limits.cpu",
+    "resourceName": "cpu",
+    "scheme": "HTTPS",
+    "seLinuxChangePolicy": "Recursive",
+    "successThreshold": 1,
+    "supplementalGroupsPolicy": "Strict",
+    "terminationMessagePolicy": "FallbackToLogsOnError",
+    "volumeMode": "Block",
+    "whenUnsatisfiable": "ScheduleAnyway",
+    "matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a"]}],
+    "nodeSelectorTerms": [TERM],
+    "AppArmorProfile.type": "RuntimeDefault",
+    "AzureDiskVolumeSource.kind": "Shared",
+    "Container.restartPolicy": "Always",
+    "ContainerResizePolicy.restartPolicy": "NotRequired",
+    "ContainerRestartRuleOnExitCodes.operator": "In",
+    "HostPathVolumeSource.type": "Directory",
+    "NFSVolumeSource.path": "/a",
+    "PodOS.name": "linux",
+    "PodSpec.restartPolicy": "Always",
+    "PodSpec.initContainers": [{"name": "init", "image": "a"}],
+    "SeccompProfile.type": "RuntimeDefault",
+    "VolumeDevice.name": "claim",
+    "VolumeMount.name": "scratch",
+    "FileKeySelector.volumeName": "scratch",
+    "WindowsSecurityContextOptions.hostProcess": False,
+    "Lifecycle.stopSignal": "SIGINT",
+    "Time": "2020-01-01T00:00:00Z",
+    "Quantity": "1Ki",
+    "IntOrString": 80,
+    "FieldsV1": {"f:a": {}},
 }
 
 # The fields that a valid object has besides the required ones.
 MINIMAL = {
     "PodTemplateSpec": {"spec": {"containers": [{"name": "a", "image": "a"}]}},
-    "Container": {"image": "a"}, "ContainerRestartRule": {"exitCodes": {"operator": "In", "values": [1]}},
-    "ConfigMapEnvSource": {"name": "a"}, "ConfigMapKeySelector": {"name": "a"}, "ConfigMapProjection": {"name": "a"},
-    "ConfigMapVolumeSource": {"name": "a"}, "ExecAction": EXEC["exec"], "FCVolumeSource": {"wwids": ["a"]},
-    "EphemeralVolumeSource": {"volumeClaimTemplate": {"spec": {
-        "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}},
-    "ImageVolumeSource": {"reference": "a"}, "LocalObjectReference": {"name": "a"}, "PodDNSConfigOption": {"name": "a"},
+    "Container": {"image": "a"},
+    "ContainerRestartRule": {"exitCodes": {"operator": "In", "values": [1]}},
+    "ConfigMapEnvSource": {"name": "a"},
+    "ConfigMapKeySelector": {"name": "a"},
+    "ConfigMapProjection": {"name": "a"},
+    "ConfigMapVolumeSource": {"name": "a"},
+    "ExecAction": EXEC["exec"],
+    "FCVolumeSource": {"wwids": ["a"]},
+    "EphemeralVolumeSource": {
+        "volumeClaimTemplate": {
+            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        }
+    },
+    "ImageVolumeSource": {"reference": "a"},
+    "LocalObjectReference": {"name": "a"},
+    "PodDNSConfigOption": {"name": "a"},
     "PersistentVolumeClaimSpec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
-    "ScaleIOVolumeSource": {"volumeName": "a"}, "SecretEnvSource": {"name": "a"}, "SecretKeySelector": {"name": "a"},
-    "SecretProjection": {"name": "a"}, "SecretVolumeSource": {"secretName": "a"},
-    "StorageOSVolumeSource": {"volumeName": "a"}, "Toleration": {"key": "a", "operator": "Exists"},
-    "TypedLocalObjectReference": {"apiGroup": "example.com"}, "TypedObjectReference": {"apiGroup": "example.com"},
+    "ScaleIOVolumeSource": {"volumeName": "a"},
+    "SecretEnvSource": {"name": "a"},
+    "SecretKeySelector": {"name": "a"},
+    "SecretProjection": {"name": "a"},
+    "SecretVolumeSource": {"secretName": "a"},
+    "StorageOSVolumeSource": {"volumeName": "a"},
+    "Toleration": {"key": "a", "operator": "Exists"},
+    "TypedLocalObjectReference": {"apiGroup": "example.com"},
+    "TypedObjectReference": {"apiGroup": "example.com"},
     "VolumeResourceRequirements": {"requests": {"storage": "1Gi"}},
 }
 
 # Types with exactly one of several fields: the default choice, and the fields that are not alternatives.
 UNIONS = {
-    "DownwardAPIVolumeFile": (FIELD_REF, "mode path"), "EnvVarSource": (FIELD_REF, ""),
-    "EnvFromSource": ({"secretRef": {"name": "a"}}, "prefix"), "FlockerVolumeSource": ({"datasetName": "a"}, ""),
-    "LifecycleHandler": (EXEC, ""), "PodResourceClaim": ({"resourceClaimName": "a"}, "name"),
-    "Probe": (EXEC, "failureThreshold initialDelaySeconds periodSeconds successThreshold "
-                    "terminationGracePeriodSeconds timeoutSeconds"),
+    "DownwardAPIVolumeFile": (FIELD_REF, "mode path"),
+    "EnvVarSource": (FIELD_REF, ""),
+    "EnvFromSource": ({"secretRef": {"name": "a"}}, "prefix"),
+    "FlockerVolumeSource": ({"datasetName": "a"}, ""),
+    "LifecycleHandler": (EXEC, ""),
+    "PodResourceClaim": ({"resourceClaimName": "a"}, "name"),
+    "Probe": (
+        EXEC,
+        "failureThreshold initialDelaySeconds periodSeconds successThreshold "
+        "terminationGracePeriodSeconds timeoutSeconds",
+    ),
 }
 
 # The sibling fields that a field needs. None removes one.
 SIBLINGS = {
-    "AppArmorProfile.localhostProfile": LOCALHOST, "SeccompProfile.localhostProfile": LOCALHOST,
+    "AppArmorProfile.localhostProfile": LOCALHOST,
+    "SeccompProfile.localhostProfile": LOCALHOST,
     "Container.restartPolicyRules": {"restartPolicy": "Never"},
     "FCVolumeSource.targetWWNs": {"wwids": None, "lun": 1},
     "ISCSIVolumeSource.chapAuthDiscovery": {"secretRef": {"name": "a"}},
     "ISCSIVolumeSource.chapAuthSession": {"secretRef": {"name": "a"}},
-    "LabelSelectorRequirement.values": {"operator": "In"}, "NodeSelectorRequirement.values": {"operator": "In"},
-    "PodAffinityTerm.matchLabelKeys": {"labelSelector": {}}, "PodAffinityTerm.mismatchLabelKeys": {"labelSelector": {}},
-    "PodSpec.containers": {"resourceClaims": [{"name": "a", "resourceClaimName": "a"}], "volumes": [
-        {"name": "scratch", "emptyDir": {}}, {"name": "claim", "persistentVolumeClaim": {"claimName": "a"}}]},
-    "Toleration.tolerationSeconds": {"effect": "NoExecute"}, "Toleration.value": {"operator": "Equal"},
+    "LabelSelectorRequirement.values": {"operator": "In"},
+    "NodeSelectorRequirement.values": {"operator": "In"},
+    "PodAffinityTerm.matchLabelKeys": {"labelSelector": {}},
+    "PodAffinityTerm.mismatchLabelKeys": {"labelSelector": {}},
+    "PodSpec.containers": {
+        "resourceClaims": [{"name": "a", "resourceClaimName": "a"}],
+        "volumes": [
+            {"name": "scratch", "emptyDir": {}},
+            {"name": "claim", "persistentVolumeClaim": {"claimName": "a"}},
+        ],
+    },
+    "Toleration.tolerationSeconds": {"effect": "NoExecute"},
+    "Toleration.value": {"operator": "Equal"},
     "TopologySpreadConstraint.matchLabelKeys": {"labelSelector": {}},
     "TopologySpreadConstraint.minDomains": {"whenUnsatisfiable": "DoNotSchedule"},
     "DownwardAPIVolumeFile.resourceFieldRef": {"resourceFieldRef": {"containerName": "a", "resource": "limits.cpu"}},
@@ -134,6 +209,7 @@ def minimal(owner, chosen=None):
 
 def sample(field):
     """Returns a valid value, which is not the zero value where the type has another."""
+
     def of_type(name):
         if name.startswith("[]"):
             return [of_type(name[2:])]
@@ -170,8 +246,11 @@ def other_values(field):
 
 def template(field, value):
     """Returns a template without labels in which the field has the value, or is absent for None."""
-    inner = {name: member for name, member in (minimal(field.owner, field) | {field.name: value}).items()
-             if member is not None}
+    inner = {
+        name: member
+        for name, member in (minimal(field.owner, field) | {field.name: value}).items()
+        if member is not None
+    }
     for step in reversed(PATHS[field.owner]):
         inner = minimal(step.owner, step) | {step.name: [inner] if step.type.startswith("[]") else inner}
     return inner

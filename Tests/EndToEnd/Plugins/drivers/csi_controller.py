@@ -29,9 +29,7 @@ class Controller:
             ("PersistentVolumeClaim", self.provision_or_resize),
             ("VolumeAttachment", self.attach_or_detach),
         ]:
-            threading.Thread(
-                name="controller", target=self.api.reconcile, args=(kind, reconcile), daemon=True
-            ).start()
+            threading.Thread(name="controller", target=self.api.reconcile, args=(kind, reconcile), daemon=True).start()
 
     def provision_or_resize(self, claim):
         annotations = claim["metadata"].get("annotations", {})
@@ -51,9 +49,7 @@ class Controller:
             return
         if not volume.directory.exists():
             is_block = spec["volumeMode"] == "Block"
-            volume.create(
-                size_of(size), self.loop_device(volume, size_of(size)) if is_block else None
-            )
+            volume.create(size_of(size), self.loop_device(volume, size_of(size)) if is_block else None)
         storage_class = self.api.get("StorageClass", spec["storageClassName"])
         driver, parameters = storage_class["provisioner"], storage_class.get("parameters", {})
         source = {
@@ -84,9 +80,7 @@ class Controller:
         """Returns a loop device that the kernel releases once this process has ended."""
         volume.directory.mkdir()
         volume.data.write_bytes(bytes(size))
-        device = subprocess.check_output(
-            ["losetup", "--find", "--show", volume.data], text=True
-        ).strip()
+        device = subprocess.check_output(["losetup", "--find", "--show", volume.data], text=True).strip()
         self._loop_devices.append(open(device, "rb"))
         subprocess.run(["losetup", "--detach", device], check=True)
         return device
@@ -111,9 +105,7 @@ class Controller:
 
     def attach_or_detach(self, attachment):
         metadata, node = attachment["metadata"], attachment["spec"]["nodeName"]
-        volume = Volume(
-            self.shared, attachment["spec"]["source"]["persistentVolumeName"].removeprefix("pv-")
-        )
+        volume = Volume(self.shared, attachment["spec"]["source"]["persistentVolumeName"].removeprefix("pv-"))
 
         def set_finalizers(*names):
             change = {"finalizers": names, "resourceVersion": metadata["resourceVersion"]}

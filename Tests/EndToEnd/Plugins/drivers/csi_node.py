@@ -23,9 +23,7 @@ class NodeService(Plugin):
         }
 
     def get_capabilities(self, _):
-        types = ["GET_VOLUME_STATS", "EXPAND_VOLUME"] + [
-            "STAGE_UNSTAGE_VOLUME"
-        ] * self.options.stages
+        types = ["GET_VOLUME_STATS", "EXPAND_VOLUME"] + ["STAGE_UNSTAGE_VOLUME"] * self.options.stages
         return {"capabilities": [{"rpc": {"type": name}} for name in types]}
 
     def volume(self, request):
@@ -37,15 +35,11 @@ class NodeService(Plugin):
     def stage(self, request):
         path, capability = request["staging_target_path"], request["volume_capability"]
         require(self.options.stages, "the driver does not stage")
-        require(
-            path.startswith(f"{KUBELET}/") and os.path.isdir(path), f"no staging directory {path}"
-        )
+        require(path.startswith(f"{KUBELET}/") and os.path.isdir(path), f"no staging directory {path}")
         with self.volume(request).edit() as state:
             if self.options.attaches:
                 require(self.node in state["attached"], "the volume is not attached")
-                require(
-                    request.get("publish_context") == {"node": self.node}, "wrong publish context"
-                )
+                require(request.get("publish_context") == {"node": self.node}, "wrong publish context")
             require(state["staged"].setdefault(self.node, path) == path, "a second staging path")
             if "mount" in capability and not mounts.is_mounted(path):
                 mounts.bind(state["source"], path, capability["mount"].get("mount_flags", []))
@@ -62,9 +56,7 @@ class NodeService(Plugin):
     def publish(self, request):
         volume, target = self.volume(request), pathlib.Path(request["target_path"])
         capability, staging = request["volume_capability"], request.get("staging_target_path")
-        require(
-            target.is_relative_to(KUBELET) and target.parent.is_dir(), f"no directory for {target}"
-        )
+        require(target.is_relative_to(KUBELET) and target.parent.is_dir(), f"no directory for {target}")
         inline = request.get("volume_context", {}).get("csi.storage.k8s.io/ephemeral") == "true"
         if inline and not volume.directory.exists():
             volume.create(1 << 20)
@@ -76,9 +68,7 @@ class NodeService(Plugin):
                     "the volume is not staged",
                 )
                 if "mount" in capability:
-                    require(
-                        mounts.is_mounted(staging), "the volume was not staged since the reboot"
-                    )
+                    require(mounts.is_mounted(staging), "the volume was not staged since the reboot")
                     source = staging
             if not mounts.is_mounted(str(target)):
                 target.mkdir(exist_ok=True) if "mount" in capability else target.touch()
@@ -112,9 +102,7 @@ class NodeService(Plugin):
         if not mounts.is_mounted(str(path)):
             raise OSError(f"{path} is not mounted")
         used = sum(file.stat().st_size for file in path.iterdir()) if path.is_dir() else 0
-        return {
-            "usage": [{"unit": "BYTES", "total": total, "used": used, "available": total - used}]
-        }
+        return {"usage": [{"unit": "BYTES", "total": total, "used": used, "available": total - used}]}
 
     def run(self):
         methods = {

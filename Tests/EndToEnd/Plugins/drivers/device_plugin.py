@@ -25,8 +25,7 @@ class DevicePlugin(Plugin):
         sent = None
         while context.is_active():
             devices = [
-                {"ID": widget, "health": "Healthy" if self.is_healthy(widget) else "Unhealthy"}
-                for widget in WIDGETS
+                {"ID": widget, "health": "Healthy" if self.is_healthy(widget) else "Unhealthy"} for widget in WIDGETS
             ]
             if devices != sent:
                 sent = devices
@@ -93,9 +92,7 @@ class DevicePlugin(Plugin):
                 try:
                     if not registered:
                         kubelet.call(socket.with_name("kubelet.sock"), "Register", request)
-                        self.journal.append(
-                            phase="done", node=self.node, plugin=self.name, method="Register"
-                        )
+                        self.journal.append(phase="done", node=self.node, plugin=self.name, method="Register")
                         registered = True
                 except grpc.RpcError as error:
                     print(f"{self.name}: {error.details()}", flush=True)

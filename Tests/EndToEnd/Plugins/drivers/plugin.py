@@ -44,9 +44,7 @@ class Plugin:
         """Wraps each of `methods`, by name, with the journal and with faults."""
 
         def wrap(method, function):
-            return lambda request, context: self._call(
-                method, function, key(request), request, context
-            )
+            return lambda request, context: self._call(method, function, key(request), request, context)
 
         return [protocol.handler(name, wrap(name, function)) for name, function in methods.items()]
 

@@ -20,9 +20,7 @@ class Protocol:
 
     def __init__(self, shared, file, service, names=None):
         pool = descriptor_pool.DescriptorPool()
-        for proto in descriptor_pb2.FileDescriptorSet.FromString(
-            (shared / "protocols").read_bytes()
-        ).file:
+        for proto in descriptor_pb2.FileDescriptorSet.FromString((shared / "protocols").read_bytes()).file:
             pool.Add(proto)
         self.service, self._names = service, names or {}
         self._types = pool.FindFileByName(file).message_types_by_name
@@ -35,16 +33,12 @@ class Protocol:
             return json_format.ParseDict(value, kind()).SerializeToString()
 
         def decode(data):
-            return json_format.MessageToDict(
-                kind.FromString(data), preserving_proto_field_name=True
-            )
+            return json_format.MessageToDict(kind.FromString(data), preserving_proto_field_name=True)
 
         return encode, decode
 
     def handler(self, method, function, streams=False):
-        make = (
-            grpc.unary_stream_rpc_method_handler if streams else grpc.unary_unary_rpc_method_handler
-        )
+        make = grpc.unary_stream_rpc_method_handler if streams else grpc.unary_unary_rpc_method_handler
         handler = make(function, self._codecs(method, 0)[1], self._codecs(method, 1)[0])
         return grpc.method_handlers_generic_handler(self.service, {method: handler})
 

@@ -65,9 +65,7 @@ def run(cluster, host):
         "w2",
         lambda: workloads.shell("widget-kept", "echo $WIDGETS"),
     )
-    kill_during_allocate(
-        "widget-removed", lambda: workloads.delete(["widget-removed", "widget-kept"], force=True)
-    )
+    kill_during_allocate("widget-removed", lambda: workloads.delete(["widget-removed", "widget-kept"], force=True))
     check("only the first pod has devices", {"widgets": ["w3", "w4"]}, resources.allocated)
 
     (cluster.shared / "unhealthy-w5").unlink()

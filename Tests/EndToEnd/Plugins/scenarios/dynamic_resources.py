@@ -27,9 +27,7 @@ def check_cdi(workloads):
         check(
             "a container with a CDI device waits for a newer runtime",
             Containing("containerd 1.7.2"),
-            lambda: workloads.api.get("Pod", "cdi")["status"]["containerStatuses"][0]["state"][
-                "waiting"
-            ]["message"],
+            lambda: workloads.api.get("Pod", "cdi")["status"]["containerStatuses"][0]["state"]["waiting"]["message"],
         )
 
 
@@ -42,14 +40,8 @@ def run(cluster, host):
         return claim["claim_name"], claim["claim_resources"][0]["device_name"]
 
     claims.install(NAMES)
-    faults = [
-        cluster.fault(Action.WITHHOLD, host, DRIVER, "NodePrepareResources", name)
-        for name in PREPARING
-    ]
-    faults += [
-        cluster.fault(Action.WITHHOLD, host, DRIVER, "NodeUnprepareResources", name)
-        for name in UNPREPARING
-    ]
+    faults = [cluster.fault(Action.WITHHOLD, host, DRIVER, "NodePrepareResources", name) for name in PREPARING]
+    faults += [cluster.fault(Action.WITHHOLD, host, DRIVER, "NodeUnprepareResources", name) for name in UNPREPARING]
     for name in NAMES:
         claims.create_pod(name)
     workloads.await_running("pods with claims run", ["gadget", *UNPREPARING])
@@ -67,15 +59,12 @@ def run(cluster, host):
             fault.clear()
         workloads.delete(["prepare-removed", "unprepare-removed"], force=True)
     workloads.await_running("the interrupted pod runs", ["prepare-kept"])
-    check(
-        "only the claims of running pods are prepared", {"gadget", "prepare-kept"}, claims.prepared
-    )
+    check("only the claims of running pods are prepared", {"gadget", "prepare-kept"}, claims.prepared)
     check(
         "the interrupted unprepare calls are repeated",
         [True, True],
         lambda: [
-            bool(cluster.journal.find(phase="done", method="NodeUnprepareResources", key=name))
-            for name in UNPREPARING
+            bool(cluster.journal.find(phase="done", method="NodeUnprepareResources", key=name)) for name in UNPREPARING
         ],
     )
     check(

@@ -71,9 +71,7 @@ def run(cluster, host):
         Containing(DRIVER),
         lambda: workloads.events("crashing", "FailedMount"),
     )
-    expect(
-        "a running pod keeps its volume", "written", workloads.shell("steady", "cat /steady/file")
-    )
+    expect("a running pod keeps its volume", "written", workloads.shell("steady", "cat /steady/file"))
     crash.clear()
     cluster.start_plugin(host, "csi_node", DRIVER, "--stages")
     workloads.await_running("the waiting pod starts when the driver is back", ["crashing"])

@@ -33,22 +33,17 @@ def registration(cluster, host):
     check(
         "the Node has the topology labels",
         topology,
-        lambda: {
-            key: cluster.api.get("Node", host.name)["metadata"]["labels"][key] for key in topology
-        },
+        lambda: {key: cluster.api.get("Node", host.name)["metadata"]["labels"][key] for key in topology},
     )
     check(
         "the driver learns that it is registered",
         {"plugin_registered": True},
-        lambda: cluster.journal.find(
-            node=host.name, plugin=DRIVER, method="NotifyRegistrationStatus"
-        )[-1]["request"],
+        lambda: cluster.journal.find(node=host.name, plugin=DRIVER, method="NotifyRegistrationStatus")[-1]["request"],
     )
     expect(
         "the kubelet's directory has upstream's layout",
         set(),
-        {"pods", "plugins", "plugins_registry", "device-plugins"}
-        - {p.name for p in host.path(KUBELET).iterdir()},
+        {"pods", "plugins", "plugins_registry", "device-plugins"} - {p.name for p in host.path(KUBELET).iterdir()},
     )
 
 
@@ -63,9 +58,7 @@ def create_pod(cluster, host):
         DRIVER,
         mountOptions=["noexec"],
         parameters={f"{PREFIX}{call}-secret-name": call for call in SECRET_CALLS},
-        allowedTopologies=[
-            {"matchLabelExpressions": [{"key": f"{DRIVER}/rack", "values": [host.name]}]}
-        ],
+        allowedTopologies=[{"matchLabelExpressions": [{"key": f"{DRIVER}/rack", "values": [host.name]}]}],
     )
     api.create("PersistentVolumeClaim", "files", spec=claim_spec("featured"))
     api.create("PersistentVolumeClaim", "block", spec=claim_spec(volumeMode="Block"))
@@ -145,16 +138,8 @@ def expansion_and_statistics(cluster, workloads):
         return cluster.api.request("GET", f"/api/v1/nodes/{workloads.host.name}/proxy/{path}")
 
     def usage():
-        volumes = [
-            volume
-            for pod in page("stats/summary").json()["pods"]
-            for volume in pod.get("volume", [])
-        ]
-        return [
-            (v["capacityBytes"], v["usedBytes"])
-            for v in volumes
-            if v.get("pvcRef", {}).get("name") == "files"
-        ]
+        volumes = [volume for pod in page("stats/summary").json()["pods"] for volume in pod.get("volume", [])]
+        return [(v["capacityBytes"], v["usedBytes"]) for v in volumes if v.get("pvcRef", {}).get("name") == "files"]
 
     check("the summary has the driver's statistics", [(2 << 20, len("files\nwritten\n"))], usage)
     check(
@@ -236,9 +221,7 @@ def run(cluster, host):
     )
     token = file_system(cluster, workloads, uid)
     workloads.shell("featured", "test -b /dev/block; printf raw | dd of=/dev/block conv=fsync")
-    expect(
-        "a block volume reaches its image", b"raw", workloads.volume("block").data.read_bytes()[:3]
-    )
+    expect("a block volume reaches its image", b"raw", workloads.volume("block").data.read_bytes()[:3])
     inline = inline_volume(cluster, workloads, uid)
     expansion_and_statistics(cluster, workloads)
     secrets(cluster, host, token)

@@ -82,9 +82,7 @@ def kill_during_volume_calls(cluster, host, workloads):
     kept = cases(CALLS, ["kept"])
     workloads.await_running("the kept pods run", kept)
     for claim in kept:
-        check(
-            f"{claim} has its volume", claim, lambda: workloads.shell(claim, f"cat /{claim}/seed")
-        )
+        check(f"{claim} has its volume", claim, lambda: workloads.shell(claim, f"cat /{claim}/seed"))
     workloads.write(cases(SETUP, ["kept"]))
     check("the expansion finishes", "2Mi", lambda: workloads.capacity("expand-kept"))
     check(
@@ -99,9 +97,7 @@ def kill_during_volume_calls(cluster, host, workloads):
 def kill_during_block_publish(cluster, host, workloads):
     """Each pod also has an inline volume, which is already published."""
     kept, removed = claims = cases(["block"], ["kept", "removed"])
-    faults = [
-        cluster.fault(Action.WITHHOLD, host, DRIVER, "NodePublishVolume", claim) for claim in claims
-    ]
+    faults = [cluster.fault(Action.WITHHOLD, host, DRIVER, "NodePublishVolume", claim) for claim in claims]
     inline = [workloads.create_with_block_and_inline_volume(claim) for claim in claims]
     check("block volumes are published", [], lambda: cluster.unreached(faults))
     check(

@@ -92,9 +92,7 @@ class API:
         """Calls `function` with each object that changes, and with all after an error."""
         while True:
             try:
-                with self.request(
-                    "GET", path_of(kind), params={"watch": "true"}, stream=True
-                ) as events:
+                with self.request("GET", path_of(kind), params={"watch": "true"}, stream=True) as events:
                     for line in events.iter_lines(chunk_size=None):
                         name = json.loads(line)["object"]["metadata"].get("name")
                         if name and (current := self.get(kind, name)):

@@ -14,9 +14,7 @@ class Failure(Exception):
 
 
 def report(text):
-    sys.stdout.write(
-        f"[{time.monotonic() - _start:.0f} s] {threading.current_thread().name}: {text}\n"
-    )
+    sys.stdout.write(f"[{time.monotonic() - _start:.0f} s] {threading.current_thread().name}: {text}\n")
     sys.stdout.flush()
 
 
@@ -30,7 +28,13 @@ def expect(description, expected, actual):
 def check(description, expected, observe):
     """Waits until `observe` returns `expected`. A missing field or file counts as another value."""
     try:
-        until(repr(expected), observe, lambda actual: actual == expected, tolerate=(LookupError, OSError, Failure), pause=0.3)
+        until(
+            repr(expected),
+            observe,
+            lambda actual: actual == expected,
+            tolerate=(LookupError, OSError, Failure),
+            pause=0.3,
+        )
     except Timeout as error:
         raise Failure(f"{description}: {error}") from None
     report(description)

@@ -33,9 +33,7 @@ _CLONE_NEWNET = 0x40000000
 class Cluster:
     def __init__(self, work, names):
         self.work, self.shared = work, work / "shared"
-        self.hosts = {
-            name: Host(work / "hosts", name) for name in ZONES if name in {SERVER, *names}
-        }
+        self.hosts = {name: Host(work / "hosts", name) for name in ZONES if name in {SERVER, *names}}
         self.journal, self.api = Journal(self.shared), None
 
     def start(self, package):
@@ -43,9 +41,7 @@ class Cluster:
         for name in ("faults", "volumes"):
             (self.shared / name).mkdir(parents=True)
         compile_protocols(_SOURCES.parents[2] / "tools" / "plugins", self.shared)
-        os.environ.update(
-            HOSTS_READ_ONLY=":".join(_PYTHON_DIRECTORIES), HOSTS_WRITABLE=str(self.shared)
-        )
+        os.environ.update(HOSTS_READ_ONLY=":".join(_PYTHON_DIRECTORIES), HOSTS_WRITABLE=str(self.shared))
         hosts("create", self.work / "hosts", package, *(f"{name}:a" for name in self.hosts))
         with open(Host(self.work / "hosts", "router").process / "ns" / "net") as namespace:
             if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), _CLONE_NEWNET) != 0:
@@ -81,19 +77,14 @@ class Cluster:
 
     def drivers(self, node):
         """Returns the entries of the node's CSINode, by driver."""
-        return {
-            entry["name"]: entry
-            for entry in self.api.get("CSINode", node)["spec"].get("drivers") or []
-        }
+        return {entry["name"]: entry for entry in self.api.get("CSINode", node)["spec"].get("drivers") or []}
 
     def fault(self, action, host, plugin, method, key=""):
         return Fault(self.shared, host.name, plugin, method, key).set(action)
 
     def unreached(self, faults):
         """Returns the faults that no call has met yet."""
-        return [
-            fault.call for fault in faults if not self.journal.find(phase="fault", **fault.call)
-        ]
+        return [fault.call for fault in faults if not self.journal.find(phase="fault", **fault.call)]
 
     def plugin_command(self, module, node, name, *options):
         python = [os.path.realpath(sys.executable), "-B", "-m", f"drivers.{module}"]
@@ -173,6 +164,4 @@ class Cluster:
         for name in self.hosts:
             commands.append((SERVER, f"kubectl logs -n kube-system driver-{name} --tail 10"))
             commands.append((name, f"tail -n 20 /var/log/taffrail.log {HOME}/logs/kubelet-*.log"))
-        return "\n".join(
-            self.hosts[name].run("sh", "-c", f"{line} 2>&1 || true") for name, line in commands
-        )
+        return "\n".join(self.hosts[name].run("sh", "-c", f"{line} 2>&1 || true") for name, line in commands)

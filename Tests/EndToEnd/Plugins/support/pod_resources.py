@@ -14,9 +14,7 @@ MESSAGES = {
 
 class PodResources:
     def __init__(self, cluster, host):
-        self._protocol = Protocol(
-            cluster.shared, "podresources.proto", "v1.PodResourcesLister", MESSAGES
-        )
+        self._protocol = Protocol(cluster.shared, "podresources.proto", "v1.PodResourcesLister", MESSAGES)
         self._host = host
 
     def _call(self, method):
@@ -29,15 +27,11 @@ class PodResources:
 
     def containers(self):
         """Returns the first container of each pod, by the pod's name."""
-        return {
-            pod["name"]: pod["containers"][0] for pod in self._call("List").get("pod_resources", [])
-        }
+        return {pod["name"]: pod["containers"][0] for pod in self._call("List").get("pod_resources", [])}
 
     def allocated(self):
         """Returns the device IDs of each pod that has any."""
-        return {
-            pod: _ids(container) for pod, container in self.containers().items() if _ids(container)
-        }
+        return {pod: _ids(container) for pod, container in self.containers().items() if _ids(container)}
 
     def allocatable(self):
         return _ids(self._call("GetAllocatableResources"))

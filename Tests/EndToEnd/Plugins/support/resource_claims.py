@@ -19,9 +19,7 @@ class ResourceClaims:
             "driver": self.driver,
             "nodeName": self.host.name,
             "pool": {"name": self.host.name, "generation": 1, "resourceSliceCount": 1},
-            "devices": [
-                {"name": name, "attributes": {"name": {"string": name}}} for name in devices
-            ],
+            "devices": [{"name": name, "attributes": {"name": {"string": name}}} for name in devices],
         }
         self.api.create("ResourceSlice", self.driver, spec=spec)
 

@@ -31,9 +31,7 @@ def pod_spec(node, claims=(), container=None, **fields):
         "nodeSelector": {"kubernetes.io/hostname": node} if node else {},
         "automountServiceAccountToken": False,
         "containers": [container],
-        "volumes": [
-            {"name": claim, "persistentVolumeClaim": {"claimName": claim}} for claim in claims
-        ],
+        "volumes": [{"name": claim, "persistentVolumeClaim": {"claimName": claim}} for claim in claims],
         **fields,
     }
 
@@ -77,10 +75,7 @@ class Workloads:
             pod["metadata"]["name"]: pod["spec"]["nodeName"]
             for pod in self.api.list("Pod")
             if "deletionTimestamp" not in pod["metadata"]
-            and any(
-                "running" in status["state"]
-                for status in pod["status"].get("containerStatuses", [])
-            )
+            and any("running" in status["state"] for status in pod["status"].get("containerStatuses", []))
         }
 
     def await_running(self, description, names):
@@ -94,9 +89,7 @@ class Workloads:
 
     def events(self, pod, reason):
         selector = f"involvedObject.name={pod},reason={reason}"
-        return "\n".join(
-            event["message"] for event in self.api.list("Event", fieldSelector=selector)
-        )
+        return "\n".join(event["message"] for event in self.api.list("Event", fieldSelector=selector))
 
     def volume(self, name):
         return Volume(self.cluster.shared, name)
@@ -128,12 +121,9 @@ class Workloads:
                 "staged": node in state["staged"],
                 "published": node in state["published"].values(),
                 "volumesInUse": name in status.get("volumesInUse", []),
-                "volumesAttached": any(
-                    entry["name"] == name for entry in status.get("volumesAttached", [])
-                ),
+                "volumesAttached": any(entry["name"] == name for entry in status.get("volumesAttached", [])),
                 "VolumeAttachment": any(
-                    (spec["nodeName"], spec["source"]["persistentVolumeName"])
-                    == (node, f"pv-{claim}")
+                    (spec["nodeName"], spec["source"]["persistentVolumeName"]) == (node, f"pv-{claim}")
                     for spec in attachments
                 ),
             }
@@ -147,11 +137,7 @@ class Workloads:
         driver = self.api.get("Pod", f"driver-{node}", "kube-system")["metadata"]["uid"]
         return (
             [path for path in self.host.mount_points() if "io~csi" in path or "io/csi" in path]
-            + [
-                str(path)
-                for path in (kubelet / "plugins/kubernetes.io").rglob("*")
-                if not path.is_dir()
-            ]
+            + [str(path) for path in (kubelet / "plugins/kubernetes.io").rglob("*") if not path.is_dir()]
             + [f"pods/{path.name}" for path in (kubelet / "pods").iterdir() if path.name != driver]
             + status.get("volumesInUse", [])
             + status.get("volumesAttached", [])
