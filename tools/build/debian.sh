@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Trees of Debian packages, for the cross compiler and the guests.
 
 # bootstrap SUITE DIRECTORY OPTION...: runs mmdebstrap with the variables of tools/cross-build --help.

@@ -65,6 +65,7 @@ parse_arguments() {
     [ -n "${HOME:-}" ] || fail "HOME is not set; use --bin-dir"
     directory=$HOME/.local/bin
   fi
+  # shellcheck disable=SC2088 # The tilde is literal.
   case $directory in
     '' | /*) ;;
     '~' | '~/'*) directory=$HOME${directory#?} ;;
@@ -122,6 +123,7 @@ listed() {
 
 # fetch_package SUFFIX: sets $package to a verified copy, and $version.
 fetch_package() {
+  # shellcheck disable=SC2046 # Splits the line into its fields.
   set -- "$1" $(listed "$1")
   [ $# -eq 3 ] || fail "$shown/$sums must list exactly one .$1 file in the format of sha256sum;" \
     "copy it again from tools/package"
@@ -187,6 +189,7 @@ install_executable() {
   mv -f "$staged" "$directory/taffrail"
   link=$directory/kubectl-taffrail
   [ -e "$link" ] || ln -sf taffrail "$link"
+  # shellcheck disable=SC3013 # dash and BusyBox have -ef.
   [ "$link" -ef "$directory/taffrail" ] || say "Kept $link, which is not a link to this executable."
 }
 
@@ -234,6 +237,7 @@ main() {
   installed=$("$directory/taffrail" --version) || fail "$directory/taffrail does not start"
   say "$result $directory/taffrail: $installed"
   found=$(command -v taffrail) || true
+  # shellcheck disable=SC3013 # dash and BusyBox have -ef.
   [ "$found" -ef "$directory/taffrail" ] || say "Add $directory to PATH${found:+, before ${found%/*}}."
 }
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Functions for commands in the guest. A POD is a value of the label `app`.
 
 field() { kubectl get "${@:2}" -o "jsonpath=$1"; }
