@@ -1,4 +1,5 @@
 """Runs one command in its own network namespace, for as long as it makes progress."""
+
 import contextlib
 import ctypes
 import os
@@ -15,8 +16,10 @@ CLEANUP_SECONDS = 120
 
 
 def is_available() -> bool:
-    return bool(shutil.which("ip")) and subprocess.run(
-        ["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode == 0
+    return (
+        bool(shutil.which("ip"))
+        and subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode == 0
+    )
 
 
 def enter_network() -> str:
@@ -54,7 +57,8 @@ def run(command: list[str], log: pathlib.Path, isolates: bool, idle_seconds: flo
     network = enter_network() if isolates else None
     with log.open("wb") as output:
         process = subprocess.Popen(
-            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+        )
     try:
         size, progress = 0, time.monotonic()
         while process.poll() is None:

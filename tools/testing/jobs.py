@@ -1,4 +1,5 @@
 """Divides the tests into jobs. A job is one process of the test bundle."""
+
 import dataclasses
 import re
 from collections.abc import Iterable, Sequence
@@ -9,7 +10,8 @@ CLUSTER_TARGETS = ("ProcessTests", "EndToEndTests")
 DIVIDED = re.compile(r"\.(Cluster|Corpus|DualStack|Node|Recorder)Tests$")
 # Jobs that keep a core busy take two slots, as the unit tests do.
 BUSY = re.compile(
-    r"\.(ControllerTwin|Corpus|ImportRehearsal|KubeletTwin|OutboundTwin|Plan|Recorder|TimelinePage|Torture)Tests")
+    r"\.(ControllerTwin|Corpus|ImportRehearsal|KubeletTwin|OutboundTwin|Plan|Recorder|TimelinePage|Torture)Tests"
+)
 # `log changes` separates Helm's runs at pauses of two seconds, so this job takes all slots.
 ALONE = re.compile(r"\.CausesInWordsTests")
 # The longest jobs start first, so that the run does not end with one of them alone.
@@ -52,7 +54,7 @@ def job_name(test: str) -> str:
     target, path = test.split(".")[0], test.split("/")
     if target not in CLUSTER_TARGETS:
         return target
-    return "/".join(path[:2 if DIVIDED.search(path[0]) else 1])
+    return "/".join(path[: 2 if DIVIDED.search(path[0]) else 1])
 
 
 def plan(tests: Iterable[str], filters: Sequence[re.Pattern[str]], skips: Sequence[re.Pattern[str]]) -> list[Job]:
@@ -63,5 +65,12 @@ def plan(tests: Iterable[str], filters: Sequence[re.Pattern[str]], skips: Sequen
         is_wanted = not filters or any(pattern.search(test) for pattern in filters)
         is_skipped = any(pattern.search(test) for pattern in skips)
         (job.tests if is_wanted and not is_skipped else job.omitted).append(test)
-    return sorted((job for job in jobs.values() if job.tests), key=lambda job: (
-        bool(ALONE.search(job.name)), not LONGEST.search(job.name), not BUSY.search(job.name), job.has_cluster))
+    return sorted(
+        (job for job in jobs.values() if job.tests),
+        key=lambda job: (
+            bool(ALONE.search(job.name)),
+            not LONGEST.search(job.name),
+            not BUSY.search(job.name),
+            job.has_cluster,
+        ),
+    )

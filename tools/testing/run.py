@@ -1,4 +1,5 @@
 """Runs the tests of a Swift Testing bundle as a limited number of isolated jobs. Other options go to the bundle."""
+
 import argparse
 import concurrent.futures
 import dataclasses

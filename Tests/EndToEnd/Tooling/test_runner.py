@@ -1,4 +1,5 @@
 """Tests tools/testing/run.py with scripted bundles that hang, crash or leave processes behind. Needs root."""
+
 import itertools
 import os
 import pathlib
@@ -22,8 +23,9 @@ class RunnerTests(unittest.TestCase):
         listing = f"[ $3 != --list-tests ] || exec seq -f 'ProcessTests.S%g/test()' {suites}"
         bundle.write_text(f"#!/bin/sh\n{listing}\n{script}\n")
         bundle.chmod(0o755)
-        result = subprocess.run([sys.executable, "-B", RUNNER, bundle, "logs", *options],
-                                cwd=self.directory, capture_output=True, text=True)
+        result = subprocess.run(
+            [sys.executable, "-B", RUNNER, bundle, "logs", *options], cwd=self.directory, capture_output=True, text=True
+        )
         self.assertIn(text, result.stdout + result.stderr)
         self.assertEqual(result.returncode, status)
 
@@ -31,10 +33,16 @@ class RunnerTests(unittest.TestCase):
         return (self.directory / name).read_text().split()
 
     def test_the_slots_limit_jobs_that_each_have_a_network(self):
-        self.expect(0, "Jobs: 6 passed, 0 failed", f"""
+        self.expect(
+            0,
+            "Jobs: 6 passed, 0 failed",
+            f"""
             echo 1 >>load; readlink /proc/self/ns/net >>networks
             until [ $(wc -l <networks) -ge 2 ]; do sleep 0.05; done
-            echo -1 >>load; {REPORT}""", "--slots=2", suites=6)
+            echo -1 >>load; {REPORT}""",
+            "--slots=2",
+            suites=6,
+        )
         self.assertEqual(max(itertools.accumulate(map(int, self.words("load")))), 2)
         self.assertEqual(len({*self.words("networks")[:2], os.readlink("/proc/self/ns/net")}), 3)
 
@@ -54,8 +62,13 @@ class RunnerTests(unittest.TestCase):
         self.expect(2, "not a regular expression", REPORT, "--filter=(")
 
     def test_an_interruption_ends_daemons_and_starts_no_job(self):
-        self.expect(1, "Interrupted before 1 jobs", "setsid sleep 600 & echo $! >daemon; kill -INT $PPID; wait",
-                    "--slots=1", suites=2)
+        self.expect(
+            1,
+            "Interrupted before 1 jobs",
+            "setsid sleep 600 & echo $! >daemon; kill -INT $PPID; wait",
+            "--slots=1",
+            suites=2,
+        )
         self.assertFalse(os.path.exists(f"/proc/{self.words('daemon')[0]}/exe"))
 
 
