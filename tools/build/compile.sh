@@ -5,7 +5,8 @@
 # difference recompiles all dependencies.
 #   exclusivity  Dynamic checks cost a tenth of a short request. Package.swift turns them back on
 #                for Taffrail's own modules.
-#   debug info   Line tables give backtraces their source lines; more only slows the build.
+#   debug info   Line tables give backtraces their source lines; more only slows the build. A quick
+#                build has none.
 release_flags=(
   -c release -Xswiftc -enforce-exclusivity=unchecked -Xswiftc -gline-tables-only -Xcc -g0 -Xcxx -g0
 )
@@ -55,7 +56,7 @@ compile_product() {
   local profile=$1 wrapped=$PWD/.build/toolchain header=$PWD/.build/prefix.pch level=-O2
   local flags=("${release_flags[@]}" -Xcxx -include-pch -Xcxx "$header")
   # BoringSSL's ciphers and big numbers are assembly, so they stay fast.
-  [ "$profile" != quick ] || level=-O0 flags+=(-Xcc -O0)
+  [ "$profile" != quick ] || level=-O0 flags+=(-Xcc -O0 -Xswiftc -gnone)
   # The driver looks for the toolchain's libraries beside the frontend.
   install -C -D "$(frontend_wrapper)" "$wrapped/bin/swift-frontend" &&
     ln -sfn "$(toolchain_directory)/lib" "$wrapped/lib" && precompile_headers "$header" "$level" || return
