@@ -52,14 +52,14 @@ enum Workload {
     cluster.kubectl("describe", "pod", String(name), "-n", "demo").expect(
       "Scheduled", "Pulled", "Created", "Started", "PodScheduled", "of config map 'web'")
     cluster.kubectl("logs", String(name), "-n", "demo").expect("serving as \(name)")
-    // -f prints what there was, and follows until it is terminated.
+    // -f prints what there was, and follows until it is killed.
     let followed = cluster.root + "/followed"
     cluster.shell.run([
       "sh", "-c",
       "kubectl logs -f \(name) -n demo >\(followed) & "
         + "until grep -s serving \(followed); do sleep 0.05; done; "
-        + "kubectl logs \(name) -n demo >/dev/null; kill $!; wait $!",
-    ]).expect("serving as \(name)", status: 128 + SIGTERM)
+        + "kubectl logs \(name) -n demo >/dev/null; kill -9 $!; wait $!",
+    ]).expect("serving as \(name)", status: 128 + SIGKILL)
     try streams(cluster, pod: String(name))
     try service(cluster)
     try scaling(cluster)

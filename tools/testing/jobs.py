@@ -9,13 +9,13 @@ CLUSTER_TARGETS = ("ProcessTests", "EndToEndTests")
 # Long suites whose members share nothing. Each member is a job.
 DIVIDED = re.compile(r"\.(Cluster|Corpus|DualStack|Node|Recorder)Tests$")
 # Jobs that keep a core busy take two slots, as the unit tests do.
-BUSY = re.compile(
-    r"\.(ControllerTwin|Corpus|ImportRehearsal|KubeletTwin|OutboundTwin|Plan|Recorder|TimelinePage|Torture)Tests"
-)
+BUSY = re.compile(r"^EndToEndTests|\.(Corpus|ImportRehearsal|OutboundTwin|Plan|Recorder|TimelinePage|Torture)Tests")
+# These run two busy clusters, and take four.
+TWINS = re.compile(r"\.(Controller|Kubelet)TwinTests")
 # `log changes` separates Helm's runs at pauses of two seconds, so this job takes all slots.
 ALONE = re.compile(r"\.CausesInWordsTests")
-# The longest jobs start first, so that the run does not end with one of them alone.
-LONGEST = re.compile(r"SharedClusterTests|\.(Identity|KubeletTwin|MultiHost|Plugin)Tests")
+# The longest jobs start first, in this order, so that the run does not end with one of them alone.
+LONGEST = ("SharedCluster", "KubeletTwin", "ControllerTwin", "MultiHost", "Identity", "Plugin")
 
 
 @dataclasses.dataclass
@@ -33,6 +33,8 @@ class Job:
     def slots(self, capacity: int) -> int:
         if ALONE.search(self.name):
             return capacity
+        if TWINS.search(self.name):
+            return min(capacity, 4)
         return min(capacity, 2 if BUSY.search(self.name) or not self.has_cluster else 1)
 
     def arguments(self) -> list[str]:
@@ -69,7 +71,7 @@ def plan(tests: Iterable[str], filters: Sequence[re.Pattern[str]], skips: Sequen
         (job for job in jobs.values() if job.tests),
         key=lambda job: (
             bool(ALONE.search(job.name)),
-            not LONGEST.search(job.name),
+            [not re.search(rf"\b{name}Tests", job.name) for name in LONGEST],
             not BUSY.search(job.name),
             job.has_cluster,
         ),

@@ -46,17 +46,15 @@ class Runner:
         return Result(job, time.monotonic() - start, log, failure)
 
     def run(self, jobs: list[Job]) -> list[Result]:
-        """Starts the first job that fits whenever slots are free."""
+        """Starts the jobs in order, each once it has its slots."""
         pending, free = list(jobs), self.capacity
         running: set[concurrent.futures.Future[Result]] = set()
         results: list[Result] = []
         with concurrent.futures.ThreadPoolExecutor(self.capacity) as pool:
             while running or (pending and not self.stop.is_set()):
-                for job in list(pending):
-                    if job.slots(self.capacity) <= free and not self.stop.is_set():
-                        free -= job.slots(self.capacity)
-                        pending.remove(job)
-                        running.add(pool.submit(self.run_job, job))
+                while pending and pending[0].slots(self.capacity) <= free and not self.stop.is_set():
+                    free -= pending[0].slots(self.capacity)
+                    running.add(pool.submit(self.run_job, pending.pop(0)))
                 done, running = concurrent.futures.wait(running, 1, concurrent.futures.FIRST_COMPLETED)
                 for future in done:
                     results.append(future.result())
@@ -68,7 +66,7 @@ class Runner:
 def default_capacity() -> int:
     """Clusters mostly wait, so a core carries several. Each slot needs a gigabyte."""
     gigabytes = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 30
-    return max(1, min(4 * len(os.sched_getaffinity(0)), gigabytes))
+    return max(1, min(3 * len(os.sched_getaffinity(0)), gigabytes))
 
 
 def pattern(text: str) -> re.Pattern[str]:
