@@ -27,6 +27,8 @@ def enter_network() -> str:
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
         raise OSError(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    # The API accepts no address of 127.0.0.0/8 for a pod, and tests serve as pods.
+    subprocess.run(["ip", "address", "add", "198.18.0.1/32", "dev", "lo"], check=True)
     return os.readlink("/proc/thread-self/ns/net")
 
 

@@ -15,7 +15,7 @@ TWINS = re.compile(r"\.(Controller|Kubelet)TwinTests")
 # `log changes` separates Helm's runs at pauses of two seconds, so this job takes all slots.
 ALONE = re.compile(r"\.CausesInWordsTests")
 # The longest jobs start first, in this order, so that the run does not end with one of them alone.
-LONGEST = ("SharedCluster", "KubeletTwin", "ControllerTwin", "MultiHost", "Identity", "Plugin")
+LONGEST = ("SharedCluster", "KubeletTwin", "ControllerTwin", "MultiHost", "Identity", "Plugin", "EventStore")
 
 
 @dataclasses.dataclass

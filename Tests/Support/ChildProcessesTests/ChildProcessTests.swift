@@ -43,7 +43,7 @@ import Testing
   @Test func oneThatIgnoresSIGTERMIsKilled() throws {
     let output = try ChildProcess.Pipe()
     let process = try ChildProcess.start(
-      ["sh", "-c", "trap '' TERM; echo; while :; do sleep 1000; done"],
+      ["sh", "-c", "trap '' TERM; echo; exec sleep 1000"],
       .init(output: .descriptor(output.writingEnd)))
     ChildProcess.Pipe.wait(reading: [output], writing: nil, timeoutMilliseconds: 60_000)
     #expect(process.terminateAndWait(graceMilliseconds: 50) == .killed(signal: SIGKILL))
