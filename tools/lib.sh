@@ -1,6 +1,7 @@
 # Shared by the scripts of tools/: packages, the toolchain, and steps with their times.
 # To be sourced after `set -euo pipefail`.
 
+unset CDPATH
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 source "$root/tools/build/compile.sh"
 source "$root/tools/build/workspace.sh"

@@ -11,17 +11,17 @@ cache=$(cache_directory)
 workspace='' profile=release
 
 create_cache() {
+  # Its owner can replace the programs in it.
+  [[ ! -e $cache || -O $cache ]] || fail "$cache belongs to another user; set XDG_CACHE_HOME to a directory of yours"
   mkdir -p "$cache" && [ -w "$cache" ] ||
     fail "cannot write to $cache; set XDG_CACHE_HOME to a writable directory"
-  # Its owner can replace the programs in it.
-  [ -O "$cache" ] || fail "$cache belongs to another user; set XDG_CACHE_HOME, or use sudo -H"
 }
 
 # copy_sources: makes the workspace equal to the checkout. Files are compared by content, and only a
-# changed one gets a new timestamp, which is what SwiftPM looks at.
+# changed one gets a new timestamp, which is what SwiftPM looks at. Emacs's locks are dangling links.
 copy_sources() {
-  rsync --recursive --links --copy-unsafe-links --perms --chmod=u+w --checksum --delete --force \
-    --include=/{Package.swift,Sources,Tests,tools,Docs,cluster.conf,README.md,LICENSE,.ci} \
+  rsync --recursive --copy-links --perms --chmod=u+w --checksum --delete --force \
+    --exclude='.#*' --include=/{Package.swift,Sources,Tests,tools,Docs,cluster.conf,README.md,LICENSE,.ci} \
     --exclude='/*' "${root:?}/" "$workspace/"
 }
 
@@ -30,9 +30,30 @@ untracked_inputs() {
   local flags
   read -ra flags <<<"$(pkg-config --cflags sqlite3 liblz4)"
   pwd -P && toolchain_directory && swiftc --version 2>&1 &&
-    sed -n '/\.package(url:/p' Package.swift && sed '/^ *#/d' "$(frontend_wrapper)" &&
+    sed -n '/^ *\.package(url:/p' Package.swift && sed '/^ *#/d' "$(frontend_wrapper)" &&
     "$(c_compiler)" "${header_flags[@]:?}" "${flags[@]}" -E -P -dD -x c++ tools/build/prefix.h \
       -include sqlite3.h -include lz4.h -include zlib.h
+}
+
+# empty_output: replaces .build by newly fetched dependencies. If the fetch fails, the old one stays.
+empty_output() {
+  [ ! -e .build ] || echo "Emptying $PWD: the toolchain, a dependency, a system header or the wrapper changed"
+  rm -rf .build-old Package.resolved && mkdir -p .build && mv .build .build-old || return
+  if swift package resolve; then
+    rm -rf .build-old && mkdir -p .build
+  else
+    rm -rf .build Package.resolved && mv .build-old .build && false
+  fi
+}
+
+# remove_deleted_modules: removes the module file of each directory that is gone, or it could still be imported.
+remove_deleted_modules() {
+  local name names
+  names=$(find Sources Tests -maxdepth 2 -type d -printf '%f\n') || return
+  while IFS= read -r name; do
+    rm -f ".build/release/Modules/$name.swiftmodule" || return
+  done < <(grep -svxFe "$names" .build/directories)
+  echo "$names" >.build/directories
 }
 
 # discard_stale_output: removes or outdates, in the working directory, all that SwiftPM would wrongly
@@ -41,11 +62,11 @@ discard_stale_output() {
   local digest
   digest=$(untracked_inputs | sha256sum) || return
   if [ "$digest" != "$(cat .build/inputs.sha256 2>/dev/null)" ]; then
-    rm -f .build/inputs.sha256 && rm -rf .build Package.resolved && swift package resolve &&
-      mkdir -p .build && echo "$digest" >.build/inputs.sha256 || return
+    empty_output && echo "$digest" >.build/inputs.sha256 || return
   fi
+  remove_deleted_modules || return
   # A C header is no input of the Swift modules that import it.
-  digest=$(find Sources Tests \( -name '*.h' -o -name '*.modulemap' \) -print0 | digest_files) || return
+  digest=$(find Sources Tests -regex '.*\.\(h\|hpp\|inc\|def\|modulemap\)' -print0 | digest_files) || return
   if [ "$digest" != "$(cat .build/headers.sha256 2>/dev/null)" ]; then
     find Sources Tests -name '*.swift' -exec touch {} + && echo "$digest" >.build/headers.sha256
   fi
@@ -60,7 +81,9 @@ open_workspace() {
   profile=$1 workspace=$cache/${2:-$1}
   has_programs rsync || fail "the build needs rsync; install it and run this again"
   create_cache
-  mkdir -p "$workspace" && exec 9>>"$workspace.lock" || return
+  [[ ! -e $workspace || -e $workspace.lock ]] ||
+    { echo "$workspace has no $workspace.lock, so it may hold your files; move or delete it" && return 1; }
+  exec 9>>"$workspace.lock" && mkdir -p "$workspace" || return
   flock --nonblock 9 || { echo "Waiting for another build or test in $workspace" && flock 9; } || return
   workspace_commit=$(source_commit)
   copy_sources && (cd "$workspace" && discard_stale_output)

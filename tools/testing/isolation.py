@@ -57,6 +57,7 @@ def end_members(session: int, network: str | None) -> None:
 def run(command: list[str], log: pathlib.Path, isolates: bool, idle_seconds: float, stop: threading.Event) -> str:
     """Returns the reason of a failure, or "". Ends all processes that the command leaves. Not for the main thread."""
     network = enter_network() if isolates else None
+    command = ["setpriv", "--pdeathsig", "TERM", *command]
     with log.open("wb") as output:
         process = subprocess.Popen(
             command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True

@@ -46,8 +46,8 @@ class Runner:
         return Result(job, time.monotonic() - start, log, failure)
 
     def run(self, jobs: list[Job]) -> list[Result]:
-        """Starts the jobs in order, each once it has its slots."""
-        pending, free = list(jobs), self.capacity
+        """Starts the jobs in order, each once it has its slots. Stops if the calling script ends."""
+        pending, free, parent = list(jobs), self.capacity, os.getppid()
         running: set[concurrent.futures.Future[Result]] = set()
         results: list[Result] = []
         with concurrent.futures.ThreadPoolExecutor(self.capacity) as pool:
@@ -56,6 +56,8 @@ class Runner:
                     free -= pending[0].slots(self.capacity)
                     running.add(pool.submit(self.run_job, pending.pop(0)))
                 done, running = concurrent.futures.wait(running, 1, concurrent.futures.FIRST_COMPLETED)
+                if os.getppid() != parent:
+                    self.stop.set()
                 for future in done:
                     results.append(future.result())
                     free += results[-1].job.slots(self.capacity)

@@ -8,6 +8,10 @@ import sys
 import tempfile
 import unittest
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+
+from Harness.wait import until
+
 RUNNER = pathlib.Path(__file__).resolve().parents[3] / "tools/testing/run.py"
 REPORT = "echo Test run with 1 test passed"
 
@@ -70,6 +74,10 @@ class RunnerTests(unittest.TestCase):
             suites=2,
         )
         self.assertFalse(os.path.exists(f"/proc/{self.words('daemon')[0]}/exe"))
+
+    def test_a_job_ends_with_a_killed_runner(self):
+        self.expect(-9, "Running", "echo $$ >job; kill -9 $PPID; exec sleep 600")
+        until("the job to end", lambda: not os.path.exists(f"/proc/{self.words('job')[0]}/exe"))
 
 
 if __name__ == "__main__":
