@@ -60,6 +60,9 @@ import Testing
     ---
     {apiVersion: v1, kind: Pod, metadata: {name: p, namespace: demo},
      spec: {containers: [{name: c, image: i, envFrom: [{secretRef: {name: missing}}]}]}}
+    ---
+    {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: i, namespace: demo},
+     spec: {defaultBackend: {service: {name: missing, port: {number: 80}}}}}
     """.write(toFile: manifest, atomically: true, encoding: .utf8)
     let network = try await PrivateNetwork()
     defer { network.close() }
