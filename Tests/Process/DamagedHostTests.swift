@@ -50,6 +50,7 @@ struct DamagedHostTests {
       }
       // A recovery replaces the replica's files, so they come last.
       for file in files.sorted(by: { !$0.hasPrefix("server-") && $1.hasPrefix("server-") }) {
+        try FileHandle.standardError.write(contentsOf: Data("damaging \(file)\n".utf8))
         if !file.hasPrefix("server-") {
           try Subject.apply(damage, to: file, in: subject.host.home)
           let end = try await subject.repeatSetup()

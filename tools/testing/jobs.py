@@ -10,12 +10,15 @@ CLUSTER_TARGETS = ("ProcessTests", "EndToEndTests")
 DIVIDED = re.compile(r"\.(Cluster|Corpus|DualStack|Node|Recorder)Tests$")
 # Jobs that keep a core busy take two slots, as the unit tests do.
 BUSY = re.compile(r"^EndToEndTests|\.(Corpus|ImportRehearsal|OutboundTwin|Plan|Recorder|TimelinePage|Torture)Tests")
-# These run two busy clusters, and take four.
+# These run two busy clusters, and take three.
 TWINS = re.compile(r"\.(Controller|Kubelet)TwinTests")
 # `log changes` separates Helm's runs at pauses of two seconds, so this job takes all slots.
 ALONE = re.compile(r"\.CausesInWordsTests")
 # The longest jobs start first, in this order, so that the run does not end with one of them alone.
-LONGEST = ("SharedCluster", "KubeletTwin", "ControllerTwin", "MultiHost", "Identity", "Plugin", "EventStore")
+LONGEST = """
+    DamagedHost SharedCluster KubeletTwin ControllerTwin MultiHost Identity KubectlTour Plugin HostRecovery
+    EventStore ContinuousBackup ReleaseCompatibility ReleaseOutput PastState
+""".split()
 
 
 @dataclasses.dataclass
@@ -34,7 +37,7 @@ class Job:
         if ALONE.search(self.name):
             return capacity
         if TWINS.search(self.name):
-            return min(capacity, 4)
+            return min(capacity, 3)
         return min(capacity, 2 if BUSY.search(self.name) or not self.has_cluster else 1)
 
     def arguments(self) -> list[str]:
