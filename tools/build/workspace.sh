@@ -35,21 +35,25 @@ untracked_inputs() {
       -include sqlite3.h -include lz4.h -include zlib.h
 }
 
-# empty_output: replaces .build by newly fetched dependencies. If the fetch fails, the old one stays.
+# empty_output: replaces .build by newly fetched dependencies. The old output is kept until they are there.
 empty_output() {
-  [ ! -e .build ] || echo "Emptying $PWD: the toolchain, a dependency, a system header or the wrapper changed"
-  rm -rf .build-old Package.resolved && mkdir -p .build && mv .build .build-old || return
-  if swift package resolve; then
-    rm -rf .build-old && mkdir -p .build
-  else
-    rm -rf .build Package.resolved && mv .build-old .build && false
-  fi
+  [ ! -e .build ] || echo "Building from scratch: the toolchain, a dependency, a system header or the wrapper changed"
+  mkdir -p .build && mv .build .build-old || return
+  [ ! -e Package.resolved ] || mv Package.resolved .build-old || return
+  swift package resolve && rm -f .build-old/inputs.sha256 && rm -rf .build-old && mkdir -p .build
 }
 
-# remove_deleted_modules: removes the module file of each directory that is gone, or it could still be imported.
+# restore_output: undoes an empty_output that failed or was interrupted.
+restore_output() {
+  [ -e .build-old ] || return 0
+  rm -rf .build && mv .build-old .build || return
+  [ ! -e .build/Package.resolved ] || mv .build/Package.resolved .
+}
+
+# remove_deleted_modules: removes the module file of deleted sources, which could still be imported.
 remove_deleted_modules() {
   local name names
-  names=$(find Sources Tests -maxdepth 2 -type d -printf '%f\n') || return
+  names=$(find Sources Tests -name '*.swift' -printf '%h\n' | cut -d/ -f2,3 | tr / '\n' | sort -u) || return
   while IFS= read -r name; do
     rm -f ".build/release/Modules/$name.swiftmodule" || return
   done < <(grep -svxFe "$names" .build/directories)
@@ -60,7 +64,7 @@ remove_deleted_modules() {
 # reuse. Each digest is written last, so that an interrupted run is repeated.
 discard_stale_output() {
   local digest
-  digest=$(untracked_inputs | sha256sum) || return
+  restore_output && digest=$(untracked_inputs | sha256sum) || return
   if [ "$digest" != "$(cat .build/inputs.sha256 2>/dev/null)" ]; then
     empty_output && echo "$digest" >.build/inputs.sha256 || return
   fi

@@ -15,6 +15,8 @@ import time
 import isolation
 from jobs import Job, plan
 
+PARENT = os.getppid()
+
 
 @dataclasses.dataclass
 class Result:
@@ -47,7 +49,7 @@ class Runner:
 
     def run(self, jobs: list[Job]) -> list[Result]:
         """Starts the jobs in order, each once it has its slots. Stops if the calling script ends."""
-        pending, free, parent = list(jobs), self.capacity, os.getppid()
+        pending, free = list(jobs), self.capacity
         running: set[concurrent.futures.Future[Result]] = set()
         results: list[Result] = []
         with concurrent.futures.ThreadPoolExecutor(self.capacity) as pool:
@@ -56,7 +58,7 @@ class Runner:
                     free -= pending[0].slots(self.capacity)
                     running.add(pool.submit(self.run_job, pending.pop(0)))
                 done, running = concurrent.futures.wait(running, 1, concurrent.futures.FIRST_COMPLETED)
-                if os.getppid() != parent:
+                if os.getppid() != PARENT:
                     self.stop.set()
                 for future in done:
                     results.append(future.result())

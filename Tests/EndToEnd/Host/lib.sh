@@ -2,6 +2,7 @@
 # Checks, scenarios and cluster helpers for the end-to-end scripts. A script sources this file, defines
 # functions named scenario_NAME and ends with `run_scenarios "$@"`.
 set -euo pipefail
+unset CDPATH
 here=$(cd "$(dirname "$0")" && pwd)
 repository=$(cd "$here/../../.." && pwd)
 binary=${TAFFRAIL_BINARY:-$repository/.build/release/taffrail}
