@@ -29,6 +29,8 @@ def enter_network() -> str:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     # The API accepts no address of 127.0.0.0/8 for a pod, and tests serve as pods.
     subprocess.run(["ip", "address", "add", "198.18.0.1/32", "dev", "lo"], check=True)
+    # With only that address, getaddrinfo would reject ::1. This fails on a kernel without IPv6.
+    subprocess.run(["ip", "address", "add", "2001:2::1/128", "dev", "lo"], stderr=subprocess.DEVNULL)
     return os.readlink("/proc/thread-self/ns/net")
 
 
