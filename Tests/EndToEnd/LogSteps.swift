@@ -65,7 +65,7 @@ enum LogReading {
 }
 
 enum StoppedFolder {
-  static func run(_ cluster: TestCluster) throws {
+  static func run(_ cluster: TestCluster) async throws {
     cluster.createDemoNamespace()
     cluster.kubectl("create", "configmap", "stopped").expect("created")
     cluster.shell.run([cluster.binary, "down", "--config", cluster.configuration]).expect()
@@ -103,10 +103,12 @@ enum StoppedFolder {
     let verify = log("verify")
     verify.expect((segment as NSString).lastPathComponent, status: 1)
     // The server doesn't touch it, says what it found, and waits for its peers until it is ended.
-    let server = cluster.taffrail(
-      "server", "--config", cluster.configuration, "--id", "1")
-    #expect(server.status != 0, "\(server)")
-    server.expect((segment as NSString).lastPathComponent, status: server.status)
+    let server = try ServerProcess(
+      ["server", "--config", cluster.configuration, "--id", "1"],
+      environment: cluster.shell.environment)
+    try await server.printed((segment as NSString).lastPathComponent)
+    let end = try await server.stop(SIGKILL)
+    #expect(end.status != 0, "\(end)")
     #expect(try Data(contentsOf: URL(fileURLWithPath: path)) == damaged)
     try original.write(to: URL(fileURLWithPath: path))
 

@@ -35,7 +35,7 @@ extension ClusterTests {
     @Test func badRequests() throws { try BadRequests.run(cluster) }
     @Test func namespaceDeletion() throws { try Removal.run(cluster) }
     @Test func lossOfAllServers() throws { try TotalLoss.run(cluster) }
-    @Test func stoppedReplicaDirectory() throws { try StoppedFolder.run(cluster) }
+    @Test func stoppedReplicaDirectory() async throws { try await StoppedFolder.run(cluster) }
   }
 }
 
