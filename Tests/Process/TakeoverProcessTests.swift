@@ -76,7 +76,9 @@ struct TakeoverProcessTests {
     let call = try #require(await calls.first { _ in true })
     cluster.processes[old - 1].signal(SIGSTOP)
     try await webhook.close()
-    try await call.close()
+    // Closing the listener also closes a connection that it has not registered yet.
+    call.close(promise: nil)
+    try await call.closeFuture.get()
 
     func pods() async throws -> [JSONValue] {
       try await client.get("/api/v1/namespaces/default/pods").json["items"]?.arrayValue ?? []
