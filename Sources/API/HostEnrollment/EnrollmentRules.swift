@@ -31,19 +31,20 @@ public enum EnrollmentRules {
 
   /// Returns the error for a request whose secret does not match the record of its name.
   ///
-  /// The text of a disowned host is the same for a name that is taken and one that is free, because
-  /// the request is not authenticated.
-  ///
-  /// - Parameter isMember: Whether the request names the current Raft ID of that host. Such a
-  ///   server rewrites its own record.
-  public static func rejection(hasRecord: Bool, hasNode: Bool, isMember: Bool) -> EnrollmentError {
-    guard !isMember, hasRecord || !hasNode else {
+  /// - Parameters:
+  ///   - known: The enrollment of the request's secret, if this history has ever had it.
+  ///   - isMember: Whether the request names the current Raft ID of that host. Such a server
+  ///     rewrites its own record.
+  public static func rejection(
+    known: EnrollmentID?, hasRecord: Bool, hasNode: Bool, isMember: Bool
+  ) -> EnrollmentError {
+    guard let known, !isMember, hasRecord || !hasNode else {
       return EnrollmentError(
         403, "this host is not registered in the cluster; repeat `taffrail join` with a new token")
     }
     var error = EnrollmentError(
       403, "this host is not registered in the cluster: it was removed or replaced")
-    error.isDisowned = true
+    (error.removed, error.isDisowned) = (known, true)
     return error
   }
 }

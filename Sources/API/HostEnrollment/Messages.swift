@@ -38,6 +38,8 @@ public struct AuthorityResponse: Sendable, Codable {
   public var network: NetworkRequirements?
   /// An HMAC of the CA's pin, if the request named a valid pre-shared token.
   public var signature: String?
+  /// The server's place, without a signature; nil from an earlier build.
+  public var history: HistoryMark?
 
   public init(
     certificate: String, time: Date, cluster: ClusterIdentity? = nil,
@@ -121,6 +123,10 @@ public struct HostRequest: Sendable, Codable {
   public var keys: NodePublicKeys?
   /// The host's cluster. A server of another cluster accepts only `rejoin`.
   public var cluster: ClusterIdentity?
+  /// The newest place that the host has seen. A server that lacks it rejects the request.
+  public var history: HistoryMark?
+  /// The servers that the host knows, which a stale server names in its remedy.
+  public var servers: [ClusterView.Server]?
   /// For `rejoin`: the host's current configuration.
   public var host: HostConfiguration?
   /// The Raft ID of the host's server.
@@ -137,6 +143,11 @@ public struct HostRequest: Sendable, Codable {
     self.name = name
     self.secret = secret
     self.keys = keys
+  }
+
+  /// Adds the part of the cluster's history that the host has seen.
+  public mutating func attest(_ view: ClusterView?) {
+    (history, servers) = (view?.history, view?.history == nil ? nil : view?.servers)
   }
 }
 
@@ -168,7 +179,7 @@ public struct HostResponse: Sendable, Codable {
 
 /// The error response of an enrollment route.
 public struct EnrollmentError: Error, Sendable, Hashable, Codable, CustomStringConvertible {
-  /// The status of a request that reached a server of another cluster.
+  /// The status of a request that reached a server of another cluster or an older history.
   public static let misdirected: Int = 421
 
   /// The HTTP status. With 503, the client may retry.
@@ -176,7 +187,9 @@ public struct EnrollmentError: Error, Sendable, Hashable, Codable, CustomStringC
   public var message: String
   /// The `HOST:PORT` of the leader, if the request must be sent there.
   public var leader: String?
-  /// True if the cluster has removed or replaced the host, which must stop its pods.
+  /// The enrollment that this history has had and removed. Its host must stop its pods.
+  public var removed: EnrollmentID?
+  /// Accompanies `removed` for hosts of 0.5.0, whose servers also set it for an unknown host.
   public var isDisowned: Bool?
 
   public init(_ code: Int, _ message: String, leader: String? = nil) {

@@ -54,12 +54,18 @@ struct ConfiguredHost: Sendable {
   func request(_ action: HostRequest.Action, keys: NodePublicKeys? = nil) -> HostRequest {
     var request = HostRequest(action, name: host.name, secret: secret, keys: keys)
     (request.cluster, request.serverID) = (cluster, host.serverID)
+    request.attest(view)
     if action == .rejoin { request.host = host }
     return request
   }
 }
 
 extension TaffrailHome {
+  static let rivalFileName: String = "rival.json"
+
+  /// The successor beside which the host's own cluster has had a quorum.
+  var rivalFile: String { "\(path)/\(Self.rivalFileName)" }
+
   /// The `taffrail run` process of this host, if it is running.
   var supervisor: ProcessIdentity? { ProcessIdentity.running(pidFile: pidFile("supervisor")) }
 }

@@ -18,6 +18,7 @@ struct HostDirectory {
   private static let ownNames: Set<String> = [
     "host.json", "cluster.json", "cluster-id", "kubeconfig", "pki", "logs", "run", ".lock",
     SpareFiles.directoryName, MachineRecord.fileName, HostStanding.markerName,
+    TaffrailHome.staleMarkerName, TaffrailHome.rivalFileName,
   ]
 
   let home: TaffrailHome
@@ -112,6 +113,7 @@ struct HostDirectory {
     // Last, so that an interrupted move to another cluster is repeated.
     if let clusterID { try home.replaceClusterIdentifier(by: clusterID) }
     try MachineRecord(of: .current, host: host).write(in: home)
+    unlink(home.staleMarkerFile)
     HostStanding.setDisowned(false, home: home)
     Self.confirmSetup(home)
     SpareFiles(home: home).save()

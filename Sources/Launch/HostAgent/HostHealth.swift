@@ -6,7 +6,7 @@ import KubernetesCore
 
 /// A part of `taffrail run` that can fail in the background.
 public enum HostComponent: String, Sendable {
-  /// The host is a copy, or the cluster has disowned it.
+  /// The host is a copy or stale, or the cluster has disowned it.
   case identity = "Identity"
   case images = "Images"
   /// The setup of the node, before its kubelet starts.
@@ -40,7 +40,7 @@ extension HostHealth {
 public struct HostNotes: Sendable {
   /// Each has a cause and a remedy.
   public let messages: [String]
-  /// Whether the host runs nothing, because it is a copy or disowned.
+  /// Whether the host runs nothing, because it is a copy, disowned or stale.
   public let isHeld: Bool
   /// The host's name, if it has no server.
   public let worker: String?

@@ -116,7 +116,7 @@ public struct HostInit: Sendable {
 
   /// Throws unless this machine may take over the disk of a cluster's only server.
   private func requireMove(of configured: ConfiguredHost, _ standing: HostStanding) async throws {
-    guard configured.isOnlyServer, standing != .disowned else {
+    guard configured.isOnlyServer, case .copy = standing else {
       throw OperationError(standing.failure(of: configured)?.message ?? "")
     }
     // At an address of this machine, only this host's own server can respond.

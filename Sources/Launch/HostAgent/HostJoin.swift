@@ -40,8 +40,8 @@ public struct HostJoin: Sendable {
   /// Safe to repeat and to interrupt. A rejected join leaves no files behind.
   ///
   /// On a configured host it repairs lost files, applies a changed address, and moves the host to
-  /// the cluster that a restore or a recovery made of its own. A copied, moved or disowned host
-  /// gets a new enrollment.
+  /// the cluster that a restore or a recovery made of its own. A copied, moved, stale or disowned
+  /// host gets a new enrollment.
   ///
   /// - Parameter confirm: Throws unless the user agrees to give up the writes that it names.
   public func run(lastWrite: LastWriteReader, confirm: (_ question: String) throws -> Void)
@@ -63,9 +63,9 @@ public struct HostJoin: Sendable {
     if directory != nil, token.pin == nil {
       try requireCluster(pin: JoinToken.pin(ofAuthority: discovered.certificate))
     }
-    if let target = discovered.cluster, let loss = await loss(joining: target, lastWrite) {
-      progress.note(loss)
-      try confirm("Move this server to the other cluster?")
+    if let loss = await loss(joining: discovered, at: server, lastWrite) {
+      progress.note(loss.description)
+      try confirm(loss.question)
     }
     let network = discovered.network ?? NetworkRequirements()
     if let directory, let former = await FormerEnrollment(in: home, on: machine, server: server) {
@@ -105,23 +105,6 @@ public struct HostJoin: Sendable {
     for path in retired { progress.note(HostData.retiredNote(path)) }
     try await HostStart(host: ConfiguredHost(home: home), progress: progress)
       .run(starts: options.starts)
-  }
-
-  /// Describes what a server gives up by moving to `target`; nil if that was agreed to when `target`
-  /// was restored or recovered.
-  private func loss(joining target: ClusterIdentity, _ lastWrite: LastWriteReader) async -> String?
-  {
-    guard let own = try? ConfiguredHost(home: home), let id = own.host.serverID,
-      own.cluster.id != target.id, let written = lastWrite(home.serverFolder(id))
-    else { return nil }
-    let census = await ServerCensus(
-      of: own.view.servers(including: own.host), authority: own.authority)
-    let isAlive = census.hasQuorum(of: own.cluster, own: nil)
-    guard isAlive || written > target.epoch else { return nil }
-    return "This server belongs to cluster \(own.cluster), which "
-      + (isAlive ? "has a quorum and may lose it without this server. It has " : "has ")
-      + "writes until \(Timestamp(milliseconds: Int64(clamping: written)).rfc3339()), and cluster "
-      + "\(target) at \(server) lacks those after its restore or recovery. The replica is kept."
   }
 
   private func requireCluster(pin: String?) throws {
@@ -187,7 +170,9 @@ public struct HostJoin: Sendable {
     }
     let response = try await client.join(request, retrySeconds: retrySeconds)
     if let before, hadSecret, before.host == host, response.serverID == host.serverID,
-      before.cluster.id == response.clusterID, before.view.servers == response.view.servers
+      before.cluster.id == response.clusterID, before.view.servers == response.view.servers,
+      response.view.history.flatMap({ before.view.history?.position(of: $0) }) ?? .current
+        == .current
     {
       return try install(response, for: host, in: directory)
     }

@@ -27,6 +27,26 @@ public struct HostRecovery: Sendable {
     self.progress = progress
   }
 
+  /// Describes the loss of a newer history, which the replica of a stale host does not know.
+  ///
+  /// - Throws: If a quorum of that history's servers responds.
+  public func lossOfNewerHistory() async throws -> [String] {
+    guard HostStanding.isStale(configured.home) else { return [] }
+    let servers = configured.newerServers
+    let addresses = servers.filter { $0.id != serverID }.map { "\($0.apiAddress)" }
+      .joined(separator: ", ")
+    let census = await ServerCensus(of: servers, authority: configured.authority)
+    guard !census.hasQuorum(of: configured.cluster, own: nil) else {
+      throw OperationError(
+        "a quorum with a newer history responds (\(addresses)), so nothing was changed; run "
+          + "`taffrail join --server` with one of those servers")
+    }
+    return [
+      "This disk is from before other servers joined. Every write since then will be lost. If one "
+        + "of them survives, run this command there instead: \(addresses)"
+    ]
+  }
+
   /// Replaces the replica and keeps the old one. The host completes an interrupted run when it
   /// starts, or stays as it was.
   public func run(rebuild: Rebuild) async throws {

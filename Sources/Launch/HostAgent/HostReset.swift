@@ -94,8 +94,12 @@ public struct HostReset: Sendable {
           + "stays in the cluster.")
       return false
     }
+    if standing == .stale {
+      progress.note("This server has an older history, so \(host.name) stays in the cluster.")
+      return false
+    }
     if let configured = try? ConfiguredHost(home: home), host.serverID != nil {
-      standing = await configured.standing(accordingTo: configured.otherServers) ?? standing
+      standing = await configured.standingInCluster() ?? standing
     }
     if standing == .disowned { progress.note("The cluster has already removed this host.") }
     return standing == .enrolled

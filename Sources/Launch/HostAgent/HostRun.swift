@@ -63,9 +63,7 @@ public enum HostRun {
       await publisher.value
       switch end {
       case .restart: break
-      case .disowned:
-        HostStanding.setDisowned(true, home: home)
-        isDisowned = true
+      case .disowned: isDisowned = true
       case .admitted(let response):
         do { try move(configured, to: response, log: log) } catch {
           log("cannot move to the recovered cluster; retrying: \(error)")

@@ -7,7 +7,7 @@ import Synchronization
 
 /// The reason why a host's processes have stopped.
 enum SessionEnd: Sendable {
-  /// The service stops, a command pauses it, or its settings are outdated.
+  /// The service stops, a command pauses it, or its settings or its replica are outdated.
   case restart
   /// A successor of the host's cluster has admitted it.
   case admitted(HostResponse)
@@ -76,6 +76,7 @@ struct HostSession: Sendable {
       }
       if case .disowned = end {
         log("the cluster has disowned this host")
+        HostStanding.setDisowned(true, home: home)
         isDisowned.store(true, ordering: .releasing)
       }
       return end
@@ -100,6 +101,10 @@ struct HostSession: Sendable {
       },
       Task {
         while !HostPause.isRequested(home) {
+          if HostStanding.isStale(home) {
+            end.yield(.restart)
+            return
+          }
           guard await Tick.next(.milliseconds(Self.pausePollMilliseconds))
           else { return }
         }

@@ -42,7 +42,11 @@ final class HostSync {
   /// Since when a successor is known and the host's own cluster has had no quorum.
   private var quorumLost: ContinuousClock.Instant?
   /// The successor beside which the host's own cluster has had a quorum.
-  private var rival: ClusterIdentity?
+  private var rival: ClusterIdentity? {
+    didSet {
+      if let rival, rival != oldValue { try? JSONFile.write(rival, to: configured.home.rivalFile) }
+    }
+  }
   private let lastWrite: LastWriteReader
   private let health: HostHealth
   /// From the previous response.
@@ -65,6 +69,7 @@ final class HostSync {
     self.log = log
     hostCount =
       configured.host.serverID == nil ? HostCountCache(directory: configured.home.runFolder) : nil
+    rival = try? JSONFile.read(ClusterIdentity.self, at: configured.home.rivalFile)
     client = configured.client()
     view = configured.view
     configuration = configured.configuration
@@ -81,6 +86,7 @@ final class HostSync {
     var lastError: Int?
     while !Task.isCancelled {
       if let response = await rejoinSuccessor() { return .admitted(response) }
+      await informOutdatedServers()
       do {
         try refreshAuthority()
         try await sync()
@@ -130,7 +136,23 @@ final class HostSync {
     else { return false }
     lastStandingCheck = .now
     let others = view.servers.filter { $0.id != id }.map(\.apiAddress)
-    return await configured.standing(accordingTo: others) == .disowned
+    return await configured.standing(accordingTo: others, since: view) == .disowned
+  }
+
+  /// Shows this host's mark to the servers that lack it, so that a stale one stops.
+  private func informOutdatedServers() async {
+    for server in observations.takeOutdated() {
+      let client = EnrollmentClient(servers: [server], authority: authority, timeoutSeconds: 3)
+      var request = configured.request(.status)
+      request.attest(view)
+      do { _ = try await client.send(request, retrySeconds: 0) } catch {
+        guard (error as? EnrollmentError)?.code == EnrollmentError.misdirected else { continue }
+        let failure = ComponentFailure(
+          cause: "\(server) serves another history of this cluster, so this host does not use it",
+          remedy: "choose one history, and repeat `taffrail join` on the hosts of the other")
+        health.set(failure, of: .sync, source: "history", timing: .recurring)
+      }
+    }
   }
 
   private func rejoinSuccessor() async -> HostResponse? {
@@ -212,16 +234,19 @@ final class HostSync {
           lifetimeSeconds: configuration.settings.certificateLifetimeSeconds))
     var request = try configured.request(.sync, keys: isDue ? credentials.ensureKeys() : nil)
     (request.enrollment, request.mark) = (enrollment, mark)
+    request.attest(view)
     request.failure =
       health.values().filter { $0.component != HostComponent.sync.rawValue }
       .combined?.message
     client.timeoutSeconds = proxy.pace.timeout(Self.timeoutSeconds)
-    let response = try await client.send(request, retrySeconds: 0)
+    var response = try await client.send(request, retrySeconds: 0)
     // An earlier build does not compare the cluster in the request.
     guard configured.cluster.includes(response.view.cluster) else {
       client.skipCurrentServer()
       throw EnrollmentError(EnrollmentError.misdirected, "a server of another cluster responded")
     }
+    response.view.history = .newest(seen: view.history, received: response.view.history)
+    observations.require(response.view.history)
     (mark, offered) = (response.mark ?? mark, response.enrollment)
     if response.isReverted == true { restartKubelet() }
     if let hostCount { proxy.pace = hostCount.record(response.hostCount ?? 1) }

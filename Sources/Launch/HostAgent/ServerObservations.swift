@@ -10,10 +10,20 @@ final class ServerObservations: Sendable {
   private static let capacity: Int = 256
 
   private let responses: Mutex<[HostPort: AuthorityResponse]> = Mutex([:])
+  private let seen: Mutex<HistoryMark?> = Mutex(nil)
+  /// At most the proxy's servers, because each sync empties it.
+  private let outdated: Mutex<Set<HostPort>> = Mutex([])
+
+  /// Admits only servers with this place from now on.
+  func require(_ mark: HistoryMark?) { seen.withLock { $0 = mark } }
+
+  /// Returns the servers that have lacked the required place since the last call.
+  func takeOutdated() -> Set<HostPort> { outdated.withLock { exchange(&$0, with: []) } }
 
   /// Returns an inspection that admits only the servers of `host`'s cluster.
   func inspection(for host: ConfiguredHost) -> ServerInspection {
-    ServerInspection(path: Wire.authorityPath) { [self] server, body in
+    require(host.view.history)
+    return ServerInspection(path: Wire.authorityPath) { [self] server, body in
       guard let response = try? Wire.decode(AuthorityResponse.self, from: body) else {
         return .foreign
       }
@@ -22,6 +32,12 @@ final class ServerObservations: Sendable {
         responses[server] = response
       }
       guard host.cluster.includes(response.cluster) else { return .foreign }
+      if let history = response.history, let mark = seen.withLock({ $0 }),
+        mark.position(of: history) != .current
+      {
+        outdated.withLock { _ = $0.insert(server) }
+        return .outdated
+      }
       return ServerClocks.isSkewed(offsetSeconds: response.time.timeIntervalSinceNow)
         ? .skewed : .member
     }

@@ -63,9 +63,12 @@ struct HostIdentityTests {
     (false, true, false, false), (true, true, true, false), (false, false, true, false),
   ])
   func aLostRecordDisownsNoHost(hasRecord: Bool, hasNode: Bool, isMember: Bool, expected: Bool) {
-    let error = EnrollmentRules.rejection(
-      hasRecord: hasRecord, hasNode: hasNode, isMember: isMember)
-    #expect(error.code == 403 && (error.isDisowned == true) == expected)
+    for known in [EnrollmentID(secret: "own"), nil] {
+      let error = EnrollmentRules.rejection(
+        known: known, hasRecord: hasRecord, hasNode: hasNode, isMember: isMember)
+      #expect(error.code == 403 && error.removed == (expected ? known : nil))
+      #expect((error.isDisowned == true) == (error.removed != nil))
+    }
   }
 
   /// The server started at revision 100 and is at 200.

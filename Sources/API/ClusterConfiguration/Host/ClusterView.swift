@@ -29,6 +29,8 @@ public struct ClusterView: Sendable, Hashable, Codable {
   public var servers: [Server]
   /// Nil in a view that an earlier build produced.
   public var cluster: ClusterIdentity?
+  /// The newest place that the host has seen. Nil on etcd, and from an earlier build.
+  public var history: HistoryMark?
 
   public init(settings: String, servers: [Server], cluster: ClusterIdentity? = nil) {
     self.settings = settings

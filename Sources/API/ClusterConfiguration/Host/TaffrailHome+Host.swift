@@ -3,6 +3,7 @@ import Foundation
 extension TaffrailHome {
   public static let defaultHostPath: String = "/var/lib/taffrail"
   static let hostFileName: String = "host.json"
+  public static let staleMarkerName: String = "stale"
 
   /// Returns the data directory of a host: `TAFFRAIL_HOME`, or `/var/lib/taffrail`.
   public static func host(
@@ -20,6 +21,8 @@ extension TaffrailHome {
   public var hostSecretFile: String { "\(pkiFolder)/host-secret" }
   /// The lasting failures of `taffrail run`, for the kubelet and the server to report.
   public var hostHealthFile: String { "\(runFolder)/health.json" }
+  /// Exists once the host's server has learned of a newer history of its cluster.
+  public var staleMarkerFile: String { "\(path)/\(Self.staleMarkerName)" }
   /// The directories of the node's local-path volumes.
   public var volumesFolder: String { "\(path)/node/kubelet/volumes" }
   /// The certificate of the API's CA.

@@ -2,7 +2,7 @@ import ClusterConfiguration
 import ComponentHealth
 import Supervision
 
-/// Keeps the service of a copied or disowned host waiting, without any of its processes.
+/// Keeps the service of a copied, disowned or stale host waiting, without any of its processes.
 struct HostHold: Sendable {
   private static let tick: Duration = .milliseconds(250)
   /// In ticks.
@@ -29,13 +29,13 @@ struct HostHold: Sendable {
         count += 1
         try? await Task.sleep(for: Self.tick)
         if standing == .disowned, count % Self.clusterPeriod == 0,
-          await configured.standing(accordingTo: configured.otherServers) == .enrolled
+          await configured.standingInCluster() == .enrolled
         {
           HostStanding.setDisowned(false, home: home)
           return log("the cluster accepts this host again")
         }
         // The machine may get its address after the service has started.
-        if case .copy = standing, count % Self.machinePeriod == 0,
+        if standing != .disowned, count % Self.machinePeriod == 0,
           HostStanding(of: host, home: home) != standing
         {
           return

@@ -17,11 +17,11 @@ struct FormerEnrollment: Sendable {
     self.host = host
     standing = HostStanding(of: host, home: home, on: machine)
     secret = try? AtomicFile.read(home.hostSecretFile)
-    if case .copy = standing { return }
+    guard standing == .enrolled || standing == .disowned else { return }
     // After an interrupted enrollment, the server may already accept the new secret.
     let isInterrupted = FileManager.default.fileExists(atPath: HostJoin.staging(in: home).path)
     if let configured = try? ConfiguredHost(home: home), standing == .enrolled || !isInterrupted {
-      standing = await configured.standing(accordingTo: [server]) ?? standing
+      standing = await configured.standing(accordingTo: [server], since: nil) ?? standing
     }
     guard standing == .disowned else { return nil }
   }
@@ -82,7 +82,7 @@ extension HostJoin {
       progress.note(
         "Kept \(volumes) \(volumes == 1 ? "volume" : "volumes") of \(former.host.name) in "
           + "\(home.volumesFolder), which no pod of \(host.name) uses.")
-    } else if host.name == former.host.name, former.standing != .disowned {
+    } else if host.name == former.host.name, case .copy = former.standing {
       progress.note("This machine is now \(host.name). The cluster rejects the previous one.")
     }
   }
@@ -113,11 +113,13 @@ extension HostJoin {
       token: token, hostSecret: try HostRepair(home: staging, log: { _ in }).ensureSecret(),
       host: host, isServer: isServer, routes: [],
       keys: isServer ? nil : try NodeCredentials(host: host, home: staging).ensureKeys())
-    let isMove = host.name == former.host.name && former.standing != .disowned
-    if isMove { request.formerSecret = former.secret }
+    // After a restore, the cluster can also have the enrollment of a disowned host again.
+    let keepsName = host.name == former.host.name
+    let isMove = if case .copy = former.standing { keepsName } else { false }
+    if keepsName { request.formerSecret = former.secret }
     do {
       return try await client.join(
-        request, retrySeconds: max(retrySeconds, isMove ? Self.moveSeconds : 0))
+        request, retrySeconds: max(retrySeconds, keepsName ? Self.moveSeconds : 0))
     } catch let error as EnrollmentError where error.code < 500 {
       try? FileManager.default.removeItem(atPath: staging.path)
       throw error

@@ -11,6 +11,8 @@ enum HostStanding: Sendable, Hashable {
   case copy(difference: String)
   /// The cluster has removed or replaced the host.
   case disowned
+  /// The host's replica is from before other servers joined, and has served without them.
+  case stale
 
   /// The file that keeps a disowned host stopped while it reaches no server.
   static let markerName: String = "disowned"
@@ -19,10 +21,14 @@ enum HostStanding: Sendable, Hashable {
   init(of host: HostConfiguration, home: TaffrailHome, on machine: Machine = .current) {
     if let difference = MachineRecord(home: home).difference(from: machine, host: host) {
       self = .copy(difference: difference)
+    } else if FileManager.default.fileExists(atPath: Self.marker(home)) {
+      self = .disowned
     } else {
-      self = FileManager.default.fileExists(atPath: Self.marker(home)) ? .disowned : .enrolled
+      self = Self.isStale(home) ? .stale : .enrolled
     }
   }
+
+  static func isStale(_ home: TaffrailHome) -> Bool { access(home.staleMarkerFile, F_OK) == 0 }
 
   /// A failed write, as on a full disk, only costs another question to the servers.
   static func setDisowned(_ isDisowned: Bool, home: TaffrailHome) {
@@ -38,7 +44,8 @@ enum HostStanding: Sendable, Hashable {
   /// Returns the reason why the host runs nothing, and the way out; nil if it is enrolled.
   func failure(of configured: ConfiguredHost) -> ComponentFailure? {
     let host = configured.host
-    let server = configured.otherServers.first.map { "\($0)" } ?? "SERVER:6443"
+    let known = self == .stale ? configured.newerServers : configured.view.servers
+    let server = known.first { $0.id != host.serverID }.map { "\($0.apiAddress)" } ?? "SERVER:6443"
     let join =
       "taffrail join https://\(server) --token TOKEN" + (host.serverID == nil ? "" : " --server")
       + (host.runsNode ? "" : " --no-node")
@@ -50,6 +57,13 @@ enum HostStanding: Sendable, Hashable {
           + "host runs nothing, and keeps its volumes",
         remedy: "to join again, run `\(join) --name NAME` with a new token and a name that is "
           + "free. Pods find these volumes only under the name \(host.name)")
+    case .stale:
+      return ComponentFailure(
+        cause:
+          "the cluster has a newer history than the disk of \(host.name), which is from before "
+          + "other servers joined, so this server has stopped. Its containers and volumes stay",
+        remedy: "run `\(join)` with a token of another server. Only if all of them "
+          + "are lost, `taffrail cluster recover` continues from this older state")
     case .copy(let difference):
       let move = configured.isOnlyServer ? "taffrail init" : "\(join) --name \(host.name)"
       return ComponentFailure(
@@ -66,25 +80,35 @@ extension ConfiguredHost {
   /// The API addresses of the servers on other hosts.
   var otherServers: [HostPort] { view.servers.filter { $0.id != host.serverID }.map(\.apiAddress) }
 
-  /// Returns whether `error` says that the cluster has disowned this host. If the secret is not
-  /// that of the node's certificates, the secret is corrupt instead.
-  func isDisowned(by error: any Error) -> Bool {
-    guard (error as? EnrollmentError)?.isDisowned == true else { return false }
-    let certified = NodeCredentials(host: host, home: home).enrollment
-    return certified == nil || certified == EnrollmentID(secret: secret)
+  /// On a stale host: the servers of the newer history, as another host has reported them.
+  var newerServers: [ClusterView.Server] {
+    (try? JSONFile.read([ClusterView.Server].self, at: home.staleMarkerFile)) ?? []
   }
 
-  /// Asks all of `servers`. One that has disowned the host decides, because removed servers can
+  /// Returns whether `error` reports the removal of this host's enrollment.
+  func isDisowned(by error: any Error) -> Bool {
+    (error as? EnrollmentError)?.removed == EnrollmentID(secret: secret)
+  }
+
+  /// Returns nil if none of the other servers can tell.
+  func standingInCluster() async -> HostStanding? {
+    await standing(accordingTo: otherServers, since: view)
+  }
+
+  /// Asks all of `servers`. One that has recorded a removal decides, because removed servers can
   /// form a quorum of their old membership.
   ///
+  /// - Parameter seen: A server that lacks its history does not count, and learns of it.
   /// - Returns: Nil if none of them can tell.
-  func standing(accordingTo servers: [HostPort]) async -> HostStanding? {
+  func standing(accordingTo servers: [HostPort], since seen: ClusterView?) async -> HostStanding? {
     await withTaskGroup(of: HostStanding?.self) { group in
       for server in servers {
         group.addTask {
           let client = EnrollmentClient(servers: [server], authority: authority, timeoutSeconds: 3)
+          var request = request(.status)
+          request.attest(seen)
           do {
-            _ = try await client.send(request(.status), retrySeconds: 0)
+            _ = try await client.send(request, retrySeconds: 0)
             return .enrolled
           } catch { return isDisowned(by: error) ? .disowned : nil }
         }

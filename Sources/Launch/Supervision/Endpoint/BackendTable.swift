@@ -131,7 +131,7 @@ public struct BackendTable: Sendable {
   /// Records an inspection, and returns whether the server's connections must be closed.
   public mutating func inspected(_ index: Int, _ standing: ServerInspection.Standing) -> Bool {
     backends[index].standing = standing
-    return standing == .foreign || standing == .skewed && hasReadyMember
+    return standing == .skewed ? hasReadyMember : standing != .member
   }
 
   public mutating func connected(_ index: Int) {
@@ -166,7 +166,7 @@ public struct BackendTable: Sendable {
     if result == .ready { backends[index].failedAtMilliseconds = nil }
     if result == .refused { backends[index].standing = nil }
     let ready = backends.filter {
-      $0.lastCheck == .ready && !$0.isRetired && $0.standing != .foreign && $0.standing != .skewed
+      $0.lastCheck == .ready && !$0.isRetired && $0.standing ?? .member == .member
     }
     guard !ready.isEmpty else { return [] }
     let isPrompt = ready.contains { $0.checkMilliseconds <= Self.promptMilliseconds }

@@ -186,6 +186,7 @@ public final class EndpointProxy: Sendable {
     case .member: changed("\(address) is in the rotation again")
     case .skewed: changed("\(address) and this host have different clocks; preferring other servers")
     case .foreign: changed("\(address) belongs to another cluster; not using it")
+    case .outdated: changed("\(address) lacks a part of the cluster's history; not using it")
     }
   }
 

@@ -8,6 +8,8 @@ public struct ServerInspection: Sendable {
     case skewed
     /// A server of another cluster.
     case foreign
+    /// A server that lacks a part of the history that this host has seen.
+    case outdated
   }
 
   /// The interval on an open connection. A new connection is inspected first.

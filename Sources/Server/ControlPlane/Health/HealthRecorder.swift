@@ -23,8 +23,8 @@ struct HealthRecorder {
     self.store = store
   }
 
-  /// Also deletes the entries of servers that have left, if this server leads. After a failed
-  /// write, the next call tries again.
+  /// Also deletes the entries of servers that have left or stopped, if this server leads. After a
+  /// failed write, the next call tries again.
   mutating func record(_ values: [HealthValue]) async {
     let stored = store.base.current().get(Self.key).flatMap { try? JSONValue(parsing: $0.value) }
     guard stored?["data"]?.objectValue?.isEmpty == false || !values.isEmpty else { return }
@@ -43,7 +43,12 @@ struct HealthRecorder {
       object.set(values.isEmpty ? nil : .string(values.json.text), at: "data", own)
     }
     if let view = await store.keyHolders(), view.isLeader {
-      let current = view.members.map { ServerHealthObject.keyPrefix + String($0) } + [own]
+      // On etcd, every member is running, and none is connected.
+      let responsive = await store.hostMembers(registered: [])?.responsive ?? []
+      let alive = view.members.filter {
+        view.connected.contains($0) || responsive.contains(Int(clamping: $0))
+      }
+      let current = alive.map { ServerHealthObject.keyPrefix + String($0) } + [own]
       for key in (object["data"]?.objectValue ?? JSONObject()).keys where !current.contains(key) {
         object.set(nil, at: "data", key)
       }

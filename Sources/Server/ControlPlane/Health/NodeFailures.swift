@@ -1,9 +1,11 @@
+import ClusterConfiguration
 import ComponentHealth
 import JSONDocument
 import Keyspace
 import KubernetesCore
 
-/// Finds the failed components that the Nodes' conditions report. It reads only changed Nodes.
+/// Finds the failed components that the Nodes' conditions report. It reads only changed and
+/// failed Nodes.
 struct NodeFailures {
   /// Bounds the status and the metric when one cause hits every node.
   private static let maximumCount: Int = 100
@@ -18,7 +20,8 @@ struct NodeFailures {
     var found: [HealthValue] = []
     for entry in state.entries(prefix: Self.prefix) {
       let cached = earlier[entry.key].flatMap { $0.revision == entry.modRevision ? $0.values : nil }
-      let values = cached ?? Self.values(of: entry)
+      // A failure also ends without a write, when its reporter stays silent.
+      let values = cached?.isEmpty == true ? [] : Self.values(of: entry)
       cache[entry.key] = (entry.modRevision, values)
       found += values.prefix(Self.maximumCount - found.count)
     }
@@ -31,7 +34,8 @@ struct NodeFailures {
     else { return [] }
     let node = String(decoding: entry.key.bytes.dropFirst(prefix.bytes.count), as: UTF8.self)
     var seen: Set<String> = []
-    return conditions.map { CoreV1.NodeCondition($0) }.compactMap { condition in
+    return conditions.map { CoreV1.NodeCondition($0) }.withLiveReporter(at: .now).compactMap {
+      condition in
       guard let component = condition.failedComponent, seen.insert(component).inserted else {
         return nil
       }

@@ -57,7 +57,10 @@ extension HostObjects {
     (condition.reason, condition.message) = ("HostServiceFailed", String(failure.prefix(1_000)))
     let conditions = Array(node.status.conditions)
     let earlier = conditions.first { $0.type == condition.type }
-    guard earlier?.message != condition.message else { return }
+    let renewal = Timestamp.now.adding(seconds: [CoreV1.NodeCondition].renewalSeconds)
+    let lasts = conditions.withLiveReporter(at: renewal).contains { $0.type == condition.type }
+    guard earlier?.message != condition.message || !lasts else { return }
+    condition.lastHeartbeatTime = .now
     condition.lastTransitionTime = earlier?.lastTransitionTime ?? .now
     let others = conditions.filter { $0.type != condition.type }
     node.json.set(.array((others + [condition]).map(\.json)), at: "status", "conditions")

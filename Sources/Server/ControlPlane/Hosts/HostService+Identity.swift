@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import ComponentHealth
 import HostEnrollment
 import Keyspace
@@ -8,10 +9,18 @@ extension HostService {
   ///
   /// - Throws: 403 unless the request has the secret of the name's current enrollment.
   func authenticate(_ request: HostRequest, _ objects: HostObjects) async throws -> HostRecord {
+    // Read before the record, so that a join in between does not look like a removal.
+    let enrollment = EnrollmentID(secret: request.secret)
+    let isKnown = ledger.has(enrollment, as: request.name)
     let record = try await objects.record(name: request.name)
-    if let record, record.isOwned(bySecret: request.secret) { return record }
+    if let record, record.isOwned(bySecret: request.secret) {
+      // After a failure, the host's next request tries again.
+      try? await ledger.add([record])
+      return record
+    }
     let staying = try await members().staying
     throw EnrollmentRules.rejection(
+      known: isKnown ? enrollment : nil,
       hasRecord: record != nil, hasNode: try await objects.node(name: request.name) != nil,
       isMember: request.serverID.map { staying.contains($0) && directory[$0]?.name == request.name }
         ?? false)

@@ -96,6 +96,7 @@ extension HostService {
         EnrollmentError.misdirected, "server \(host.name) belongs to another cluster")
     }
     let objects = try objects()
+    try await ledger.requireCurrent(for: request, server: host.name)
     let record = try await authenticate(request, objects)
 
     switch request.action {

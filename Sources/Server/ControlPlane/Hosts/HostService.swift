@@ -43,6 +43,7 @@ final class HostService: Sendable {
   /// probed them.
   let usable: Mutex<Set<Int>?> = Mutex(nil)
   let reverts: RevertDetector
+  let ledger: HostLedger
   let leases: Mutex<LeaseObservations> = Mutex(LeaseObservations())
   /// Nil until this server has registered itself.
   private let registered: Mutex<HostObjects?> = Mutex(nil)
@@ -70,6 +71,7 @@ final class HostService: Sendable {
     self.store = store
     self.health = health
     reverts = await RevertDetector(store: store, logger: logger)
+    ledger = try await HostLedger(store: store, home: configuration.home)
     self.logger = logger
   }
 
@@ -84,6 +86,7 @@ final class HostService: Sendable {
         var response = AuthorityResponse(
           certificate: certificate, time: Date(), cluster: identity, network: networkRequirements())
         response.signature = token?.signature(ofAuthority: certificate, now: Date())
+        response.history = ledger.place
         return response
       },
       route(.post, Wire.joinPath) { try await self.join(Self.decode($0.body)) },
@@ -101,6 +104,7 @@ final class HostService: Sendable {
     defer { probes.cancel() }
     var live = LiveServers()
     var lastError = ""
+    var hasAddedHosts = false
     repeat {
       if reverts.takeDueExpiry() { api.expireWatches() }
       do {
@@ -108,6 +112,12 @@ final class HostService: Sendable {
         try await storeInitialTokens(with: objects)
         try await register(with: objects)
         try await publishEndpoints(&live, with: objects)
+        try await ledger.addVoters()
+        // Covers the hosts of an earlier release that are switched off.
+        if !hasAddedHosts {
+          try await ledger.add(objects.records().filter { $0.phase != .reserved })
+        }
+        hasAddedHosts = true
         lastError = ""
         health.set(nil, of: .servers, source: "list")
       } catch {
@@ -164,9 +174,11 @@ final class HostService: Sendable {
   }
 
   func view(_ members: HostMembers) -> ClusterView {
-    ClusterView(
+    var view = ClusterView(
       settings: validSettings(),
       servers: directory.servers.filter { members.staying.contains($0.id) }, cluster: identity)
+    view.history = ledger.mark
+    return view
   }
 
   private func networkRequirements() -> NetworkRequirements {

@@ -55,6 +55,7 @@ extension ClusterCommand {
         try QuorumRecovery.plan(
           survivor: id, directory: home.serverFolder(id),
           status: try await status(host.configuration, home))
+          + (try await host.lossOfNewerHistory())
       }
       for line in try await plan() { print(line) }
       await showBucket(newerThan: home.serverFolder(id), host.configuration, home)

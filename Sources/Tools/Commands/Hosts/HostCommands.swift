@@ -32,7 +32,7 @@ struct JoinCommand: AsyncParsableCommand {
   @Flag(help: "Also run a server: store replica, API server, controllers and scheduler.")
   var server: Bool = false
   @Flag(
-    name: .shortAndLong, help: "Move a server to another cluster although its own has newer writes."
+    name: .shortAndLong, help: "Join without asking, although that gives up writes."
   )
   var yes: Bool = false
   @OptionGroup var host: HostArguments
