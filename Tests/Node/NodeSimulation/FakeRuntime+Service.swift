@@ -45,6 +45,11 @@ extension FakeRuntime: RuntimeService {
 
   // MARK: Sandboxes
 
+  /// As Docker's runtime, which lists a sandbox as ready while it sets up the network.
+  private static func reportsAddressLate(_ sandbox: PodSandbox) -> Bool {
+    sandbox.id.hasSuffix("3")
+  }
+
   func runPodSandbox(_ config: PodSandboxConfig, handler: String) async throws -> String {
     try await call(write: "RunPodSandbox \(config.metadata.uid)") {
       guard !sandboxes.contains(where: { $0.metadata == config.metadata }) else {
@@ -59,6 +64,7 @@ extension FakeRuntime: RuntimeService {
       world.invariants.willRun(sandbox)
       sandboxes.append(sandbox)
       addresses[sandbox.id] = "10.0.\(number / 256).\(number % 256)"
+      if Self.reportsAddressLate(sandbox) { try await Task.sleep(for: .seconds(2)) }
       return sandbox.id
     }
   }
@@ -90,6 +96,9 @@ extension FakeRuntime: RuntimeService {
       }
       var status = PodSandboxStatus()
       (status.id, status.state, status.network.ip) = (id, sandbox.state, addresses[id] ?? "")
+      if Self.reportsAddressLate(sandbox), timestamp < sandbox.createdAt + 2_000_000_000 {
+        status.network.ip = ""
+      }
       return status
     }
   }

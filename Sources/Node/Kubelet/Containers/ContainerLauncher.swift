@@ -13,6 +13,10 @@ struct ContainerLauncher: Sendable {
     guard let sandbox = context.snapshot.observed.sandbox else {
       throw PodError("CreateContainerError", "the pod has no sandbox")
     }
+    // NetworkPolicies apply to a pod by its address.
+    guard !sandbox.lacksAddress(for: pod) else {
+      throw PodError("NetworkNotReady", "the runtime reports no IP address for the pod's sandbox")
+    }
     var config = ContainerSettings.container(
       context.container, attempt: context.attempt, pod: pod, imageID: context.image.id)
     for step in ContainerConfigurationSteps.ordered { try await step.apply(to: &config, context) }

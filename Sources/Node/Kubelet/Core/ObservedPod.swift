@@ -11,6 +11,10 @@ struct ObservedPod: Sendable, Hashable {
     var addresses: [String] = []
     /// Why the sandbox must be recreated; see `SandboxAddresses`.
     var mismatch: String?
+
+    func lacksAddress(for pod: PodSpecification) -> Bool {
+      addresses.isEmpty && !pod.view.usesHostNetwork
+    }
   }
 
   struct User: Sendable, Hashable {

@@ -112,6 +112,12 @@ struct PodWorker: Sendable {
           message: "Pod sandbox changed: \(mismatch)", isReplaced: restarts ?? false)
       }
       if plan.steps.isEmpty { plan.steps = [.stopSandbox(id: sandbox.id)] }
+      // A network that never allocates an address must not fill the runtime with sandboxes.
+      if sandbox.lacksAddress(for: pod),
+        !observed.containers.contains(where: { $0.sandboxID == sandbox.id })
+      {
+        plan.steps.append(.removeSandbox(id: sandbox.id))
+      }
       return plan
     }
     let current = PodInstances(pod: pod, observed: observed, sandbox: sandbox.id)
