@@ -6,6 +6,31 @@ extension HTTPRequestHandler {
   /// The rest of a refused request is read up to here, for the next one on the connection. As upstream.
   private static let droppedBytes = 256 * 1024
 
+  /// Adds a chunk to the buffered body. Returns false if no body is being buffered.
+  func append(_ chunk: ByteBuffer, _ transport: any RequestTransport) -> Bool {
+    var body = ByteBuffer()
+    guard let head = moveBody(to: &body) else { return false }
+    guard body.readableBytes + chunk.readableBytes <= maximumBodyBytes else {
+      refuse(application.response(to: .bodyTooLarge(limit: maximumBodyBytes)), of: head, transport)
+      return true
+    }
+    // What trickles in is copied: a few bytes must not hold all that was read with them.
+    if body.readableBytes == 0, place == nil {
+      body = chunk
+    } else {
+      body.writeImmutableBuffer(chunk)
+    }
+    state = .receiving(head, body)
+    return true
+  }
+
+  /// Leaves `body` with the only reference to the buffered bytes, and the handler idle.
+  @inline(never) private func moveBody(to body: inout ByteBuffer) -> HTTPRequestHead? {
+    guard case .receiving(let head, let buffered) = state else { return nil }
+    (body, state) = (buffered, .idle)
+    return head
+  }
+
   /// Nothing more is there to read for now.
   func readComplete() {
     // Once for each request: a body that trickles in must end at some time as well.

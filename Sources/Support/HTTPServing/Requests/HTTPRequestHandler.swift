@@ -84,6 +84,8 @@ final class HTTPRequestHandler {
   func receive(_ part: HTTPServerRequestPart) {
     guard let transport else { return }
     if case .end = part { isReceived = true }
+    // Outside the switch, whose copy of the state would make each append copy the whole body.
+    if case .body(let chunk) = part, append(chunk, transport) { return }
     switch (part, state) {
     case (.head(var head), .idle):
       timeouts.clear(self)
@@ -108,19 +110,6 @@ final class HTTPRequestHandler {
       self.request = request
       declaredBytes = head.headers.first(name: "content-length").flatMap(Int.init)
       state = .receiving(head, ByteBuffer())
-    case (.body(var part), .receiving(let head, var body)):
-      state = .idle  // Gives up the reference, so that appending does not copy.
-      guard body.readableBytes + part.readableBytes <= maximumBodyBytes else {
-        return refuse(
-          application.response(to: .bodyTooLarge(limit: maximumBodyBytes)), of: head, transport)
-      }
-      // What trickles in is copied: a few bytes must not hold all that was read with them.
-      if body.readableBytes == 0, place == nil {
-        body = part
-      } else {
-        body.writeBuffer(&part)
-      }
-      state = .receiving(head, body)
     case (.end, .receiving(let head, let body)):
       timeouts.clear(self)
       guard let request else { return transport.close() }
