@@ -135,7 +135,7 @@ let cTargets: [Target] = [
   .target(
     name: "CKeyUsage", path: "Sources/Support/CKeyUsage",
     linkerSettings: [
-      "CNIOBoringSSL_SSL_do_handshake",
+      "CNIOBoringSSL_SSL_do_handshake", "CNIOBoringSSL_SSL_set_custom_verify",
       "_ZN4bssl13CNIOBoringSSL24ssl_cert_check_key_usageEPK6cbs_stNS0_15ssl_key_usage_tE",
     ].map { .unsafeFlags(["-Xlinker", "--wrap=\($0)"]) }),
   .target(name: "CSymbolVersions", path: "Sources/Support/CSymbolVersions"),
@@ -160,7 +160,7 @@ let modules: [Target] = [
     ]),
   module("Support/JSONDocument"),
   module("Support/ComponentHealth", ["JSONDocument"]),
-  module("Support/MetricFamilies", ["ChildProcesses"]),
+  module("Support/MetricFamilies", ["ChildProcesses", "UserText"]),
   module(
     "Support/S3Client", ["HTTPRelay", "Outbound", "UserText", crypto, nio, nioHTTP1, nioPosix]),
 
@@ -178,7 +178,7 @@ let modules: [Target] = [
     "Store/EventStore",
     [
       "CLZ4", "CMalloc", "CSQLite", "ChildProcesses", "ConnectionSupport", "EventLog", "Keyspace",
-      "MetricFamilies", "Raft", logging, nio, nioLocks, nioPosix, nioSSL, nioTLS, x509,
+      "MetricFamilies", "Raft", "UserText", logging, nio, nioLocks, nioPosix, nioSSL, nioTLS, x509,
     ]),
   module(
     "Store/SecretEncryption",
@@ -300,8 +300,8 @@ let modules: [Target] = [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionSupport",
       "ContainerRuntime", "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore",
       "KubernetesRules", "KubernetesSchema", "MetricFamilies", "NodeSettings", "Outbound",
-      "PeerViews", "PluginProtocols", "PodNetwork", "ServiceProxy", "YAMLDocument", crypto, logging, nio,
-      nioHTTP1, nioPosix, nioSSL, protobuf, x509,
+      "PeerViews", "PluginProtocols", "PodNetwork", "ServiceProxy", "UserText", "YAMLDocument",
+      crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, protobuf, x509,
     ]),
 
   module(
@@ -317,7 +317,7 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterConfiguration", "ComponentHealth", "ContainerRuntime",
       "HostEnrollment", "KubernetesClient", "KubernetesCore", "NodeSettings", "PodNetwork",
-      "Supervision",
+      "Supervision", "UserText",
     ]),
   module(
     "Launch/LocalCluster",
@@ -386,7 +386,8 @@ let modules: [Target] = [
     "Tools/TestAssets",
     [
       "APIServer", "ChildProcesses", "ClusterConfiguration", "ControlPlane", "HTTPServing",
-      "JSONDocument", "KubernetesClient", "KubernetesCore", logging, nio, nioHTTP1, nioPosix,
+      "JSONDocument", "KubernetesClient", "KubernetesCore", "UserText", logging, nio, nioHTTP1,
+      nioPosix,
     ]),
   module("Tools/StoreSimulation", ["EventLog", "EventStore", "Keyspace", "Raft"]),
   module(
@@ -401,7 +402,7 @@ let modules: [Target] = [
     "Tools/LogRevert",
     [
       "ChangePlan", "ClusterChecks", "ClusterFork", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "LogHistory", "LogTools", logging,
+      "KubernetesCore", "LogHistory", "LogTools", "UserText", logging,
     ]),
   module(
     "Tools/LogTools",
@@ -420,7 +421,10 @@ let modules: [Target] = [
     ]),
   module(
     "Tools/FindingAlerts",
-    ["APIServer", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogTools"]),
+    [
+      "APIServer", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogTools",
+      "UserText",
+    ]),
   module(
     "Tools/TimelineUI",
     [
@@ -462,7 +466,10 @@ let testTargets: [Target] = [
   tests("Support/HTTPRelayTests", ["HTTPRelay", "Outbound", nio, nioHTTP1, nioPosix]),
   tests(
     "Support/OutboundTests",
-    ["Outbound", "TestSupport", asn1, crypto, nio, nioHTTP1, x509]),
+    [
+      "Outbound", "TestSupport", asn1, crypto, cryptoExtras, nio, nioEmbedded, nioHTTP1, nioSSL,
+      x509,
+    ]),
   tests("Support/UserTextTests", ["TestSupport", "UserText"]),
   tests("Support/JSONDocumentTests", ["JSONDocument"]),
   tests("Support/MetricFamiliesTests", ["MetricFamilies"]),
@@ -644,8 +651,8 @@ let testTargets: [Target] = [
   tests(
     "Tools/LogToolsTests",
     [
-      "EventStore", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools",
-      "TestSupport", logging,
+      "ChildProcesses", "EventStore", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory",
+      "LogTools", "TestSupport", "UserText", "YAMLDocument", logging,
     ]),
   tests("Tools/StoreSimulationTests", ["EventLog", "StoreSimulation"]),
   tests("Tools/TestAssetsTests", ["APIServer", "ClusterConfiguration", "TestAssets"]),

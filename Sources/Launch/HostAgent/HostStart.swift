@@ -2,6 +2,7 @@ import ClusterConfiguration
 import HostEnrollment
 import KubernetesClient
 import Supervision
+import UserText
 
 /// The last step of `init` and `join`: starts the service and shows progress until the host is ready.
 struct HostStart: Sendable {
@@ -45,10 +46,7 @@ struct HostStart: Sendable {
   }
 
   /// The data directory's path as one shell word.
-  private var quoted: String {
-    home.path.allSatisfy { $0.isLetter || $0.isNumber || "/._-".contains($0) }
-      ? home.path : "'" + home.path.split(separator: "'").joined(separator: "'\\''") + "'"
-  }
+  private var quoted: String { ShellWord.quoted(home.path) }
 
   /// - Returns: The add-ons that the node still awaits.
   private func waitUntilReady() async throws -> [PendingAddOn] {

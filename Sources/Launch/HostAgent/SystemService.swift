@@ -3,6 +3,7 @@ import ClusterConfiguration
 import Foundation
 import PodNetwork
 import Supervision
+import UserText
 
 /// The systemd unit that runs `taffrail run` for one data directory.
 public struct SystemService: Sendable {
@@ -122,7 +123,7 @@ public struct SystemService: Sendable {
         "\(text.debugDescription) cannot be used in a systemd unit; use a path without quotes, "
           + "backslashes, dollar signs and control characters")
     }
-    let escaped = text.replacingOccurrences(of: "%", with: "%%")
-    return text.contains(" ") ? "\"\(escaped)\"" : escaped
+    let escaped = Escaping.systemd.apply(to: text)
+    return text.utf8.contains(0x20) ? "\"\(escaped)\"" : escaped
   }
 }

@@ -1,3 +1,5 @@
+import UserText
+
 /// Figures of one name, as servers and nodes' agents show them at `/metrics`.
 public struct MetricFamily: Sendable {
   public enum Kind: String, Sendable { case counter, gauge, histogram }
@@ -98,14 +100,7 @@ public struct MetricFamily: Sendable {
     guard value.utf8.contains(where: { $0 == 0x5C || $0 == 0x22 || $0 == 0x0A }) else {
       return value
     }
-    return value.reduce(into: "") { text, character in
-      switch character {
-      case "\\": text += "\\\\"
-      case "\"": text += "\\\""
-      case "\n": text += "\\n"
-      default: text.append(character)
-      }
-    }
+    return Escaping.doubleQuote.apply(to: value)
   }
 
   static func text(_ value: Double) -> String {

@@ -1,4 +1,5 @@
 import Foundation
+import UserText
 
 /// Reads the flat XML of S3 responses, whose inner elements have no attributes and never nest
 /// under their own name.
@@ -31,7 +32,7 @@ struct XMLText {
   }
 
   static func escape(_ text: String) -> String {
-    text.replacingOccurrences(of: "&", with: "&amp;").replacingOccurrences(of: "<", with: "&lt;")
+    Escaping.markup.apply(to: text)
   }
 
   private static func character(_ reference: Substring) -> String? {

@@ -1,4 +1,5 @@
 import LogTools
+import UserText
 
 // The forms of a report for a terminal and for a pull request.
 extension PlanReport {

@@ -1,6 +1,7 @@
 import ClusterChecks
 import Keyspace
 import LogTools
+import UserText
 
 /// Repeats the checks as a history grows, and reports each finding that appears or clears.
 public struct FindingFollower {

@@ -27,10 +27,10 @@ public enum YAMLText {
         switch element {
         case .object(let object) where !object.isEmpty:
           write(element, indent: indent + 2, sortKeys: sortKeys, into: &inner)
-          output += margin + "- " + inner.dropFirst(indent + 2)
+          output += margin + "- " + String(inner.unicodeScalars.dropFirst(indent + 2))
         case .array(let nested) where !nested.isEmpty:
           write(element, indent: indent + 2, sortKeys: sortKeys, into: &inner)
-          output += margin + "- " + inner.dropFirst(indent + 2)
+          output += margin + "- " + String(inner.unicodeScalars.dropFirst(indent + 2))
         default:
           output += "\(margin)- \(text(of: element, indent: indent + 2))\n"
         }
@@ -81,7 +81,7 @@ public enum YAMLText {
   }
 
   private static func isBlockSafe(_ string: String) -> Bool {
-    !string.hasPrefix(" ") && !string.hasPrefix("\n") && !string.hasSuffix("\n\n")
+    string.unicodeScalars.first != " " && !string.hasPrefix("\n") && !string.hasSuffix("\n\n")
       && !string.unicodeScalars.contains { TerminalText.isUnsafe($0) && $0 != "\n" }
   }
 
@@ -98,7 +98,7 @@ public enum YAMLText {
     // An option such as -c is plain, a dash before a blank begins an element.
     let isOption = first == "-" && second.map { ("a"..."z").contains($0) || $0 == "-" } ?? false
     if ("-?:,[]{}#&*!|>'\"%@` ".unicodeScalars.contains(first) && !isOption)
-      || string.hasPrefix("---") || last == " " || last == ":"
+      || string.utf8.starts(with: "---".utf8) || last == " " || last == ":"
     {
       return false
     }
@@ -109,7 +109,7 @@ public enum YAMLText {
       }
       if numeric { return false }
     }
-    if string.contains(": ") || string.contains(" #") { return false }
+    if string.utf8.contains(": ".utf8) || string.utf8.contains(" #".utf8) { return false }
     return !string.unicodeScalars.contains(where: TerminalText.isUnsafe)
   }
 }

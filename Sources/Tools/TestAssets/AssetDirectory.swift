@@ -1,5 +1,6 @@
 import ChildProcesses
 import Foundation
+import UserText
 
 /// The directory for `KUBEBUILDER_ASSETS`: scripts that run Taffrail under upstream's names.
 public enum AssetDirectory {
@@ -47,6 +48,6 @@ public enum AssetDirectory {
   }
 
   private static func quoted(_ word: String) -> String {
-    "'" + word.unicodeScalars.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
+    "'" + Escaping.shellQuote.apply(to: word) + "'"
   }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import UserText
 import YAMLDocument
 
 extension TaffrailHome {
@@ -98,7 +99,7 @@ extension ServerSettings {
   private static func literal(_ text: String, _ form: ServerSetting.Form) -> String {
     switch form {
     case .plain: text
-    case .quoted: "'" + text.replacingOccurrences(of: "'", with: "''") + "'"
+    case .quoted: "'" + Escaping.yamlQuote.apply(to: text) + "'"
     case .list:
       "[" + text.split(separator: ",").map { literal(String($0), .quoted) }.joined(separator: ", ")
         + "]"

@@ -66,8 +66,9 @@ struct CSIDriverClient: Sendable {
 
   /// Values under four bytes stay, because replacing them would garble the text.
   static func redact(_ secrets: [String], in text: String) -> String {
-    secrets.filter { $0.utf8.count >= 4 }.sorted { $0.count > $1.count }
-      .reduce(text) { $0.replacing($1, with: "[redacted]") }
+    let bytes = secrets.map(\.utf8).filter { $0.count >= 4 }.sorted { $0.count > $1.count }
+      .reduce(Array(text.utf8)) { $0.replacing($1, with: "[redacted]".utf8) }
+    return String(decoding: bytes, as: UTF8.self)
   }
 }
 

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import UserText
 
 /// `/logs/`: the files in the machine's folder for logs.
 ///
@@ -50,7 +51,6 @@ enum NodeLogs {
   }
 
   private static func escaped(_ text: String) -> String {
-    [("&", "&amp;"), ("<", "&lt;"), (">", "&gt;"), ("\"", "&#34;"), ("'", "&#39;")]
-      .reduce(text) { $0.replacingOccurrences(of: $1.0, with: $1.1) }
+    Escaping.html.apply(to: text)
   }
 }

@@ -61,7 +61,7 @@ struct KernelSettings: Sendable {
   /// The host's own interfaces, except those whose names nft cannot quote.
   func interfaceNames(_ family: IPFamily) -> [String] {
     values(of: "forwarding", family).keys.filter {
-      !["all", "default", "lo"].contains($0) && !$0.contains("\"")
+      !["all", "default", "lo"].contains($0) && !$0.unicodeScalars.contains("\"")
     }.sorted()
   }
 

@@ -1,6 +1,7 @@
 import HTTPServing
 import KubernetesCore
 import NIOHTTP1
+import UserText
 
 /// Serves resources over HTTP: decodes a request, calls its handler and encodes the result.
 final class RESTHandler: Sendable {
@@ -52,7 +53,7 @@ final class RESTHandler: Sendable {
       }
     }
     for warning in context.warnings.shown {
-      let text = warning.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
+      let text = Escaping.doubleQuote.apply(to: warning)
       response.headers.add(name: "Warning", value: "299 - \"\(text)\"")
     }
     return response

@@ -1,6 +1,7 @@
 import CSQLite
 import ChildProcesses
 import Glibc
+import UserText
 
 /// A connection to a SQLite database. Used from one thread at a time.
 final class SQLiteConnection {
@@ -148,7 +149,7 @@ final class SQLiteConnection {
   }
 
   private static func escaped(_ path: String) -> String {
-    path.replacing("%", with: "%25").replacing("?", with: "%3f").replacing("#", with: "%23")
+    Escaping.uriPath.apply(to: path)
   }
 }
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import UserText
 
 /// The flag and terminal handling that `log serve` and `fork` share.
 struct ServingOptions: ParsableArguments {
@@ -24,9 +25,7 @@ struct ServingOptions: ParsableArguments {
 
   /// Prints a shell command that selects the kubeconfig.
   static func printExport(of kubeconfig: String) {
-    let isPlain = kubeconfig.allSatisfy { $0.isLetter || $0.isNumber || "/-_.".contains($0) }
-    let quoted = "'\(kubeconfig.replacing("'", with: "'\\''"))'"
-    print("export KUBECONFIG=\(isPlain ? kubeconfig : quoted)")
+    print("export KUBECONFIG=\(ShellWord.quoted(kubeconfig))")
     fflush(nil)
   }
 }

@@ -2,6 +2,7 @@ import JSONDocument
 import KubernetesCore
 import LogHistory
 import LogTools
+import UserText
 
 /// Decides the writes that restore objects to earlier versions. Pure.
 ///

@@ -1,6 +1,7 @@
 import ClusterChecks
 import JSONDocument
 import Keyspace
+import UserText
 
 /// The result of `taffrail check`.
 public struct CheckReport: Sendable {

@@ -4,6 +4,7 @@ import KubernetesClient
 import KubernetesCore
 import LogHistory
 import StoreHistory
+import UserText
 
 /// The directory of `taffrail record` at the moment of opening, whether the recorder runs or not.
 public struct Recording: Sendable {

@@ -1,5 +1,5 @@
-import LogTools
 import Testing
+import UserText
 
 struct ShellWordTests {
   @Test(arguments: [
