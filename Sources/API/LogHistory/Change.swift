@@ -37,6 +37,16 @@ public struct Change: Sendable, Hashable {
     self.summary = summary
   }
 
+  /// The summary for a reader outside the cluster. It names no field of a change without values.
+  public var harmlessSummary: String {
+    guard event.kind == .put else { return "removed" }
+    let old = previous?.object
+    guard let new = event.object, old != nil || event.previousRevision == 0 else {
+      return "written"
+    }
+    return ChangeSummary.text(from: old, to: new, disclosure: .harmless)
+  }
+
   var withoutValues: Change {
     var change = self
     change.event.value = []

@@ -15,20 +15,24 @@ public enum ChangeSummary {
   }
 
   /// At most `limit` changes in full; the rest is counted.
-  public static func text(from old: JSONValue?, to new: JSONValue?, limit: Int = 3) -> String {
+  public static func text(
+    from old: JSONValue?, to new: JSONValue?, limit: Int = 3, disclosure: Disclosure = .masked
+  ) -> String {
     switch (old, new) {
     case (nil, nil): return ""
-    case (nil, let new?): return created(new)
+    case (nil, let new?): return (disclosure == .masked ? eventText(new) : nil) ?? created(new)
     case (_?, nil): return "removed"
     case (let old?, let new?):
       if !old.meta.isBeingDeleted, new.meta.isBeingDeleted { return "deletion requested" }
-      if let event = eventText(new) { return event }
+      if disclosure == .masked, let event = eventText(new) { return event }
       let changes = ObjectDiff.changes(from: old, to: new).map(withZeroCounts).filter { change in
         !isBookkeeping(change.path) && !isTimeOnly(change) && change.old != change.new
       }
       if changes.isEmpty { return "touched" }
       var items: [(rank: Rank, text: () -> String)] = []
-      if changes.contains(where: { $0.path == "status" || isStatusDetail($0.path) }) {
+      if disclosure == .masked,
+        changes.contains(where: { $0.path == "status" || isStatusDetail($0.path) })
+      {
         items += newReasons(from: old, to: new).map { text in (.reason, { text }) }
         items += transitions(from: old, to: new).map { text in (.transition, { text }) }
       }
@@ -36,7 +40,7 @@ public enum ChangeSummary {
       for change in changes where !(hasWords && isStatusDetail(change.path)) {
         // kubectl's copy of the manifest repeats the other changes.
         if change.path == lastApplied, changes.count > 1 { continue }
-        items.append((rank(change.path), { describe(change) }))
+        items.append((rank(change.path), { describe(change, in: [old, new], disclosure) }))
       }
       let ordered = items.enumerated().sorted {
         ($0.element.rank, $0.offset) < ($1.element.rank, $1.offset)
@@ -87,7 +91,7 @@ public enum ChangeSummary {
         + (image.isEmpty ? "" : " of \(line(image, limit: 80))")
     }
     if let node = object.at("spec", "nodeName")?.stringValue { return "created on \(node)" }
-    return eventText(object) ?? "created"
+    return "created"
   }
 
   /// The reason and message of an Event; nil for other kinds.
@@ -96,11 +100,20 @@ public enum ChangeSummary {
       return nil
     }
     let count = (object.at("series", "count") ?? object["count"])?.intValue ?? 1
-    return "\(reason): \(object["message"]?.stringValue ?? "")" + (count > 1 ? " (x\(count))" : "")
+    let message = Disclosure.masking(object["message"]?.stringValue ?? "")
+    return "\(reason): \(message)" + (count > 1 ? " (x\(count))" : "")
   }
 
-  private static func describe(_ change: ObjectChange) -> String {
-    let path = change.path.dropFirst(change.path.hasPrefix(podTemplate) ? podTemplate.count : 0)
+  private static func describe(
+    _ original: ObjectChange, in versions: [JSONValue], _ disclosure: Disclosure
+  ) -> String {
+    let full = Disclosure.masking(original.path)
+    let path = full.dropFirst(full.hasPrefix(podTemplate) ? podTemplate.count : 0)
+    // A Secret is already redacted, unless the user has asked for its values.
+    let isSecret = disclosure == .masked && versions.allSatisfy { CoreV1.Secret($0).kind == "Secret" }
+    guard let change = isSecret ? original : disclosure.presenting(original, in: versions) else {
+      return (original.new == nil ? "-" : original.old == nil ? "+" : "") + path
+    }
     switch (change.old, change.new) {
     case (nil, let new?): return "\(path)=\(outline(new))"
     case (_?, nil): return "-\(path)"

@@ -23,7 +23,7 @@ public struct StatusReason: Sendable, Hashable {
   public init(reason: String, subject: String = "", message: String) {
     self.reason = reason
     self.subject = subject
-    self.message = message
+    self.message = Disclosure.masking(message)
   }
 
   /// `CrashLoopBackOff (container app): back-off 10s`.
@@ -79,7 +79,9 @@ public struct StatusReason: Sendable, Hashable {
       // The init containers have the reason.
       if state.waiting.reason == "PodInitializing" { return nil }
       reason = state.waiting.reason.isEmpty ? "Waiting" : state.waiting.reason
-      parts = [state.waiting.message, last.isPresent ? "last \(Self.exit(last))" : ""]
+      parts = [
+        Disclosure.masking(state.waiting.message), last.isPresent ? "last \(Self.exit(last))" : "",
+      ]
     } else if state.terminated.isPresent {
       guard state.terminated.exitCode ?? 0 != 0 || restarts > 0 && last.exitCode == 0 else {
         return nil
@@ -100,7 +102,8 @@ public struct StatusReason: Sendable, Hashable {
   private static func exit(_ state: CoreV1.ContainerStateTerminated, namesReason: Bool = true)
     -> String
   {
-    let message = state.message.split(whereSeparator: \.isNewline).joined(separator: " ")
+    let message = Disclosure.masking(state.message).split(whereSeparator: \.isNewline)
+      .joined(separator: " ")
     let details = [namesReason ? state.reason : "", message].filter { !$0.isEmpty }
     return "exit code \(state.exitCode ?? 0)"
       + (details.isEmpty ? "" : " (\(details.joined(separator: ": ")))")

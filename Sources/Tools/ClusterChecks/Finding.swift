@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesCore
+import LogHistory
 
 /// A fault of a state, or one consequence of a change.
 public struct Finding: Sendable, Hashable {
@@ -54,6 +55,8 @@ public struct Finding: Sendable, Hashable {
   /// Tells apart the findings of one kind about one subject, such as those of two ports. Unlike
   /// the message, it stays the same while the fault lasts.
   var aspect: String = ""
+  /// The message without the text that it quotes; nil if it quotes none.
+  private var ownWords: String?
 
   package init(
     _ severity: Severity, _ kind: Kind, _ subject: Subject, count: Int = 1, aspect: String = "",
@@ -66,6 +69,21 @@ public struct Finding: Sendable, Hashable {
     self.aspect = aspect
     self.dependencies = dependencies
     self.message = message
+  }
+
+  /// Returns the finding with another program's message, which may contain any value of any object.
+  func quoting(_ text: String) -> Finding {
+    guard !text.isEmpty else { return self }
+    var finding = self
+    (finding.ownWords, finding.message) = (message, "\(message): \(Disclosure.masking(text))")
+    return finding
+  }
+
+  /// The finding for a reader outside the cluster.
+  package var withoutValues: Finding {
+    var finding = self
+    finding.message = Disclosure.masking(ownWords ?? message)
+    return finding
   }
 
   /// Whether both report one fault, possibly in different states.

@@ -2,8 +2,10 @@ import ClusterChecks
 import JSONDocument
 import KubernetesCore
 import LogTools
+import UserText
 
-/// One message of `check --follow`.
+/// One message of `check --follow`. Its readers may have no access to the cluster, so both of its
+/// forms pass through `disclosed`.
 public struct Alert: Sendable {
   enum State: String, Sendable {
     case appeared, cleared
@@ -20,9 +22,18 @@ public struct Alert: Sendable {
   var finding: Finding?
   /// The cause of an interruption.
   var detail: String = ""
+  /// With its values, from which the summary is made.
   var change: Change?
   var isSuspect: Bool = false
   var revertCommand: String?
+
+  private var disclosed: Alert {
+    var alert = self
+    (alert.cluster, alert.detail) = (Disclosure.masking(cluster), Disclosure.masking(detail))
+    alert.finding = finding?.withoutValues
+    alert.change?.summary = change?.harmlessSummary ?? ""
+    return alert
+  }
 
   /// Lines with control characters escaped.
   private var lines: [String] {
@@ -46,14 +57,16 @@ public struct Alert: Sendable {
     return lines.map(TerminalText.escaped)
   }
 
-  public var text: String { "\(time.rfc3339()) " + lines.joined(separator: "\n") }
+  public var text: String { "\(time.rfc3339()) " + disclosed.lines.joined(separator: "\n") }
 
   /// A message for Slack's incoming webhooks, which read `text`, with members for other receivers.
-  public var json: JSONValue {
+  public var json: JSONValue { disclosed.members }
+
+  private var members: JSONValue {
     let shown = lines.map { String($0.unicodeScalars.prefix(Self.textLimit / 4)) }
-    // These three characters start Slack's links and mentions.
-    let text = (shown + ["  Cluster: \(TerminalText.escaped(cluster))"]).joined(separator: "\n")
-      .unicodeScalars.map { ["&": "&amp;", "<": "&lt;", ">": "&gt;"][$0] ?? String($0) }.joined()
+    // Slack's links and mentions are markup.
+    let text = Escaping.markup.apply(
+      to: (shown + ["  Cluster: \(TerminalText.escaped(cluster))"]).joined(separator: "\n"))
     var json: JSONValue = [
       "text": .string(text), "mrkdwn": false, "unfurl_links": false,
       "state": .string(state.rawValue), "time": .string(time.rfc3339()),

@@ -118,6 +118,11 @@ public struct FindingFollower {
       return alert
     }
     (alert.change, alert.revertCommand) = (reason.origin?.externalChange, reason.revertCommand)
+    if let write = alert.change?.event,
+      let change = try? await source.lastChange(of: write.key, notAfter: write.revision)
+    {
+      alert.change = change
+    }
     alert.isSuspect = reason.isSuspect || exact == nil
     return alert
   }

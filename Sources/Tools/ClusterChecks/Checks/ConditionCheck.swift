@@ -46,10 +46,11 @@ enum ConditionCheck: Check {
       let isLasting = hasFailed || state.hasWaited(since: condition.lastTransitionTime)
       // A failed run is often kept as a record.
       let isRun = condition.type == "Succeeded"
-      let reason = [title, condition.reason, condition.message].filter { !$0.isEmpty }
+      let reason = [title, condition.reason].filter { !$0.isEmpty }
       return Finding(
         isLasting && !isRun ? .harm : .warning, .statusFailed, subject, aspect: condition.type,
-        "reports \(reason.joined(separator: ": "))")
+        "reports \(reason.joined(separator: ": "))"
+      ).quoting(condition.message)
     }
     // Summaries repeat the other conditions.
     let worst = findings.first { $0.severity == .harm } ?? findings.first
@@ -85,11 +86,11 @@ enum ConditionCheck: Check {
       return finding(isLate ? .harm : .warning, "its load balancer has no address")
     }
     let status = CoreV1.Pod(object).status
-    let detail = status.message.isEmpty ? "" : ": \(status.message)"
+    let message = "is in the phase \(status.phase)"
     switch status.phase {
-    case "Lost", "Degraded": return finding(.harm, "is in the phase \(status.phase)\(detail)")
+    case "Lost", "Degraded": return finding(.harm, message).quoting(status.message)
     // Failed runs, such as backups and workflows, are often kept as a record.
-    case "Failed", "Error": return finding(.warning, "is in the phase \(status.phase)\(detail)")
+    case "Failed", "Error": return finding(.warning, message).quoting(status.message)
     default: return nil
     }
   }

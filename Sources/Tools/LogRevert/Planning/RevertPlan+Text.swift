@@ -67,7 +67,8 @@ extension RevertPlan {
     }
     let lines = changes.prefix(changesPerStep).map { change in
       if step.reference.resource == "secrets" { return "    \(change.path)" }
-      let values = [change.old, change.new].map { $0.map(ChangeSummary.brief) ?? "(none)" }
+      let shown = Disclosure.masked.presenting(change, in: [old, new])
+      let values = [shown?.old, shown?.new].map { $0.map(ChangeSummary.brief) ?? "(none)" }
       return "    \(change.path): \(values[0]) → \(values[1])"
     }
     let hidden = changes.count - lines.count

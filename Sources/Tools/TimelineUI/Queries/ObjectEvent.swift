@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesCore
+import LogHistory
 
 /// A typed view of a core/v1 Event, the form in which both Event APIs store it.
 struct ObjectEvent: Sendable {
@@ -8,7 +9,7 @@ struct ObjectEvent: Sendable {
   var subject: CoreV1.ObjectReference { CoreV1.ObjectReference(json["involvedObject"] ?? .null) }
   var type: String { json["type"]?.stringValue ?? "" }
   var reason: String { json["reason"]?.stringValue ?? "" }
-  var message: String { json["message"]?.stringValue ?? "" }
+  var message: String { Disclosure.masking(json["message"]?.stringValue ?? "") }
   var count: Int64 { (json.at("series", "count") ?? json["count"])?.intValue ?? 1 }
 
   var lastSeen: Timestamp? {
