@@ -85,7 +85,7 @@ public enum Checks {
   private static let builtIn: Set<String> = Set(BuiltInResources.all.map(\.storageGVR.description))
 
   /// The resources without which a report would say little.
-  private static let essential: Set<String> = Set(
+  package static let essential: Set<String> = Set(
     [GroupVersionResource.pods, .deployments, .statefulSets, .services, .endpointSlices]
       .map(\.description))
 
@@ -99,10 +99,12 @@ public enum Checks {
     let gaps = reader.unreadable.filter { resource in
       !state.coverage.includes(Subject(resource: resource, namespace: namespace ?? "", name: ""))
     }.map { resource in
-      Finding(
-        essential.contains(resource) ? .unknown : .warning, .unreadable,
+      let hasFailed = state.failedLists.contains(resource)
+      return Finding(
+        hasFailed || essential.contains(resource) ? .unknown : .warning, .unreadable,
         Subject(resource: resource, namespace: "", name: ""),
-        "you may not list them, so what depends on them was not checked")
+        (hasFailed ? "their list failed" : "you may not list them")
+          + ", so what depends on them was not checked")
     }
     return (faults + gaps).sorted(by: Finding.isOrdered)
   }

@@ -24,8 +24,11 @@ package struct ObjectConverter: Sendable {
   private let request: ListRequest
   /// Nil if objects are stored as they are.
   private let decoded: ResourceInfo?
+  private let keepsUnknownFields: Bool
 
-  package init(_ request: ListRequest, minor: Int) {
+  /// - Parameter keepsUnknownFields: For objects that may be written back to their source.
+  package init(_ request: ListRequest, minor: Int, keepsUnknownFields: Bool = false) {
+    self.keepsUnknownFields = keepsUnknownFields
     self.request = request
     list = ListedResource(resource: request.storage ?? request.source, kind: request.kind)
     let differs = minor != ServerVersion.ownMinor || request.source != request.storage
@@ -55,12 +58,14 @@ package struct ObjectConverter: Sendable {
         object.set(nil, path: path[...])
         object.set(value, path: path.dropLast() + [name])
       }
+      let sent = keepsUnknownFields ? object : nil
       let findings = FieldValidation.normalize(&object, typeName: decoded.typeName)
       // Another version of a resource can be relabeled only where it has the same fields.
       guard findings.mismatch == nil, request.source == storage || findings.unknown.isEmpty else {
         return nil
       }
-      for path in findings.unknown {
+      if let sent, !findings.unknown.isEmpty { object = sent }
+      for path in findings.unknown where !keepsUnknownFields {
         list.droppedFields[path.replacing(/\[\d+\]/, with: "[]"), default: 0] += 1
       }
       Defaulting.apply(to: &object, resource: decoded)

@@ -12,6 +12,8 @@ public struct RemainingFaults: Sendable {
   ]
 
   public let findings: [Finding]
+  /// The resources without which the checks say little, and that could not be read.
+  public let unread: [String]
 
   /// Repeats the checks while a fault may be transient, for at most `patience`.
   ///
@@ -22,10 +24,12 @@ public struct RemainingFaults: Sendable {
     let deadline = ContinuousClock.now + patience
     let (revision, namespace) = request.checkedScope
     while true {
-      let found = try await source().findings(since: revision, namespace: namespace)
-        .filter { $0.severity == .harm && !$0.isAccepted }
+      let all = try await source().findings(since: revision, namespace: namespace)
+      let found = all.filter { $0.severity == .harm && !$0.isAccepted }
       guard found.contains(where: { Self.transient.contains($0.kind) }), .now < deadline else {
         findings = found
+        unread = all.filter { $0.kind == .unreadable && $0.subject.name.isEmpty }.map(
+          \.subject.resource)
         return
       }
       try await Task.sleep(for: .milliseconds(500))

@@ -20,6 +20,7 @@ public struct Reverter: Sendable {
   public func plan(_ request: RevertRequest, overwrites: Bool) async throws -> RevertPlan {
     var input = try await reader.input(for: request)
     input.overwrites = overwrites
+    try await reader.addUnloggedContents(to: &input)
     let (plan, immutableFields) = try await predict(input)
     guard !immutableFields.isEmpty else { return plan }
     input.immutableFields = immutableFields

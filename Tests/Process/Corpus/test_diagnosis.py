@@ -98,13 +98,14 @@ class DiagnosisTests(unittest.TestCase):
         path = ns.script([deployment("green"), service(app="green")]).split()[-1]
         self.assertIn("no running pod matches a new selector", ns.taffrail(f"plan -f {path}", status=2))
 
-    def test_the_printed_revert_works_after_a_failed_repair(self):
+    def test_the_printed_revert_stops_at_a_failed_repair(self):
         ns = self.shop("repair")
         ns.do("set selector svc/web app=x")
         until("no endpoints", lambda: not ns.endpoints())
         ns.do("set selector svc/web app=y")
         command = re.search("taffrail log revert.*", ns.taffrail("log why svc/web"))[0]
-        self.assertIn("\nRestored.", self.cluster.run(command + " --yes").stdout)
+        self.assertIn("the plan has conflicts", self.cluster.run(command + " --yes").stderr)
+        self.assertIn("\nRestored.", self.cluster.run(command + " --yes --overwrite").stdout)
 
     def test_why_looks_past_the_deletion_of_a_pod(self):
         ns = self.shop("webhook")

@@ -62,7 +62,7 @@ def guilty_objects(recording, case):
     offers = {
         revision
         for subject in subjects
-        for revision in re.findall(r"--change (\d+)", cluster.run(f"taffrail why {subject} {flags}").stdout)
+        for revision in re.findall(r"revert (?:--change )?(\d+)", cluster.run(f"taffrail why {subject} {flags}").stdout)
     }
     writes = [lines(cluster, f"log show {revision} {flags}")[0] for revision in offers]
     ns.do(*case.undo or [])

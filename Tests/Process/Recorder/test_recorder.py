@@ -278,6 +278,15 @@ class RecorderTests(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertRegex(result.stdout, "Error: .*disk/log.*(is full|No space left)")
 
+    def test_b_a_revert_asks_the_cluster_what_a_deletion_takes_along(self):
+        recording = self.record("elsewhere", "-n", "default")
+        ns = Namespace(cluster, "outside")
+        ns.do("create configmap kept")
+        creation = until("the namespace", lambda: recording.lines("log list namespace/outside"))[0]["revision"]
+        self.assertIn("also delete configmaps/outside/kept", recording.run(f"revert {creation} --yes", 1).stdout)
+        ns.do("delete configmap kept")
+        self.assertNotIn("also delete", recording.run(f"revert {creation} --dry-run").stdout)
+
     def test_c_follow_posts_a_fault_and_its_end_but_no_rollout(self):
         for source, flags in (cluster, ["--data", main.data]), (other, []):
             ns = Namespace(source, "alerts")

@@ -69,6 +69,23 @@ struct ChecksTests {
     #expect(findings([node]).map(\.severity) == [severity])
   }
 
+  @Test(arguments: [("1970", false), ("2999", true)])
+  func aSilentNodesReportCountsOnlyWhileItIsRenewed(year: String, counts: Bool) throws {
+    let node = try Self.object(
+      "v1", "Node", "a",
+      """
+      status: {conditions: [{type: Ready, status: Unknown, lastTransitionTime: '1971-01-01T00:00:00Z'},
+        {type: HostServiceUnavailable, status: 'True', lastHeartbeatTime: '\(year)-01-01T00:00:00Z'}]}
+      """)
+    #expect(findings([node]).map(\.severity) == (counts ? [.harm, .warning] : [.warning]))
+  }
+
+  @Test(arguments: [true, false]) func aFailedListIsUnknown(hasFailed: Bool) {
+    var state = ClusterState(objects: [], unreadable: ["nodes"], time: Self.now)
+    state.failedLists = hasFailed ? ["nodes"] : []
+    #expect(Checks.findings(in: state).map(\.severity) == [hasFailed ? .unknown : .warning])
+  }
+
   @Test func onlyTheServersOwnRecordReportsTheirFailures() throws {
     var record = try Self.object(
       "v1", "ConfigMap", "taffrail-health",

@@ -17,4 +17,12 @@ import Testing
     ]
     #expect(converter.convert(level)?.at("spec", "limited", "nominalConcurrencyShares") == 7)
   }
+
+  @Test(arguments: [24, 37], [true, false])
+  func aRecordingKeepsAFieldOfAnotherVersion(minor: Int, keeps: Bool) {
+    var converter = ObjectConverter(.builtIn(.deployments), minor: minor, keepsUnknownFields: keeps)
+    let object = converter.convert(["metadata": ["name": "web"], "spec": ["novel": ["noexec"]]])
+    #expect((object?.at("spec", "novel") == ["noexec"]) == keeps)
+    #expect(object?.at("spec", "replicas") == 1)
+  }
 }

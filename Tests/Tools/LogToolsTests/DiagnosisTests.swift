@@ -28,7 +28,7 @@ import Testing
     let reference = try #require(ObjectReference(key: Key(key)))
     let text = try await history.source().diagnosis(of: reference, at: revision).text
     return text.split(separator: "\n").dropFirst().filter { !$0.contains("└─") }
-      .filter { !$0.contains("To undo") }
+      .filter { !$0.contains("To undo") && !$0.contains("Undoing") }
       .map { String($0.dropFirst(2)) }
   }
 

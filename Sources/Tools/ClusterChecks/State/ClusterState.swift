@@ -10,6 +10,8 @@ public struct ClusterState: Sendable {
   let time: Timestamp
   /// Whether the cluster does not run Taffrail. Pods then serve its DNS, also if the state lacks them.
   package var isForeign: Bool = false
+  /// The resources whose list failed, although the caller may list them.
+  package var failedLists: Set<String> = []
 
   /// Takes objects as an API server returns them, each with its `apiVersion` and `kind`. A custom
   /// object is left out unless its CRD is among them.

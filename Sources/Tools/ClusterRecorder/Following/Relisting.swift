@@ -26,7 +26,7 @@ struct Relisting: Sendable {
     wasRecorded: Bool
   ) throws {
     guard let resource = request.storage else { return }
-    var converter = ObjectConverter(request, minor: minor)
+    var converter = ObjectConverter(request, minor: minor, keepsUnknownFields: true)
     for item in items {
       let key = resource.key(namespace: item.meta.namespace, name: item.meta.name)
       seen.insert(key)

@@ -92,6 +92,8 @@ extension SourceSession {
     }
     try await writer.describe { [missing, client] cluster in
       cluster.locate(at: client.configuration)
+      // Objects that are not written again stay as an earlier release recorded them.
+      if cluster.minor <= ServerVersion.ownMinor { cluster.keepsUnknownFields = true }
       (cluster.gitVersion, cluster.minor) = (survey.version.gitVersion, survey.version.minor)
       cluster.namespace = survey.lister.namespace
       cluster.served = survey.served.map { "\($0.group)/\($0.version)/\($0.resource)" }.sorted()

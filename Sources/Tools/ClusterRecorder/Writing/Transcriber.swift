@@ -68,7 +68,7 @@ struct Transcriber: Sendable {
         write.old = nil
       }
       guard observation.kind == .put else { continue }
-      var converter = ObjectConverter(observation.request, minor: minor)
+      var converter = ObjectConverter(observation.request, minor: minor, keepsUnknownFields: true)
       guard let object = converter.convert(item) else {
         batch.rejected.append((resource.description, key))
         continue

@@ -73,7 +73,7 @@ extension LogCommand {
         if let recording = opened.source.recording {
           try await recording.requireSource(
             client, namespace: resolved.request.checkedScope.namespace ?? kubeconfig.namespace)
-          if recording.cluster.minor > ServerVersion.ownMinor {
+          if try await mayLackFields(resolved, opened) {
             Self.say("Fields that Kubernetes 1.\(ServerVersion.ownMinor) lacks cannot be restored.")
           }
         }
@@ -91,6 +91,7 @@ extension LogCommand {
           let stale = try await handleStalePods(resolved, opened, client)
           guard !dryRun else { return }
           try Self.requireRestored(plan)
+          try await requireAllFields(resolved, opened)
           _ = await reportChecks(resolved, opened, waits: stale == 0)
         } else if dryRun {
           if !plan.dataLoss.isEmpty { Self.say("This plan needs --allow-data-loss.") }
@@ -102,6 +103,26 @@ extension LogCommand {
       } catch let status as APIStatus {
         throw LogToolError("\(kubeconfig.server): \(TerminalText.escaped(status.message))")
       }
+    }
+
+    /// Whether the target is from a recorder that dropped the fields of a newer cluster.
+    private func mayLackFields(_ resolved: RevertTargetOptions.Resolved, _ opened: OpenedLog)
+      async throws -> Bool
+    {
+      guard let recording = opened.source.recording,
+        recording.cluster.minor > ServerVersion.ownMinor
+      else { return false }
+      let then = try await recording.cluster(at: resolved.request.checkedScope.revision)
+      return then.minor > ServerVersion.ownMinor && then.keepsUnknownFields != true
+    }
+
+    private func requireAllFields(_ resolved: RevertTargetOptions.Resolved, _ opened: OpenedLog)
+      async throws
+    {
+      guard try await mayLackFields(resolved, opened) else { return }
+      throw LogToolError(
+        "the recorded fields are restored, but Taffrail 0.5.0 recorded none that is newer than "
+          + "Kubernetes 1.\(ServerVersion.ownMinor); compare the objects with your manifests")
     }
 
     private func open() async throws -> OpenedLog {
@@ -189,6 +210,7 @@ extension LogCommand {
       }
       let stale = try await handleStalePods(resolved, opened, client)
       try Self.requireRestored(comparison)
+      try await requireAllFields(resolved, opened)
       // Stale pods and the rest of a change do not heal by waiting.
       let waits = stale == 0 && resolved.remainder == nil
       let checks = await reportChecks(resolved, opened, waits: waits)
@@ -201,10 +223,13 @@ extension LogCommand {
     ) async -> String? {
       let limit = Duration.milliseconds(TimeExpression.durationMilliseconds(timeout) ?? 0)
       do {
-        let faults = try await RemainingFaults(
+        let remaining = try await RemainingFaults(
           after: resolved.request, patience: waits ? min(limit, Self.checkPatience) : .zero
-        ) { try await refreshed(opened).source }.findings
-        guard !faults.isEmpty else { return nil }
+        ) { try await refreshed(opened).source }
+        let (faults, unread) = (remaining.findings, remaining.unread.joined(separator: ", "))
+        guard !faults.isEmpty else {
+          return unread.isEmpty ? nil : "their health is unknown without reading \(unread)"
+        }
         for line in ["", "Checks that passed at the target and fail now:"] { Self.say(line) }
         for fault in faults { Self.say("  \(fault.subject): \(fault.message)") }
         return "the checks above fail; `taffrail check` repeats them"

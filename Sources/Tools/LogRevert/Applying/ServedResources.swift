@@ -4,9 +4,12 @@ import KubernetesCore
 
 /// The resources of one API version, from discovery.
 struct ServedResources {
+  typealias Entry = (
+    resource: GroupVersionResource, kind: String, isNamespaced: Bool, isDeletable: Bool
+  )
+
   /// Empty if the server does not serve the version.
-  private(set) var resources: [(resource: GroupVersionResource, kind: String, isNamespaced: Bool)] =
-    []
+  private(set) var resources: [Entry] = []
 
   init(apiVersion: String, client: any KubernetesClient) async throws {
     let segments = apiVersion.split(separator: "/").map { ResourcePath.encoded(String($0)) }
@@ -17,7 +20,7 @@ struct ServedResources {
         resources.append(
           (
             GroupVersionResource(apiVersion: apiVersion, name), entry["kind"]?.stringValue ?? "",
-            entry["namespaced"] == true
+            entry["namespaced"] == true, entry["verbs"]?.arrayValue?.contains("delete") == true
           ))
       }
     } catch let error as APIStatus where error.code == 404 {

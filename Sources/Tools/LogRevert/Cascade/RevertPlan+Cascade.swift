@@ -49,6 +49,7 @@ extension RevertPlan {
     }
     return Set(later.dataLoss.map(\.reference)).isSubset(of: dataLoss.map(\.reference))
       && safeguards(later).isSubset(of: safeguards(self))
+      && !later.conflicts.contains(where: \.reference.isContainer)
   }
 
   /// Assumes the worst of a write that can delete claims which the caller cannot see.

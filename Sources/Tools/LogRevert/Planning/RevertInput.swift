@@ -75,6 +75,8 @@ struct RevertInput: Sendable {
   var withheldResources: [String] = []
   /// The resources that a recording lacks, and that a namespace or CRD may contain.
   var unrecordedResources: [String] = []
+  /// By namespace or CRD.
+  var unloggedContents: [ObjectReference: UnloggedContents] = [:]
 
   /// The names of the volumes to which the claims were bound at the target.
   var volumeNames: Set<String> {

@@ -200,9 +200,18 @@ struct RevertPlanner {
       subject.reference.contains(
         ObjectReference(resource: $0, namespace: current.meta.name, name: ""))
     }
-    if !unrecorded.isEmpty {
-      let names = unrecorded.map { $0.prefix { $0 != "." } }.joined(separator: ", ")
-      let text = "deleting it would also delete any \(names), which are not recorded"
+    let unlogged = input.unloggedContents[subject.reference] ?? UnloggedContents()
+    let names = unrecorded.map { $0.prefix { $0 != "." } }.joined(separator: ", ")
+    let losses = [
+      unlogged.objects.isEmpty ? nil : Self.list(unlogged.objects.map(\.description)),
+      unrecorded.isEmpty ? nil : "any \(names), which are not recorded",
+      unlogged.unreadable.isEmpty
+        ? nil
+        : "any objects of \(Self.list(unlogged.unreadable)), which could not be read; "
+          + "try again when you can list them",
+    ].compactMap(\.self)
+    if !losses.isEmpty {
+      let text = "deleting it would also delete " + losses.joined(separator: ", and ")
       guard input.overwrites else { return conflict(subject, text) }
       note(subject, text)
     }

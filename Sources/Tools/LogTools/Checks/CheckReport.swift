@@ -15,6 +15,7 @@ public struct CheckReport: Sendable {
   private let historyFlags: String
   private let gaps: [RecordingGap]?
   private let isStale: Bool
+  private let unreadableCause: String
   private let gate: FindingGate
 
   /// - Parameter namespace: Limits the subjects; nil for the whole cluster.
@@ -23,6 +24,11 @@ public struct CheckReport: Sendable {
     self.namespace = namespace ?? state.namespace
     findings = Checks.findings(in: state.checked, namespace: self.namespace)
     revision = state.revision
+    let hasFailedLists = state.foreign?.unavailable.isEmpty == false
+    unreadableCause =
+      state.gaps != nil
+      ? "they are not recorded"
+      : hasFailedLists ? "they could not be read" : "you may not read them"
     hasHistory = state.foreign == nil || state.gaps != nil
     (historyFlags, gaps, isStale) = (state.historyFlags, state.gaps, state.isStale)
   }
@@ -53,7 +59,7 @@ public struct CheckReport: Sendable {
       ("Accepted", findings.filter(gate.accepts).map(\.acceptedLine)),
       ("Matches no finding", gate.unmatched(among: findings).map(\.flag)),
       (
-        "Not checked, because " + (gaps == nil ? "you may not read them" : "they are not recorded"),
+        "Not checked, because " + unreadableCause,
         unreadable.isEmpty
           ? [] : [unreadable.map { $0.prefix { $0 != "." } }.joined(separator: ", ")]
       ),

@@ -10,24 +10,18 @@ public struct Culprit: Sendable {
   public var trace: CausalTrace
   /// Whether only time and relation speak for it, and no check.
   public var isSuspect: Bool
-  /// Whether a later change altered the same object, so that a revert may conflict with it.
-  var isOverwritten: Bool = false
-  private let commandFlags: String
+  /// Nil without a change, and for the deletion of a pod, which a controller replaces.
+  private(set) var undo: UndoAdvice?
 
-  init(trace: CausalTrace, isSuspect: Bool, in source: any LogSource) {
+  init(trace: CausalTrace, isSuspect: Bool, in source: any LogSource) async throws {
     self.trace = trace
     self.isSuspect = isSuspect
-    commandFlags = source.commandFlags
+    guard let write = change?.event, !isPodDeletion else { return }
+    undo = try await UndoAdvice(undoing: write, isSuspect: isSuspect, in: source)
   }
 
   public var change: Change? { trace.externalChange }
-
-  /// The command that undoes `change`; nil for the deletion of a pod, which a controller replaces.
-  public var revertCommand: String? {
-    guard let event = change?.event, !isPodDeletion else { return nil }
-    return "taffrail log revert --change \(event.revision)" + (isOverwritten ? " --overwrite" : "")
-      + commandFlags
-  }
+  public var revertCommand: String? { undo?.command }
 
   /// Such a deletion often only reveals the fault of an earlier change.
   var isPodDeletion: Bool {
@@ -53,10 +47,8 @@ extension PastChecks {
   private static let maximumPages: Int = 4
 
   /// Returns the revision since which a finding of `revision` lasts; nil if it is as old as the
-  /// retained history. Also returns the newest changes of what the check read.
-  mutating func onset(of finding: Finding, at revision: Revision) async throws
-    -> (revision: Revision?, suspects: [Change])
-  {
+  /// retained history.
+  mutating func onset(of finding: Finding, at revision: Revision) async throws -> Revision? {
     let oldest = max(1, try await source.moment(.latest).retained.lowerBound)
     let reads = Set(finding.reads)
     var filter = LogFilter()
@@ -64,9 +56,15 @@ extension PastChecks {
     let suspects = try await externalChanges(filter, through: revision) {
       Subject($0.event.key)?.isCovered(by: reads) == true
     }
-    let search = OnsetSearch(
-      in: min(oldest, revision)...revision, suspects: suspects.map(\.event.revision))
-    return (try await run(search, for: finding, seeksEnd: false), suspects)
+    var starts = suspects.map(\.event.revision)
+    // An object has the same faults while it starts, so the search must not skip the time between.
+    if case .healthy(let last) = try await source.pastHealth(
+      of: finding.subject, notAfter: revision)
+    {
+      starts.append(last + 1)
+    }
+    let search = OnsetSearch(in: min(oldest, revision)...revision, suspects: starts.sorted(by: >))
+    return try await run(search, for: finding, seeksEnd: false)
   }
 
   /// Returns the revision at which a finding begins or, with `seeksEnd`, ends.
@@ -85,7 +83,7 @@ extension PastChecks {
   /// Returns the write since which a finding of `revision` lasts; nil if it is as old as the
   /// retained history, or no write that the caller may see began it.
   mutating func culprit(of finding: Finding, at revision: Revision) async throws -> Culprit? {
-    let (onset, suspects) = try await onset(of: finding, at: revision)
+    let onset = try await onset(of: finding, at: revision)
     let reads = Set(finding.reads)
     guard let onset,
       let changes = try await retained({ try await source.changes(at: onset) }),
@@ -96,20 +94,8 @@ extension PastChecks {
     let passesPodStatus = trace.links.compactMap(\.change).contains {
       $0.event.provenance.subresource == "status" && Subject($0.event.key)?.resource == "pods"
     }
-    var culprit = Culprit(trace: trace, isSuspect: finding.isSymptom || passesPodStatus, in: source)
-    guard let guilty = culprit.change?.event else { return culprit }
-    culprit.isOverwritten = try await isOverwritten(guilty, by: suspects)
-    return culprit
-  }
-
-  /// Whether one of `changes` altered the object of a write later.
-  func isOverwritten(_ write: LoggedEvent, by changes: [Change]) async throws -> Bool {
-    for later in changes.map(\.event)
-    where later.key == write.key && later.revision > write.revision {
-      let change = try await source.lastChange(of: later.key, notAfter: later.revision)
-      if change?.altersContent == true { return true }
-    }
-    return false
+    return try await Culprit(
+      trace: trace, isSuspect: finding.isSymptom || passesPodStatus, in: source)
   }
 
   /// Returns the last change before a failure that altered the workload, one of its pods or their
@@ -128,7 +114,10 @@ extension PastChecks {
     var filter = LogFilter()
     filter.sinceMilliseconds = time - min(time, Self.suspectMilliseconds)
     let candidates = try await externalChanges(filter, through: revision) {
-      Subject($0.event.key).map { ["", workload.namespace].contains($0.namespace) } ?? false
+      // The server writes an IPAddress with its Service, which may be in any namespace.
+      guard let changed = Subject($0.event.key), changed.resource != "ipaddresses.networking.k8s.io"
+      else { return false }
+      return ["", workload.namespace].contains(changed.namespace)
     }
     let oldest = try await source.moment(.latest).retained.lowerBound
     var found: LoggedEvent?
@@ -154,9 +143,11 @@ extension PastChecks {
       if found == nil || !isPodDeletion && !isOfWorkload { found = event }
       if !isPodDeletion { break }
     }
-    guard let found else { return nil }
-    return try await retained { try await source.causes(of: found.revision, key: found.key) }
-      .map { Culprit(trace: $0, isSuspect: true, in: source) }
+    guard let found,
+      let trace = try await retained({ try await source.causes(of: found.revision, key: found.key) }
+      )
+    else { return nil }
+    return try await Culprit(trace: trace, isSuspect: true, in: source)
   }
 
   /// Returns the newest changes of people and outside tools that satisfy `isWanted`.

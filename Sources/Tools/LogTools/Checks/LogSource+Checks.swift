@@ -5,7 +5,8 @@ import LogHistory
 extension LogSource {
   /// Returns the faults that the present has and a revision did not, the most severe first.
   ///
-  /// They include losses since then, such as a permission, and exclude gaps on the way.
+  /// They include losses since then, such as a permission, and exclude gaps on the way. An
+  /// essential resource that cannot be read is a finding too.
   ///
   /// - Parameter namespace: Limits the subjects; nil for the whole cluster.
   public func findings(since revision: Revision, namespace: String? = nil) async throws -> [Finding]
@@ -14,7 +15,11 @@ extension LogSource {
     var before = try await PastState(reading: self, at: revision, namespace: nil)
     before.time = try await moment(.revision(revision)).time
     let after = try await PastState(reading: self, at: present, namespace: nil)
+    let unread = Checks.essential.sorted()
+      .map { Subject(resource: $0, namespace: namespace ?? after.namespace ?? "", name: "") }
+      .filter { !after.checkedCoverage.includes($0) }
     return Checks.findings(from: before.checked, to: after.checked, namespace: namespace)
+      + unread.map { Finding(.unknown, .unreadable, $0, "they could not be read") }
   }
 
   /// Returns the findings of a revision that are harm, and that no annotation accepts.
@@ -30,7 +35,7 @@ extension LogSource {
   /// Returns the revision since which a finding lasts; nil if it is as old as the history.
   public func onset(of finding: Finding, at revision: Revision) async throws -> Revision? {
     var checks = PastChecks(source: self)
-    return try await checks.onset(of: finding, at: revision).revision
+    return try await checks.onset(of: finding, at: revision)
   }
 
   /// Returns the revision that ended a finding, which only the first of `range` is known to have.

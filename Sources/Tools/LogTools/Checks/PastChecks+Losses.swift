@@ -39,8 +39,7 @@ extension PastChecks {
           try await source.causes(of: event.revision, key: event.key)
         })
       else { continue }
-      var culprit = Culprit(trace: trace, isSuspect: false, in: source)
-      culprit.isOverwritten = try await isOverwritten(event, by: candidates)
+      let culprit = try await Culprit(trace: trace, isSuspect: false, in: source)
       seen += lost
       found += lost.map { ($0, culprit) }
     }

@@ -56,14 +56,16 @@ private struct Diagnoser {
       try await diagnosis.addChecks(of: subject, at: revision, in: source)
     }
     // The recorded causes end where the API server empties a deleted CRD.
-    for finding in diagnosis.findings where finding.check != nil && finding.revertCommand == nil {
+    for finding in diagnosis.findings where finding.check != nil && finding.undo == nil {
       guard let removal = finding.origin?.links.last?.change?.event, removal.isDeletion,
         let container = try await removedContainer(of: removal)
       else { continue }
       diagnosis.findings.append(container)
       break
     }
-    if !objects.contains(where: \.isUnhealthy) { diagnosis.withheldResources = [] }
+    if !objects.contains(where: \.isUnhealthy) {
+      diagnosis.withheldResources.formIntersection(Checks.essential)
+    }
   }
 
   /// Names the request behind a removal that a kubelet or a finalizer completed, and the
@@ -78,16 +80,19 @@ private struct Diagnoser {
     }
     guard let request = try await deletionRequest(before: last.event) else { return }
     let trace = try await origin(request)
-    let command = trace.flatMap { Culprit(trace: $0, isSuspect: false, in: source).revertCommand }
+    var undo: UndoAdvice?
+    if let trace, request.isExternal {
+      undo = try await Culprit(trace: trace, isSuspect: false, in: source).undo
+    }
     let isInChain = [last.event.revision, last.event.provenance.cause].contains(request.revision)
-    guard !isInChain || command != nil && request.isExternal else { return }
+    guard !isInChain || undo != nil else { return }
     diagnosis.findings.append(
       .init(
         key: key,
         reason: StatusReason(
           reason: request.isEviction ? "Evicted" : "Deleted", message: "requested by \(request.who)"
         ),
-        origin: isInChain ? nil : trace, revertCommand: request.isExternal ? command : nil))
+        origin: isInChain ? nil : trace, undo: undo))
   }
 
   /// Names the deletion of the CRD or namespace that took an object along.
@@ -107,7 +112,7 @@ private struct Diagnoser {
         key: removal.key,
         reason: StatusReason(reason: "Deleted", message: "with \(container), by \(request.who)"),
         origin: trace,
-        revertCommand: Culprit(trace: trace, isSuspect: false, in: source).revertCommand)
+        undo: try await Culprit(trace: trace, isSuspect: false, in: source).undo)
     }
     return nil
   }

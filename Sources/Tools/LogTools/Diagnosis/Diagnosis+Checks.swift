@@ -61,7 +61,7 @@ extension Diagnosis {
           failingAt: onset.revision, since: onset.timeMilliseconds)
         let isBetter =
           suspect?.change?.event.revision ?? 0 > started
-          || isPodDeletion && suspect?.revertCommand != nil
+          || isPodDeletion && suspect?.undo != nil
         if isBetter { culprit = suspect }
       }
       findings.append(Finding(finding, culprit: culprit))
@@ -78,7 +78,7 @@ extension Diagnosis.Finding {
       reason: StatusReason(
         reason: kind.prefix(1).uppercased() + kind.dropFirst(), message: finding.message),
       origin: culprit?.trace, check: finding.kind, isSuspect: culprit?.isSuspect ?? false,
-      revertCommand: culprit?.revertCommand)
+      undo: culprit?.undo)
     guard let missing = finding.missing else { return }
     let onset = culprit?.trace.links.first?.change?.event
     let remover = onset?.key == missing.object.key ? (culprit?.change?.event ?? onset)?.who : nil

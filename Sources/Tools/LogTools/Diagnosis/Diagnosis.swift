@@ -19,14 +19,20 @@ public struct Diagnosis: Sendable {
     public var check: ClusterChecks.Finding.Kind?
     /// Whether `origin` only precedes the failure, and is not shown to cause it.
     public var isSuspect: Bool = false
-    /// The command that undoes the change at the start of `origin`.
-    public var revertCommand: String?
+    /// The advice about the change at the start of `origin`.
+    public var undo: UndoAdvice?
 
+    public var revertCommand: String? { undo?.command }
     var objectName: String { ObjectReference(key: key)?.description ?? key.description }
 
     fileprivate var advice: String {
-      let lead = isSuspect ? "This change is only a suspect. To undo it" : "To undo this change"
-      return revertCommand.map { "  \(lead): \($0)\n" } ?? ""
+      let (lead, change) =
+        isSuspect ? ("This change is only a suspect. ", "it") : ("", "this change")
+      return switch undo {
+      case .command(let command): "  \(lead)To undo \(change): \(command)\n"
+      case .harmful(let harm): "  \(lead)Undoing \(change) would \(TerminalText.escaped(harm)).\n"
+      case nil: ""
+      }
     }
   }
 

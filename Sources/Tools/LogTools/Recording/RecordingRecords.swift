@@ -38,6 +38,8 @@ package struct RecordedCluster: RecordingRecord {
   package var served: [String] = []
   /// The error of each resource that is not recorded, by storage name; empty if it is forbidden.
   package var withheld: [String: String] = [:]
+  /// Nil if release 0.5.0 may have dropped fields of the objects.
+  package var keepsUnknownFields: Bool?
 
   package init() {}
 
