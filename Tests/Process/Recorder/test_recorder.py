@@ -281,11 +281,15 @@ class RecorderTests(unittest.TestCase):
     def test_b_a_revert_asks_the_cluster_what_a_deletion_takes_along(self):
         recording = self.record("elsewhere", "-n", "default")
         ns = Namespace(cluster, "outside")
-        ns.do("create configmap kept")
-        creation = until("the namespace", lambda: recording.lines("log list namespace/outside"))[0]["revision"]
-        self.assertIn("also delete configmaps/outside/kept", recording.run(f"revert {creation} --yes", 1).stdout)
-        ns.do("delete configmap kept")
-        self.assertNotIn("also delete", recording.run(f"revert {creation} --dry-run").stdout)
+        crd = "customresourcedefinitions/gadgets.outside.example"
+        ns.do(definition("gadgets", "Gadget", "outside.example"))
+        path = ns.path("gadgets", "outside.example/v1")
+        gadget = make("Gadget", "kept", apiVersion="outside.example/v1")
+        until("the Gadget", lambda: cluster.api.request("POST", path, gadget).status == 201)
+        creation = until("the CRD", lambda: recording.lines(f"log list {crd}"))[0]["revision"]
+        result = recording.run(f"revert {creation} --yes", 1)
+        self.assertRegex(result.stdout, r"also delete gadgets\S*/outside/kept", result.stderr)
+        self.assertEqual(len(ns.list("gadgets", "outside.example/v1")), 1)
 
     def test_c_follow_posts_a_fault_and_its_end_but_no_rollout(self):
         for source, flags in (cluster, ["--data", main.data]), (other, []):
