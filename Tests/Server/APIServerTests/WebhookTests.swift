@@ -244,7 +244,10 @@ import Testing
         // Without a bundle, the system's authorities count.
         try await Self.register(
           "ValidatingWebhookConfiguration", webhook, server,
-          ["clientConfig": ["url": .string("https://127.0.0.1:\(webhook.port)/")]])
+          [
+            "clientConfig": ["url": .string("https://127.0.0.1:\(webhook.port)/")],
+            "timeoutSeconds": 30,
+          ])
         let failed = try await server.admin.send(
           .POST, ObjectTests.path, ObjectTests.configMap("a"))
         #expect(failed.status == 500)
