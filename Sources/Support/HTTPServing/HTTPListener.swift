@@ -226,6 +226,8 @@ package final class HTTPListener: Sendable {
 
   /// Takes no new connections, and answers what is asked for on those that there are.
   package func leave() async {
+    // First, so that no response keeps a connection alive once new ones are refused.
+    connections.endKeepAlive()
     for channel in channels { try? await channel.close() }
     await connections.leave()
   }

@@ -106,10 +106,12 @@ final class OpenConnections: Sendable {
   func beginRequest() { unanswered.add(1, ordering: .relaxed) }
   func endRequest() { unanswered.subtract(1, ordering: .relaxed) }
 
+  /// Makes each further HTTP/1.1 response close its connection. Call it before `leave`.
+  func endKeepAlive() { leaving.store(true, ordering: .relaxed) }
+
   /// Has the clients go elsewhere, and returns when what they asked for is answered, or when that
   /// takes too long: a write whose answer is lost may have happened, and its client can't know.
   func leave() async {
-    leaving.store(true, ordering: .relaxed)
     let channels = state.withLock { state in
       state.unaware = Set(state.channels.keys)
       return state.channels.values.map(\.channel)
