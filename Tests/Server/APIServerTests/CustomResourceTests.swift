@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import APIRegistry
@@ -242,12 +243,7 @@ import Testing
       #expect(changed.status == 200, "\(changed.message)")
       let expected: JSONValue = ["color": "red", "new": "n"]
       // The server learns of the change by its watch.
-      var read = try await admin.get(Self.path + "/a")
-      for _ in 0..<500 where read.json["spec"] != expected {
-        await Task.yield()
-        read = try await admin.get(Self.path + "/a")
-      }
-      #expect(read.json["spec"] == expected)
+      try await eventually { try await admin.get(Self.path + "/a").json["spec"] == expected }
       #expect(try await admin.get(Self.path).json["items"]?[0]?["spec"] == expected)
     }
   }

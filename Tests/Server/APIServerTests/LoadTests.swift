@@ -1,5 +1,6 @@
 import JSONDocument
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import APIRegistry
@@ -84,11 +85,7 @@ import Testing
         _ = try await admin.exchange(raw: Array(beginning.utf8))
       }
       // On a busy machine a good request may take as long as these bounds, too.
-      var isReady = false
-      for _ in 0..<20 where !isReady {
-        isReady = (try? await admin.get("/readyz").status) == 200
-      }
-      #expect(isReady)
+      try await eventually { (try? await admin.get("/readyz").status) == 200 }
     }
   }
 

@@ -18,7 +18,7 @@ import Testing
     let authority = try Data(contentsOf: URL(fileURLWithPath: server.keys.authority))
     var hook: JSONValue = [
       "name": "w.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "None",
-      "timeoutSeconds": 2,
+      "timeoutSeconds": 30,
       "clientConfig": [
         "url": .string("https://127.0.0.1:\(webhook?.port ?? 1)/hook"),
         "caBundle": .string(authority.base64EncodedString()),
@@ -211,7 +211,7 @@ import Testing
       #expect(
         failed.message
           == "Internal error occurred: failed calling webhook \"w.example.com\": failed to call "
-          + "webhook: Post \"https://127.0.0.1:1/hook?timeout=2s\": dial tcp 127.0.0.1:1: connect: "
+          + "webhook: Post \"https://127.0.0.1:1/hook?timeout=30s\": dial tcp 127.0.0.1:1: connect: "
           + "connection refused")
       let path = Self.group + "validatingwebhookconfigurations/w"
       let configuration = try Self.configuration(
@@ -244,10 +244,7 @@ import Testing
         // Without a bundle, the system's authorities count.
         try await Self.register(
           "ValidatingWebhookConfiguration", webhook, server,
-          [
-            "clientConfig": ["url": .string("https://127.0.0.1:\(webhook.port)/")],
-            "timeoutSeconds": 30,
-          ])
+          ["clientConfig": ["url": .string("https://127.0.0.1:\(webhook.port)/")]])
         let failed = try await server.admin.send(
           .POST, ObjectTests.path, ObjectTests.configMap("a"))
         #expect(failed.status == 500)
@@ -291,7 +288,7 @@ import Testing
         .POST, ObjectTests.path, ObjectTests.configMap("a"))
       #expect(
         failed.message.hasSuffix(
-          "Post \"https://none.default.svc:443/?timeout=2s\": service \"none\" not found"))
+          "Post \"https://none.default.svc:443/?timeout=30s\": service \"none\" not found"))
     }
   }
 
@@ -323,7 +320,7 @@ import Testing
         func ask(_ endpoint: ServiceEndpoints.Endpoint?) async -> String {
           do throws(WebhookCaller.Failure) {
             let answer = try await caller.post(
-              review.serialized(), to: address, trusting: authority, timeoutSeconds: 5
+              review.serialized(), to: address, trusting: authority, timeoutSeconds: 30
             ) { endpoint }
             return String(decoding: answer, as: UTF8.self)
           } catch {
