@@ -70,6 +70,22 @@ struct LostInstanceTests {
     #expect(container.state.terminated.exitCode == 137 && container.restartCount == 3)
   }
 
+  @Test func onlyALastingLackOfAnAddressReplacesASandbox() {
+    var previous: ObservedPod.Sandbox?
+    let reports: [(seconds: Int64, addresses: [String], isReplaced: Bool)] = [
+      (900, [], false), (930, ["10.0.0.2"], false), (990, [], false), (1_051, [], true),
+    ]
+    for report in reports {
+      var sandbox = Self.sandbox
+      sandbox.addresses = report.addresses
+      sandbox.awaitAddress(
+        for: Self.pod("Never", "/running"), after: previous,
+        now: Self.now.adding(seconds: report.seconds))
+      #expect((sandbox.mismatch != nil) == report.isReplaced, "after \(report.seconds) s")
+      previous = sandbox
+    }
+  }
+
   @Test func aPrunedInitContainerDoesNotRunBesideTheNext() {
     let pod = Self.pod("Never", "0 running/new")
     let next = ObservedPod.Container(

@@ -2,7 +2,7 @@ import KubernetesCore
 
 extension ObservedPod {
   /// Adds each container's last run that the pod's status reports and the runtime has lost, so that
-  /// the restart policy applies to it. As upstream, a static pod starts again.
+  /// the restart policy applies to it. A static pod does not depend on the API, and starts again.
   mutating func addLostInstances(of pod: PodSpecification) {
     guard !pod.isStatic, !pod.view.isTerminal else { return }
     containers += pod.allContainers.compactMap { container in

@@ -11,10 +11,8 @@ struct ObservedPod: Sendable, Hashable {
     var addresses: [String] = []
     /// Why the sandbox must be recreated; see `SandboxAddresses`.
     var mismatch: String?
-
-    func lacksAddress(for pod: PodSpecification) -> Bool {
-      addresses.isEmpty && !pod.view.usesHostNetwork
-    }
+    /// The first of the consecutive observations in which the ready sandbox had no address.
+    var addressMissingSince: Timestamp?
   }
 
   struct User: Sendable, Hashable {
