@@ -61,6 +61,16 @@ struct StaleServerTests {
       try await cluster.worker.client(as: two).untilReady(running[1])
       try await cluster.after.expectAll(from: cluster.worker.client(as: two))
 
+      // The last report of the stopped server no longer counts.
+      let maps = "/api/v1/namespaces/kube-system/configmaps"
+      _ = try await two.client().request("DELETE", maps + "/taffrail-health")
+      let report = #"{"metadata":{"name":"taffrail-health"},"data":{"server-1":"[]"}}"#
+      #expect(try await two.client().post(maps, report).status == 201)
+      try await eventually("the leader drops the report") {
+        let response = try await two.client().get(maps + "/taffrail-health")
+        return response.status == 200 && response.json.at("data", "server-1") == nil
+      }
+
       let token = try await two.token("--server")
       try await stale.join(two.url, token, "--server").expect("after its disk was reverted")
       #expect(stale.entries.contains("server-1"))
@@ -79,6 +89,9 @@ struct StaleServerTests {
         "a quorum with a newer")
       for process in running[2...] { try await process.stop() }
       try await cluster.stale.taffrail(["cluster", "recover"]).expect("Every write since then")
+      // A full disk leaves the marker empty.
+      try Data().write(to: URL(fileURLWithPath: cluster.stale.home + "/stale"))
+      try await cluster.stale.taffrail(["cluster", "recover"]).expect("addresses are unknown")
       try await cluster.stale.taffrail(["cluster", "recover", "--yes"]).expect(status: 0)
       try await running[1].printed("to its successor")
       try await cluster.worker.client(as: cluster.stale).untilReady(running[1])

@@ -33,6 +33,10 @@ public struct HostRecovery: Sendable {
   public func lossOfNewerHistory() async throws -> [String] {
     guard HostStanding.isStale(configured.home) else { return [] }
     let servers = configured.newerServers
+    let loss = "This disk is from before other servers joined. Every write since then will be lost."
+    guard !servers.isEmpty else {
+      return [loss + " Their addresses are unknown, so check yourself that none of them survives."]
+    }
     let addresses = servers.filter { $0.id != serverID }.map { "\($0.apiAddress)" }
       .joined(separator: ", ")
     let census = await ServerCensus(of: servers, authority: configured.authority)
@@ -41,10 +45,7 @@ public struct HostRecovery: Sendable {
         "a quorum with a newer history responds (\(addresses)), so nothing was changed; run "
           + "`taffrail join --server` with one of those servers")
     }
-    return [
-      "This disk is from before other servers joined. Every write since then will be lost. If one "
-        + "of them survives, run this command there instead: \(addresses)"
-    ]
+    return [loss + " If one of them survives, run this command there instead: \(addresses)"]
   }
 
   /// Replaces the replica and keeps the old one. The host completes an interrupted run when it

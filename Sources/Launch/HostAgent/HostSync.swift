@@ -44,7 +44,10 @@ final class HostSync {
   /// The successor beside which the host's own cluster has had a quorum.
   private var rival: ClusterIdentity? {
     didSet {
-      if let rival, rival != oldValue { try? JSONFile.write(rival, to: configured.home.rivalFile) }
+      // Each sync during the rivalry sets it, and so repeats a failed write.
+      let file = configured.home.rivalFile
+      guard let rival, rival != (try? JSONFile.read(ClusterIdentity.self, at: file)) else { return }
+      try? JSONFile.write(rival, to: file)
     }
   }
   private let lastWrite: LastWriteReader

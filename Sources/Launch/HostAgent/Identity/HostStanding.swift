@@ -55,8 +55,8 @@ enum HostStanding: Sendable, Hashable {
       return ComponentFailure(
         cause: "the cluster has removed \(host.name) or given its name to another machine, so this "
           + "host runs nothing, and keeps its volumes",
-        remedy: "to join again, run `\(join) --name NAME` with a new token and a name that is "
-          + "free. Pods find these volumes only under the name \(host.name)")
+        remedy: "to join again, run `\(join) --name NAME` with a new token and a name that no "
+          + "other machine has. Pods find these volumes only under the name \(host.name)")
     case .stale:
       return ComponentFailure(
         cause:

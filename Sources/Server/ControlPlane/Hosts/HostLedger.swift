@@ -68,7 +68,10 @@ final class HostLedger: Sendable {
       let servers = (request.servers ?? []).prefix(seen.voters.count).filter {
         IPAddress($0.address) != nil && UInt16(exactly: $0.apiPort) != nil
       }
-      try? JSONFile.write(servers, to: home.staleMarkerFile)
+      do { try JSONFile.write(servers, to: home.staleMarkerFile) } catch {
+        // An empty marker needs no free block. If it fails too, the host's next request tries again.
+        mknod(home.staleMarkerFile, S_IFREG | 0o600, 0)
+      }
     }
     throw EnrollmentError(
       EnrollmentError.misdirected,

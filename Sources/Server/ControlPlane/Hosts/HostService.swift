@@ -111,13 +111,14 @@ final class HostService: Sendable {
         // First, so that a host that waits for this server never finds its token missing.
         try await storeInitialTokens(with: objects)
         try await register(with: objects)
-        try await publishEndpoints(&live, with: objects)
         try await ledger.addVoters()
         // Covers the hosts of an earlier release that are switched off.
         if !hasAddedHosts {
           try await ledger.add(objects.records().filter { $0.phase != .reserved })
         }
         hasAddedHosts = true
+        // Last, because a webhook or a policy can deny it.
+        try await publishEndpoints(&live, with: objects)
         lastError = ""
         health.set(nil, of: .servers, source: "list")
       } catch {
