@@ -110,7 +110,8 @@ public enum ChangeSummary {
     let full = Disclosure.masking(original.path)
     let path = full.dropFirst(full.hasPrefix(podTemplate) ? podTemplate.count : 0)
     // A Secret is already redacted, unless the user has asked for its values.
-    let isSecret = disclosure == .masked && versions.allSatisfy { CoreV1.Secret($0).kind == "Secret" }
+    let isSecret =
+      disclosure == .masked && versions.allSatisfy { CoreV1.Secret($0).kind == "Secret" }
     guard let change = isSecret ? original : disclosure.presenting(original, in: versions) else {
       return (original.new == nil ? "-" : original.old == nil ? "+" : "") + path
     }

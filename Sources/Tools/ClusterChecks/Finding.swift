@@ -72,10 +72,13 @@ public struct Finding: Sendable, Hashable {
   }
 
   /// Returns the finding with another program's message, which may contain any value of any object.
-  func quoting(_ text: String) -> Finding {
+  func quoting(_ text: String) -> Finding { adding(detail: Disclosure.masking(text)) }
+
+  /// Returns the finding with a text that only readers inside the cluster get.
+  func adding(detail text: String) -> Finding {
     guard !text.isEmpty else { return self }
     var finding = self
-    (finding.ownWords, finding.message) = (message, "\(message): \(Disclosure.masking(text))")
+    (finding.ownWords, finding.message) = (message, "\(message): \(text)")
     return finding
   }
 

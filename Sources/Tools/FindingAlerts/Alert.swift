@@ -32,6 +32,8 @@ public struct Alert: Sendable {
     (alert.cluster, alert.detail) = (Disclosure.masking(cluster), Disclosure.masking(detail))
     alert.finding = finding?.withoutValues
     alert.change?.summary = change?.harmlessSummary ?? ""
+    alert.change?.event.provenance.reason = Disclosure.masking(
+      change?.event.provenance.reason ?? "")
     return alert
   }
 

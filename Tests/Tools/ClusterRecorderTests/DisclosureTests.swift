@@ -33,6 +33,9 @@ struct DisclosureTests {
     #"{"spec":{"values":{"secrets":{"db":"@@"}}}}"#,
     #"{"spec":{"valuesContent":"db:\n  password: |\n    @@\n"}}"#,
     container(#""args":["curl -u a:@@"]"#), #"{"data":{"a.xml":"<password>@@</password>"}}"#,
+    container(#""args":["mysqladmin ping -uroot -p@@"]"#),
+    container(#""command":["mysql","-uroot","-p@@"]"#),
+    container(#""env":[{"name":"URL","value":"https://hooks.slack.com/services/T/B/@@"}]"#),
     #"{"data":{"redis.conf":"port 1\nrequirepass @@\n"}}"#,
     #"{"kind":"Event","reason":"Failed","message":"dial redis://:@@@cache"}"#,
     #"{"status":{"conditions":[{"type":"Ready","status":"False","message":"bad token=@@"}]}}"#,
@@ -43,13 +46,16 @@ struct DisclosureTests {
     container(#""env":[{"name":"image","value":"@@"}]"#), container(#""args":["-p@@"]"#),
     #"{"metadata":{"annotations":{"note":"@@"}}}"#, #"{"spec":{"values":{"image":"@@"}}}"#,
     #"{"kind":"Event","reason":"Failed","message":"@@"}"#,
+    #"{"apiVersion":"a.io/v1","spec":{"requests":[{"body":"@@"}],"selector":"@@"}}"#,
   ]
 
   private static func change(from old: JSONValue?, to new: JSONValue) -> Change {
+    var provenance = Provenance(user: "alice", verb: "update")
+    provenance.reason = "rotate to password=\(marker)"
     func event(_ object: JSONValue, previous: Revision) -> LoggedEvent {
       LoggedEvent(
         revision: previous + 1, kind: .put, key: Key("things/a/b"), value: object.serialized(),
-        previousRevision: previous, provenance: Provenance(user: "alice", verb: "update"),
+        previousRevision: previous, provenance: provenance,
         timeMilliseconds: 0)
     }
     return Change(
@@ -118,7 +124,7 @@ struct DisclosureTests {
     "registry:5000/app:1@sha256:0123456789abcdef0123456789abcdef", "--token-file=/a", "--password",
     "couldn't find key PASSWORD in Secret a/db", "secrets/a/db-password: is missing", "a://", "",
     "FailedCreateEC2LoadBalancerListener", "secretName: db", "http://h:80/a@b", "ssh://git@h/x",
-    "Bearer ", "a token=\"",
+    "MAX_TOKENS=100", "mkdir -pv a", "Bearer ", "a token=\"",
   ])
   func otherTextStays(text: String) { #expect(Disclosure.masking(text) == text) }
 }

@@ -31,7 +31,10 @@ struct CredentialName {
     }
   }
 
-  var isDescription: Bool { words == ["key"] || Self.descriptions.contains(words.last ?? "") }
+  var isDescription: Bool {
+    words == ["key"] || Self.descriptions.contains(words.last ?? "")
+      || words.suffix(2) == ["max", "tokens"]
+  }
   var isPassword: Bool { !isDescription && has(Self.passwordEnds) }
 
   var isCredential: Bool {

@@ -4,6 +4,10 @@ struct CredentialScanner {
   private static let maximumUserBytes: Int = 256
   /// A longer text is cut, so that no value makes a query of the history slow.
   static let maximumBytes: Int = 4_096
+  /// The path of a URL at these hosts is the permission to post.
+  private static let webhookHosts: [String] = [
+    "hooks.slack.com", "discord.com", "webhook.office.com",
+  ]
 
   private let bytes: [UInt8]
 
@@ -47,6 +51,16 @@ struct CredentialScanner {
     if has("Bearer ", at: word.lowerBound) || has("Basic ", at: word.lowerBound) {
       return value(from: next + 1)
     }
+    if has("/", at: next),
+      Self.webhookHosts.contains(where: { text.suffix($0.utf8.count).elementsEqual($0.utf8) })
+    {
+      return value(from: next + 1)
+    }
+    if has("-p", at: word.lowerBound), !has("-password", at: word.lowerBound),
+      followsMySQLClient(word.lowerBound)
+    {
+      return value(from: word.lowerBound + 2)
+    }
     if has(">", at: next), word.lowerBound > 0, has("<", at: word.lowerBound - 1) {
       return CredentialName(text).isCredential ? next + 1..<end(from: next) { $0 != 0x3C } : nil
     }
@@ -80,6 +94,13 @@ struct CredentialScanner {
     guard has("=", at: separator) || isMember else { return nil }
     let scheme = ["Bearer ", "Basic ", "token "].first { has($0, at: start) }
     return value(from: start + (scheme?.utf8.count ?? 0))
+  }
+
+  /// Those clients take a password that is attached to `-p`.
+  private func followsMySQLClient(_ position: Int) -> Bool {
+    bytes[..<position].suffix(Self.maximumUserBytes).indices.contains {
+      has("mysql", at: $0) || has("mariadb", at: $0)
+    }
   }
 
   /// Returns the password of `user:password@host`, or a URL's user without one, which is a token.

@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 
 /// Decides which values a summary or an alert shows. Pure.
 public enum Disclosure: Sendable {
@@ -28,7 +29,7 @@ public enum Disclosure: Sendable {
   /// - Parameter versions: The whole objects, in which a flag can mark the next argument.
   public func presenting(_ change: ObjectChange, in versions: [JSONValue]) -> ObjectChange? {
     let path = Self.components(of: change.path)
-    guard self == .masked || Self.isHarmless(change, at: path) else { return nil }
+    guard self == .masked || Self.isHarmless(change, at: path, in: versions) else { return nil }
     let names = path.filter { Int($0.name) == nil }
     var parent = names.dropLast().last
     if parent?.isBracketed == true, names.last?.name != "value" { parent = nil }
@@ -73,14 +74,23 @@ public enum Disclosure: Sendable {
       }
   }
 
-  private static func isHarmless(_ change: ObjectChange, at path: [Component]) -> Bool {
+  private static func isHarmless(
+    _ change: ObjectChange, at path: [Component], in versions: [JSONValue]
+  ) -> Bool {
     let fields = path.filter { !$0.isBracketed }.map(\.name)
     guard fields.first == "spec", freeFormFields.isDisjoint(with: fields) else { return false }
     let isScalar = [change.old, change.new].allSatisfy {
       $0?.objectValue == nil && $0?.arrayValue == nil
     }
-    return !harmlessMaps.isDisjoint(with: fields)
+    // A custom resource can mean anything by these names.
+    let maps = versions.contains(where: isCustom) ? ["matchLabels"] : harmlessMaps
+    return !maps.isDisjoint(with: fields)
       || isScalar && harmlessFields.contains(path.last?.name ?? "")
+  }
+
+  private static func isCustom(_ object: JSONValue) -> Bool {
+    let group = CoreV1.Pod(object).apiVersion.split(separator: "/").dropLast().joined()
+    return !BuiltInResources.all.contains { $0.gvr.group == group }
   }
 
   /// Examines as much of a value as its outline shows, and masks the rest.
@@ -104,8 +114,7 @@ public enum Disclosure: Sendable {
     case .array(let elements):
       return .array(
         elements.indices.map { index in
-          let isHidden =
-            index >= outlinedCount || index > 0 && isCredentialFlag(elements[index - 1])
+          let isHidden = index >= outlinedCount || isCredential(at: index, in: elements)
           return masking(
             elements[index], name: name, parent: parent, depth: isHidden ? -1 : depth - 1)
         })
@@ -125,12 +134,18 @@ public enum Disclosure: Sendable {
     }
     if let members = value.objectValue { return members.values.flatMap(credentialArguments) }
     let elements = value.arrayValue ?? []
-    return zip(elements, elements.dropFirst()).compactMap { isCredentialFlag($0) ? $1 : nil }
+    return elements.indices.filter { isCredential(at: $0, in: elements) }.map { elements[$0] }
       + elements.flatMap(credentialArguments)
   }
 
-  private static func isCredentialFlag(_ value: JSONValue) -> Bool {
-    guard let flag = value.stringValue?.utf8 else { return false }
+  /// Whether the flag before an argument, or the program, shows that it is a credential.
+  private static func isCredential(at index: Int, in arguments: [JSONValue]) -> Bool {
+    guard index > 0, let flag = arguments[index - 1].stringValue?.utf8 else { return false }
+    if let own = arguments[index].stringValue, own.hasPrefix("-p"),
+      masking("\(arguments[0].stringValue ?? "") \(own)").contains(" -p" + SecretRedaction.marker)
+    {
+      return true
+    }
     return flag.first == 0x2D && !flag.contains(0x3D) && CredentialName(flag).isCredential
   }
 }

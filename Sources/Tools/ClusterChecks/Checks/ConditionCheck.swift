@@ -46,7 +46,7 @@ enum ConditionCheck: Check {
       let isLasting = hasFailed || state.hasWaited(since: condition.lastTransitionTime)
       // A failed run is often kept as a record.
       let isRun = condition.type == "Succeeded"
-      let reason = [title, condition.reason].filter { !$0.isEmpty }
+      let reason = [title, Disclosure.masking(condition.reason)].filter { !$0.isEmpty }
       return Finding(
         isLasting && !isRun ? .harm : .warning, .statusFailed, subject, aspect: condition.type,
         "reports \(reason.joined(separator: ": "))"

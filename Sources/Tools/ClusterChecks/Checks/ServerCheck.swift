@@ -17,7 +17,8 @@ enum ServerCheck: Check {
       [HealthValue](parsing: entries[server]?.stringValue ?? "").map { value in
         Finding(
           .harm, .serverDegraded, subject, aspect: "\(server)/\(value.component)",
-          "\(server) reports a failure of \(value.component): \(value.failure.message)")
+          "\(server) reports a failure of \(value.component)"
+        ).adding(detail: value.failure.message)
       }
     }
   }
