@@ -148,7 +148,7 @@ def measure(case):
         if not PROVE_ONLY and case["outage"] and case["lasting"]:
             result["check"] = taffrail("check", "check", "-n", ns, "-o", "json")[0]
             text = taffrail("why", "why", case["victim"].replace("/", f"/{ns}/"))[1]
-            result["offers"] = sorted({int(n) for n in re.findall(r"revert --change[ =](\d+)", text)})
+            result["offers"] = sorted({int(n) for n in re.findall(r"revert (?:--change )?(\d+)", text)})
             result["why"] = False
             for n in result["offers"]:
                 if not before < n <= after:

@@ -82,7 +82,7 @@ class DiagnosisTests(unittest.TestCase):
                 ns.taffrail("check", status=2),
             )
             why = ns.taffrail("log why services/demo/web")
-            command = re.search("To undo this change: (.*)", why)[1]
+            command = re.search("To undo .*?: (.*)", why)[1]
             self.assertEqual(command, f"taffrail log revert --change {bad}", why)
             until("the fault on the page", lambda: self.counts(ns) == {"down": 1, "healthy": 1})
             self.assertEqual(self.incident(ns)["revert"], command)

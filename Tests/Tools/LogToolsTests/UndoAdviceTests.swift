@@ -20,6 +20,10 @@ struct UndoAdviceTests {
       ("daemonsets.apps", "daemonsets.apps", ["status": ["numberReady": 1]]),
       ("persistentvolumeclaims", "persistentvolumeclaims", ["status": ["phase": "Bound"]]),
       ("dbs.a.io", "dbs.a.io", ["status": ["conditions": [["type": "Ready", "status": "True"]]]]),
+      (
+        "ingresses.networking.k8s.io", "ingresses.networking.k8s.io",
+        ["status": ["loadBalancer": ["ingress": [["ip": "10.0.0.1"]]]]]
+      ),
       ("services", "endpoints", ["subsets": [["addresses": [["ip": "10.0.0.1"]]]]]),
     ] as [(String, String, JSONValue)])
   func aCreationIsUndoneOnlyIfItNeverWorked(resource: String, reporter: String, healthy: JSONValue)
@@ -36,13 +40,38 @@ struct UndoAdviceTests {
     }
   }
 
+  @Test(
+    arguments: [
+      (["state": "up"], false), (["conditions": [["type": "Ready", "status": "False"]]], true),
+    ] as [(JSONValue, Bool)])
+  func aStatusOfAnUnknownFormIsNoFailure(status: JSONValue, isOffered: Bool) async throws {
+    try await TestHistory.run { history in
+      let creation = try await history.write("dbs.a.io/a/db")
+      try await history.write("dbs.a.io/a/db", value: ["status": status], user: Self.controller)
+      #expect((try await advice(creation, history).command != nil) == isOffered)
+    }
+  }
+
+  @Test func aServicesPastOutlastsItsEndpoints() async throws {
+    try await TestHistory.run { history in
+      let creation = try await history.write("services/a/web")
+      let versions: [JSONValue?] = [["subsets": [["addresses": [["ip": "10.0.0.1"]]]]], nil, [:]]
+      for version in versions {
+        try await history.write("endpoints/a/web", value: version, user: Self.controller)
+        #expect("\(try await advice(creation, history))".contains("which has been healthy"))
+      }
+    }
+  }
+
   @Test func theHealthyRestOfAChangeStays() async throws {
     try await TestHistory.run { history in
       try await history.write("deployments.apps/a/web")
       let policy = try await history.write("networkpolicies.networking.k8s.io/a/closed")
       try await history.write(
         "deployments.apps/a/web", value: ["status": ["readyReplicas": 1]], user: Self.controller)
-      #expect(try await advice(policy, history) == .command("taffrail log revert \(policy)"))
+      #expect(
+        try await advice(policy, history)
+          == .command("taffrail log revert \(policy)", isWholeChange: false))
     }
   }
 

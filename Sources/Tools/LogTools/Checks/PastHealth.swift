@@ -10,10 +10,11 @@ enum PastHealth: Sendable, Hashable {
   case never
   /// The revision of the last such status.
   case healthy(Revision)
-  /// Some of its versions are compacted, hidden or too many to read.
+  /// Some of its versions are compacted, hidden or too many to read, or follow no known convention.
   case unknown
 
   fileprivate static let maximumVersions: Int = 64
+  private static let conditions: [String] = ["Ready", "Available", "Established", "Programmed"]
 
   /// Reads the conventions that workloads, pods, claims, Endpoints and custom resources share.
   fileprivate static func isReported(by object: JSONValue) -> Bool {
@@ -24,11 +25,21 @@ enum PastHealth: Sendable, Hashable {
       job.succeeded,
     ]
     // A Deployment that may have all its pods unavailable is Available without any.
-    let types = AppsV1.Deployment(object).kind == "Deployment" ? [] : ["Ready", "Available"]
+    let types = AppsV1.Deployment(object).kind == "Deployment" ? [] : conditions
     return counts.contains { $0 ?? 0 > 0 } || ["Bound", "Succeeded"].contains(status.phase)
       || status.conditions.contains { types.contains($0.type) && $0.status == "True" }
       || BatchV1.CronJob(object).status.lastSuccessfulTime != nil
       || CoreV1.Endpoints(object).subsets.contains { !$0.addresses.isEmpty }
+      || !CoreV1.Service(object).status.loadBalancer.ingress.isEmpty
+  }
+
+  /// Judges all versions of an object, none of which `isReported`.
+  fileprivate init(unreported versions: [JSONValue], of subject: Subject) {
+    let statuses = versions.map { CoreV1.Pod($0).status }.filter(\.isPresent)
+    let isUnderstood =
+      BuiltInResources.all.contains { $0.groupResource == subject.resource }
+      || statuses.contains { $0.conditions.contains { Self.conditions.contains($0.type) } }
+    self = isUnderstood || statuses.isEmpty ? .never : .unknown
   }
 }
 
@@ -39,15 +50,27 @@ extension LogSource {
       subject.isOne(of: .services)
       ? Subject(.endpoints, namespace: subject.namespace, name: subject.name) : subject
     var revision = revision
+    var versions: [JSONValue] = []
     do {
       for _ in 0..<PastHealth.maximumVersions {
         guard let version = try await lastChange(of: reporter.key, notAfter: revision)?.event else {
           return .unknown
         }
-        guard let object = version.object else { return .never }
-        if PastHealth.isReported(by: object) { return .healthy(version.revision) }
-        guard version.previousRevision > 0 else { return .never }
-        revision = version.previousRevision
+        var next = version.previousRevision
+        if let object = version.object {
+          if PastHealth.isReported(by: object) { return .healthy(version.revision) }
+          versions.append(object)
+          // Endpoints can be deleted and created again while their Service stays.
+          if next == 0, reporter != subject, version.revision > 1 {
+            let removal = try await lastChange(of: reporter.key, notAfter: version.revision - 1)
+            next = removal?.event.revision ?? 0
+          }
+        } else {
+          let owner = try await lastChange(of: subject.key, notAfter: version.revision)
+          if owner?.event.object == nil { next = 0 }
+        }
+        guard next > 0 else { return PastHealth(unreported: versions, of: subject) }
+        revision = next
       }
     } catch let error as LogToolError where error.isOutOfSight {}
     return .unknown

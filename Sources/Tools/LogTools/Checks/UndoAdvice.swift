@@ -6,7 +6,7 @@ import LogHistory
 
 /// The command that undoes a change, or the harm for which none is offered.
 public enum UndoAdvice: Sendable, Hashable {
-  case command(String)
+  case command(String, isWholeChange: Bool = true)
   /// Completes "undoing it would".
   case harmful(String)
 
@@ -28,10 +28,10 @@ public enum UndoAdvice: Sendable, Hashable {
       self = .harmful(harm)
       return
     }
-    self = .command(command + "\(write.revision)" + source.commandFlags)
+    self = .command(command + "\(write.revision)" + source.commandFlags, isWholeChange: false)
   }
 
-  public var command: String? { if case .command(let command) = self { command } else { nil } }
+  public var command: String? { if case .command(let command, _) = self { command } else { nil } }
 
   private static func isHarmless(
     changeOf write: LoggedEvent, isSuspect: Bool, in source: any LogSource

@@ -29,7 +29,8 @@ public struct Diagnosis: Sendable {
       let (lead, change) =
         isSuspect ? ("This change is only a suspect. ", "it") : ("", "this change")
       return switch undo {
-      case .command(let command): "  \(lead)To undo \(change): \(command)\n"
+      case .command(let command, let isWholeChange):
+        "  \(lead)To undo \(isWholeChange ? change : "only this write"): \(command)\n"
       case .harmful(let harm): "  \(lead)Undoing \(change) would \(TerminalText.escaped(harm)).\n"
       case nil: ""
       }
