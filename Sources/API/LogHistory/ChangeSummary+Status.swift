@@ -30,7 +30,7 @@ extension ChangeSummary {
     let known = Set(states(of: before))
     let types = Set(after.conditions.map(\.type))
     return states(of: after).filter { !known.contains($0) && !reported.contains($0.subject) }
-      .map { line($0.subject + $0.detail, limit: reasonCharacters) }
+      .map { line($0.subject + Disclosure.masking($0.detail), limit: reasonCharacters) }
       + before.conditions.filter { !types.contains($0.type) }.map { "\($0.type) cleared" }
   }
 

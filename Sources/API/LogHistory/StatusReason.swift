@@ -21,7 +21,7 @@ public struct StatusReason: Sendable, Hashable {
   public var message: String
 
   public init(reason: String, subject: String = "", message: String) {
-    self.reason = reason
+    self.reason = Disclosure.masking(reason)
     self.subject = subject
     self.message = Disclosure.masking(message)
   }

@@ -36,6 +36,8 @@ struct DisclosureTests {
     container(#""args":["mysqladmin ping -uroot -p@@"]"#),
     container(#""command":["mysql","-uroot","-p@@"]"#),
     container(#""env":[{"name":"URL","value":"https://hooks.slack.com/services/T/B/@@"}]"#),
+    container(#""command":["mysql"],"args":["-p@@"]"#),
+    #"{"status":{"conditions":[{"type":"Ready","status":"False","reason":"password=@@"}]}}"#,
     #"{"data":{"redis.conf":"port 1\nrequirepass @@\n"}}"#,
     #"{"kind":"Event","reason":"Failed","message":"dial redis://:@@@cache"}"#,
     #"{"status":{"conditions":[{"type":"Ready","status":"False","message":"bad token=@@"}]}}"#,

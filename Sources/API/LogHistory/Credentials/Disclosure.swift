@@ -33,10 +33,13 @@ public enum Disclosure: Sendable {
     let names = path.filter { Int($0.name) == nil }
     var parent = names.dropLast().last
     if parent?.isBracketed == true, names.last?.name != "value" { parent = nil }
-    let isElement = path.suffix(2).contains { Int($0.name) != nil }
+    let isElement = path.suffix(2).contains { Int($0.name) != nil || $0.name == "args" }
     let arguments = isElement ? versions.flatMap(Self.credentialArguments) : []
     func masked(_ value: JSONValue) -> JSONValue {
-      guard !arguments.contains(value) else { return .string(SecretRedaction.marker) }
+      guard
+        !(value.arrayValue ?? [value]).prefix(Self.outlinedCount).contains(
+          where: arguments.contains)
+      else { return .string(SecretRedaction.marker) }
       return Self.masking(value, name: names.last?.name ?? "", parent: parent?.name ?? "")
     }
     let near =
@@ -132,7 +135,13 @@ public enum Disclosure: Sendable {
     if let own = value["value"], let name = value["name"]?.stringValue {
       return CredentialName(name.utf8).isCredential ? [own] : []
     }
-    if let members = value.objectValue { return members.values.flatMap(credentialArguments) }
+    if let members = value.objectValue {
+      // A container's command line has two parts.
+      let line = ["command", "args"].flatMap { members[$0]?.arrayValue ?? [] }.filter {
+        $0.stringValue != nil
+      }
+      return (members.values + [.array(line)]).flatMap(credentialArguments)
+    }
     let elements = value.arrayValue ?? []
     return elements.indices.filter { isCredential(at: $0, in: elements) }.map { elements[$0] }
       + elements.flatMap(credentialArguments)
