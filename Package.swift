@@ -401,8 +401,8 @@ let modules: [Target] = [
   module(
     "Tools/LogRevert",
     [
-      "ChangePlan", "ClusterChecks", "ClusterFork", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "LogHistory", "LogTools", "UserText", logging,
+      "ChangePlan", "ClusterChecks", "ClusterFork", "ClusterReader", "JSONDocument", "Keyspace",
+      "KubernetesClient", "KubernetesCore", "LogHistory", "LogTools", "UserText", logging,
     ]),
   module(
     "Tools/LogTools",

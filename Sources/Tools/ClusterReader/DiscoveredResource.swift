@@ -2,7 +2,7 @@ import JSONDocument
 import KubernetesCore
 
 /// One version of a resource, as discovery lists it.
-struct DiscoveredResource: Sendable {
+package struct DiscoveredResource: Sendable {
   var resource: GroupVersionResource
   var kind: String
   var isNamespaced: Bool
@@ -26,7 +26,7 @@ struct DiscoveredResource: Sendable {
   }
 
   /// Returns the versions of an `APIGroupList`, each group's in the order of preference.
-  static func groupVersions(in document: JSONValue) -> [(group: String, version: String)] {
+  package static func groupVersions(in document: JSONValue) -> [(group: String, version: String)] {
     (document["groups"]?.arrayValue ?? []).flatMap { group in
       (group["versions"]?.arrayValue ?? []).map {
         (group["name"]?.stringValue ?? "", $0["version"]?.stringValue ?? "")

@@ -82,7 +82,7 @@ public struct FindingFollower {
     let transitions = tracker.update(findings.filter(gate.fails), at: start - began) {
       starting.explain($0)
     } isChecked: {
-      state.coverage.includes($0.subject.collection) || $0.kind == .unreadable
+      CheckedScope(state).covers($0)
     }
     checked = (revision, start)
     let (cost, deadline) = (ContinuousClock.now - start, ContinuousClock.now + Self.diagnosisBudget)

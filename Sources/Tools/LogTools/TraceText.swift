@@ -94,6 +94,14 @@ extension LogSource {
 
   func requireLastChange(of object: ObjectReference, at revision: Revision) async throws -> Change {
     if let change = try await lastChange(of: object.prefix, notAfter: revision) { return change }
+    if let only = recording?.cluster.namespace, object.namespace ?? only != only {
+      throw LogToolError("this recording has only namespace \(only)", kind: .notFound)
+    }
+    guard recording?.cluster.withheld[object.resource] == nil else {
+      throw LogToolError(
+        "the recording lacks \(object.resource); `taffrail log stats` shows the cause",
+        kind: .notFound)
+    }
     throw LogToolError(
       "the log has no event for \(object) that you may see; check the name and the namespace",
       kind: .notFound)

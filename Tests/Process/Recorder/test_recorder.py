@@ -11,7 +11,9 @@ import re
 import signal
 import sys
 import threading
+import time
 import unittest
+import urllib.request
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Corpus"))
@@ -290,6 +292,71 @@ class RecorderTests(unittest.TestCase):
         result = recording.run(f"revert {creation} --yes", 1)
         self.assertRegex(result.stdout, r"also delete gadgets\S*/outside/kept", result.stderr)
         self.assertEqual(len(ns.list("gadgets", "outside.example/v1")), 1)
+
+    def test_b_a_revert_names_unrecorded_dependents(self):
+        ns = Namespace(cluster, "chain")
+        viewer = account("chain", "view")
+        ns.await_success("the role", f"--kubeconfig {viewer} get pods")
+        recording = self.record("chain", "-n", "chain", "--kubeconfig", viewer)
+        owners = []
+        for kind, name in ("ConfigMap", "top"), ("ConfigMap", "middle"), ("Secret", "bottom"):
+            body = make(kind, name)
+            body["metadata"]["ownerReferences"] = owners
+            ns.do(body)
+            uid = ns.get(f"{kind.lower()}s/{name}")["metadata"]["uid"]
+            owners = [{"apiVersion": "v1", "kind": kind, "name": name, "uid": uid}]
+        recording.catch_up("chain")
+        creation = recording.lines("log list configmaps/chain/top")[0]["revision"]
+        self.assertIn("also delete secrets/chain/bottom", recording.run(f"revert {creation} --yes", 1).stdout)
+        self.assertIn("the recording lacks secrets", recording.run("why secrets/chain/bottom", 1).stderr)
+
+    def test_b_a_failed_list_ends_no_fault_and_allows_no_deletion(self):
+        ns, api = Namespace(cluster, "unread"), "unread.example/v1"
+        schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+        crd = definition("parts", "Part", "unread.example")
+        crd["spec"]["versions"] = [{"name": "v1", "served": True, "storage": True, "schema": schema}]
+        ns.do(crd)
+        recording = self.record("unread", "-n", "unread")
+        ns.do("create configmap parent")
+        owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "parent"}
+        failure = {"type": "Ready", "status": "False", "lastTransitionTime": "2020-01-01T00:00:00Z"}
+        part = make("Part", "child", apiVersion=api) | {"status": {"conditions": [failure]}}
+        part["metadata"]["ownerReferences"] = [owner | {"uid": ns.get("configmaps/parent")["metadata"]["uid"]}]
+        until("the Part", lambda: cluster.api.request("POST", ns.path("parts", api), part).status == 201)
+        until("its record", lambda: "child" in recording.run("check", None).stdout)
+        creation = until("its owner", lambda: recording.lines("log list configmaps/unread/parent"))[0]["revision"]
+
+        # Without a status subresource, the status is restored too.
+        cluster.api.call("DELETE", ns.path("parts/child", api))
+        deletion = until("the deletion", lambda: recording.lines("log list parts/unread/child")[1:])[0]["revision"]
+        recording.run(f"revert {deletion} --yes")
+        self.assertEqual(ns.list("parts", api)[0]["status"], part["status"])
+
+        page = self.serve(recording, "ui")
+
+        def lanes(status="degraded"):
+            revision = recording.catch_up("unread")
+            query = f"since=1&until={int(time.time() + 60) * 1000}&at={revision}&limit=9&status={status}"
+            with urllib.request.urlopen(f"{page}api/lanes?{query}") as response:
+                return response.read().decode()
+
+        until("the fault", lambda: "child" in lanes())
+        versions = [crd["spec"]["versions"][0] | {"storage": False}, crd["spec"]["versions"][0] | {"name": "v2"}]
+        webhook = {"clientConfig": {"url": "https://127.0.0.1:1"}, "conversionReviewVersions": ["v1"]}
+
+        def convert(conversion):
+            patch = json.dumps({"spec": {"versions": versions, "conversion": conversion}})
+            ns.do(f"patch crd parts.unread.example --type merge -p '{patch}'")
+
+        convert({"strategy": "Webhook", "webhook": webhook})
+        self.addCleanup(ns.do, "delete crd parts.unread.example")
+        self.addCleanup(until, "the repair", lambda: "Not recorded" not in main.run("log changes").stderr)
+        self.addCleanup(convert, {"strategy": "None", "webhook": None})
+        until("the notice", lambda: "the recording lacks parts" in lanes())
+        # The page may have dropped the lane, but reports no recovery.
+        self.assertNotIn("child", lanes("healthy"))
+        self.assertIn("which could not be read", recording.run(f"revert {creation} --yes", 1).stdout)
+        ns.do("get configmap parent")
 
     def test_c_follow_posts_a_fault_and_its_end_but_no_rollout(self):
         for source, flags in (cluster, ["--data", main.data]), (other, []):

@@ -64,12 +64,12 @@ extension ChangedObjects {
         }
     }.compactMap { resource in
       needs[resource].map { question in
-        let isOrdinary = question == Self.fit && havePrecedent(started)
+        let hasFailed = outcome.foreign?.unavailable.contains(resource) == true
+        let isOrdinary = !hasFailed && question == Self.fit && havePrecedent(started)
         return Finding(
           isOrdinary ? .warning : .unknown, .unreadable,
           Subject(resource: resource, namespace: "", name: ""),
-          (outcome.foreign?.unavailable.contains(resource) == true
-            ? "they cannot be listed" : "you may not list them")
+          (hasFailed ? "they cannot be listed" : "you may not list them")
             + ", so the plan cannot tell \(question)"
             + (isOrdinary ? "; each needs little more than a pod that is running" : ""))
       }

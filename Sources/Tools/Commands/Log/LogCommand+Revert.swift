@@ -83,8 +83,8 @@ extension LogCommand {
         for line in plan.lines + [""] { Self.say(line) }
         guard plan.conflicts.isEmpty else {
           throw LogToolError(
-            "the plan has conflicts, so nothing was written; `taffrail log blame OBJECT` shows the "
-              + "authors of later changes. Revert those first, or pass --overwrite")
+            "the plan has conflicts, so nothing was written; resolve them first. `taffrail log "
+              + "blame OBJECT` shows any later changes, and --help the other choices")
         }
         if plan.steps.isEmpty {
           Self.say("Nothing to write.")
@@ -92,7 +92,9 @@ extension LogCommand {
           guard !dryRun else { return }
           try Self.requireRestored(plan)
           try await requireAllFields(resolved, opened)
-          _ = await reportChecks(resolved, opened, waits: stale == 0)
+          if let checks = await reportChecks(resolved, opened, waits: stale == 0) {
+            Self.say("However, \(checks).")
+          }
         } else if dryRun {
           if !plan.dataLoss.isEmpty { Self.say("This plan needs --allow-data-loss.") }
           Self.say("Dry run: nothing was written.")

@@ -10,6 +10,7 @@ struct ServedResources {
 
   /// Empty if the server does not serve the version.
   private(set) var resources: [Entry] = []
+  private(set) var isServed: Bool = true
 
   init(apiVersion: String, client: any KubernetesClient) async throws {
     let segments = apiVersion.split(separator: "/").map { ResourcePath.encoded(String($0)) }
@@ -24,7 +25,7 @@ struct ServedResources {
           ))
       }
     } catch let error as APIStatus where error.code == 404 {
-      return
+      isServed = false
     }
   }
 }

@@ -61,7 +61,7 @@ extension RevertPlan {
       dataLoss.append(
         Remark(
           reference: step.reference,
-          text: "you may not list \(names.joined(separator: " and ")), which its \(step.verb) "
+          text: "\(withholding) \(names.joined(separator: " and ")), which its \(step.verb) "
             + "can delete"))
     }
   }

@@ -49,6 +49,10 @@ enum Manifest {
     manifest.meta.finalizers = object.meta.finalizers.filter {
       !$0.contains("kubernetes.io/") && $0 != "orphan" && $0 != "foregroundDeletion"
     }
+    // Without a status subresource it is ordinary data. With one, the server ignores it.
+    if !BuiltInResources.all.contains(where: { $0.groupResource == resource }) {
+      manifest["status"] = object["status"]
+    }
     return resource == "persistentvolumes" ? reserving(manifest) : manifest
   }
 

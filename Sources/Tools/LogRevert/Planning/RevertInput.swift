@@ -73,9 +73,10 @@ struct RevertInput: Sendable {
   var immutableFields: [ObjectReference: [String]] = [:]
   /// The resources that the caller may not list.
   var withheldResources: [String] = []
+  var isRecording: Bool = false
   /// The resources that a recording lacks, and that a namespace or CRD may contain.
   var unrecordedResources: [String] = []
-  /// By namespace or CRD.
+  /// By deleted object.
   var unloggedContents: [ObjectReference: UnloggedContents] = [:]
 
   /// The names of the volumes to which the claims were bound at the target.

@@ -21,11 +21,15 @@ extension RevertPlan {
       counts.isEmpty ? [] : [counts.map { "\($0) (\($1.count))" }.joined(separator: ", ")])
     var general: [String] = []
     if steps.contains(where: { $0.verb == "create" }) {
-      general.append("Created objects get new UIDs and creation times, and start without a status.")
+      general.append(
+        "Created objects get new UIDs and creation times, and an empty status subresource.")
     }
     if !withheldResources.isEmpty {
       general.append(
-        "Resources that you may not list are left out: \(RevertPlanner.list(withheldResources)).")
+        "Resources that \(withholding) are left out: \(RevertPlanner.list(withheldResources)).")
+      if steps.contains(where: { $0.verb == "delete" }) {
+        general.append("A deletion also removes any dependents among them.")
+      }
     }
     section("Notes:", notes.map(\.description) + general + forecast.limits)
     section("Left different from the target:", tolerated.map(\.description))
@@ -37,7 +41,7 @@ extension RevertPlan {
   /// The differences from the target as lines for a terminal, for a plan made after a revert.
   public var comparisonLines: [String] {
     let withheld = withheldResources.isEmpty ? [] : [RevertPlanner.list(withheldResources)]
-    return Self.section("Not compared, because you may not list them:", withheld)
+    return Self.section("Not compared, because \(withholding) them:", withheld)
       + Self.section("Left different from the target:", tolerated.map(\.description))
       + Self.section("Not restored:", differences.map(\.description))
   }

@@ -31,6 +31,7 @@ struct RevertPlanner {
     planner.addAdoptions()
     planner.plan.steps = StepOrder.sorted(planner.plan.steps)
     planner.plan.withheldResources = input.withheldResources
+    if input.isRecording { planner.plan.withholding = "the recorder cannot list" }
     return planner.plan
   }
 
@@ -207,7 +208,7 @@ struct RevertPlanner {
       unrecorded.isEmpty ? nil : "any \(names), which are not recorded",
       unlogged.unreadable.isEmpty
         ? nil
-        : "any objects of \(Self.list(unlogged.unreadable)), which could not be read; "
+        : "any dependents among \(Self.list(unlogged.unreadable)), which could not be read; "
           + "try again when you can list them",
     ].compactMap(\.self)
     if !losses.isEmpty {

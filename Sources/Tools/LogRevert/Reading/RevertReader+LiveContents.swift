@@ -1,9 +1,10 @@
+import ClusterReader
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
 import LogHistory
 
-/// The part of a namespace's or CRD's contents that only the live cluster shows.
+/// The contents or dependents of an object that only the live cluster shows.
 struct UnloggedContents: Sendable {
   /// Such as the objects of an aggregated API, or of a namespace that is not recorded.
   var objects: [ObjectReference] = []
@@ -12,14 +13,19 @@ struct UnloggedContents: Sendable {
 }
 
 extension RevertReader {
-  /// Asks the cluster for the contents of each namespace and CRD that the plan would delete.
+  /// Asks the cluster for the objects that the plan's deletions would take along.
   func addUnloggedContents(to input: inout RevertInput) async throws {
-    let containers = input.subjects.filter {
-      $0.reference.isContainer && $0.target == nil && $0.current?.meta.isBeingDeleted == false
-    }.map(\.reference)
-    guard !containers.isEmpty else { return }
+    let deleted = input.subjects.filter {
+      $0.target == nil && $0.current?.meta.isBeingDeleted == false
+    }
+    let containers = deleted.map(\.reference).filter(\.isContainer)
+    let unrecorded = source.recording?.cluster.withheld ?? [:]
+    guard !containers.isEmpty || !deleted.isEmpty && !unrecorded.isEmpty else { return }
     let known = Set((input.subjects + input.contents).map(\.reference))
     let (served, failed) = try await deletableResources()
+    input.unloggedContents = try await dependents(
+      of: deleted.filter { !$0.reference.isContainer },
+      among: served.filter { unrecorded[$0.resource.description] != nil })
     for container in containers {
       let name = container.name ?? ""
       let namespace = container.resource == "namespaces" ? name : nil
@@ -30,8 +36,10 @@ extension RevertReader {
       for entry in served
       where namespace == nil ? entry.resource.description == name : entry.isNamespaced {
         do {
+          // Without their CRD, no controller can produce the objects again.
           found.objects += try await objects(of: entry.resource, in: namespace)
-            .filter { !known.contains($0) }
+            .filter { namespace == nil || !Regeneration.covers($0) }
+            .map(\.reference).filter { !known.contains($0) }
         } catch is APIStatus {
           found.unreadable.append(entry.resource.description)
         }
@@ -40,17 +48,47 @@ extension RevertReader {
     }
   }
 
-  /// Lists the objects that no controller produces again.
-  private func objects(of resource: GroupVersionResource, in namespace: String?) async throws
-    -> [ObjectReference]
+  /// Returns by owner the dependents that no controller manages. The plan's notes name the
+  /// resources that the caller may not list.
+  private func dependents(of owners: [RevertSubject], among resources: [ServedResources.Entry])
+    async throws -> [ObjectReference: UnloggedContents]
   {
-    try await client.list(resource, namespace: namespace, options: ListOptions()).items.compactMap {
+    var found: [ObjectReference: UnloggedContents] = [:]
+    for (namespace, owners) in Dictionary(grouping: owners, by: \.reference.namespace) {
+      var (unlogged, unreadable): ([RevertSubject], [String]) = ([], [])
+      for entry in resources where entry.isNamespaced || namespace == nil {
+        do {
+          unlogged += try await objects(of: entry.resource, in: namespace)
+        } catch let error as APIStatus {
+          if error.code != 403 { unreadable.append(entry.resource.description) }
+        }
+      }
+      // A chain of owners can pass through recorded objects.
+      var query = ObjectQuery(namespace: namespace)
+      query.fields = ["metadata"]
+      let logged = unlogged.isEmpty ? [] : try await source.allObjects(query).objects
+      let graph = OwnerGraph(logged.compactMap(\.object) + unlogged.compactMap(\.current))
+      let unmanaged = Dictionary(
+        grouping: unlogged.filter { !Regeneration.covers($0) }, by: \.current?.meta.uid)
+      for owner in owners {
+        let lost = graph.descendants(of: owner.current?.meta.uid ?? "").flatMap {
+          unmanaged[$0] ?? []
+        }
+        found[owner.reference] = UnloggedContents(
+          objects: lost.map(\.reference), unreadable: unreadable)
+      }
+    }
+    return found
+  }
+
+  private func objects(of resource: GroupVersionResource, in namespace: String?) async throws
+    -> [RevertSubject]
+  {
+    try await client.list(resource, namespace: namespace, options: ListOptions()).items.map {
       let reference = ObjectReference(
         resource: resource.description,
         namespace: $0.meta.namespace.isEmpty ? namespace : $0.meta.namespace, name: $0.meta.name)
-      let subject = RevertSubject(
-        reference: reference, scope: .allChanges, target: nil, current: $0)
-      return Regeneration.covers(subject) ? nil : reference
+      return RevertSubject(reference: reference, scope: .allChanges, target: nil, current: $0)
     }
   }
 
@@ -58,14 +96,15 @@ extension RevertReader {
   private func deletableResources() async throws
     -> (served: [ServedResources.Entry], failed: [String])
   {
-    let groups = try await client.read(path: "/apis")["groups"]?.arrayValue ?? []
-    let versions = groups.flatMap { $0["versions"]?.arrayValue ?? [] }
-      .compactMap { $0["groupVersion"]?.stringValue }
+    let versions = DiscoveredResource.groupVersions(in: try await client.read(path: "/apis"))
+      .map { "\($0.group)/\($0.version)" }
     var seen: Set<String> = ["events", "events.events.k8s.io"]
     var (served, failed): ([ServedResources.Entry], [String]) = ([], [])
     for version in ["v1"] + versions {
       do {
-        served += try await ServedResources(apiVersion: version, client: client).resources.filter {
+        let api = try await ServedResources(apiVersion: version, client: client)
+        if !api.isServed { failed.append(version) }
+        served += api.resources.filter {
           $0.isDeletable && seen.insert($0.resource.description).inserted
         }
       } catch is APIStatus {

@@ -23,6 +23,7 @@ struct RevertReader: Sendable {
       }
     try await addLastVersions(to: &input)
     try await addLiveFacts(to: &input)
+    input.isRecording = source.recording != nil
     input.unrecordedResources = Set((source.recording?.cluster.withheld ?? [:]).keys)
       .subtracting(BuiltInResources.all.filter { !$0.namespaced }.map(\.groupResource)).sorted()
     return input
@@ -48,7 +49,7 @@ struct RevertReader: Sendable {
     else { return }
     throw LogToolError(
       "the recorder could not read \(reference.resource) at revision \(revision), or cannot now, so "
-        + "\(reference) cannot be restored; check the recorder's permissions")
+        + "\(reference) cannot be restored; `taffrail log stats` shows the cause")
   }
 
   /// Adds the objects that were deleted with the subjects, and those that would be.

@@ -24,12 +24,12 @@ extension LogSource {
 
   /// Returns the findings of a revision that are harm, and that no annotation accepts.
   public func faults(at revision: Revision, isPresent: Bool, namespace: String?) async throws
-    -> [Finding]
+    -> (findings: [Finding], scope: CheckedScope)
   {
     var state = try await PastState(reading: self, at: revision, namespace: nil)
     if !isPresent { state.time = try await moment(.revision(revision)).time }
-    return Checks.findings(in: state.checked, namespace: namespace ?? state.namespace)
-      .filter { $0.severity == .harm && !$0.isAccepted }
+    let findings = Checks.findings(in: state.checked, namespace: namespace ?? state.namespace)
+    return (findings.filter { $0.severity == .harm && !$0.isAccepted }, CheckedScope(state))
   }
 
   /// Returns the revision since which a finding lasts; nil if it is as old as the history.

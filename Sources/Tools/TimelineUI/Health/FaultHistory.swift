@@ -31,7 +31,9 @@ struct FaultHistory: Sendable {
   var periods: [Period] = []
 
   /// Adds the findings of a revision. Record the newest revision after any older one.
-  mutating func record(_ findings: [Finding], at revision: Revision) {
+  ///
+  /// - Parameter isChecked: Whether the inputs of an earlier finding could be read again.
+  mutating func record(_ findings: [Finding], at revision: Revision, isChecked: (Finding) -> Bool) {
     var new = Dictionary(grouping: findings, by: \.subject)
     for (index, period) in periods.enumerated()
     where period.revisions.contains(revision) || period.start == nil && revision < period.first {
@@ -40,7 +42,7 @@ struct FaultHistory: Sendable {
         new[subject]?.remove(at: same)
         periods[index].first = min(period.first, revision)
         periods[index].seen = max(period.seen, revision)
-      } else if revision > period.seen {
+      } else if revision > period.seen, isChecked(period.finding) {
         periods[index].gone = revision
       }
     }

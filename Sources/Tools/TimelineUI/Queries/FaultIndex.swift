@@ -14,31 +14,37 @@ struct FaultIndex: Sendable {
   /// The checks read every object. If that is slow, they rest this many times their duration.
   private static let restFactor: Int = 5
 
+  private typealias Outcome = (findings: [Finding], scope: CheckedScope)
+
   private(set) var faults: FaultHistory = FaultHistory()
-  private var newest: (revision: Revision, findings: [Finding], time: ContinuousClock.Instant)?
+  private var newest: (revision: Revision, outcome: Outcome, time: ContinuousClock.Instant)?
   private var rest: Duration = .zero
   private var displayed: Revision?
+
+  /// The resources whose list fails at the newest revision.
+  var failedLists: Set<String> { newest?.outcome.scope.failedLists ?? [] }
 
   /// Returns whether the faults are those of both revisions, each with its start and end.
   mutating func update(
     namespace: String?, displayed revision: Revision, retained: ClosedRange<Revision>,
     health: HealthHistory, from history: some LogSource
   ) async throws -> Bool {
-    func findings(at revision: Revision) async throws -> [Finding] {
-      let all = try await history.faults(
+    func findings(at revision: Revision) async throws -> Outcome {
+      let (all, scope) = try await history.faults(
         at: revision, isPresent: revision == retained.upperBound, namespace: namespace)
       let subjects = Set(all.map(\.subject))
       func state(_ subject: Subject) -> Health.State {
         health.lane(of: subject.key).segment(at: revision).health.state
       }
       // One cause gets one lane.
-      return all.filter { finding in
+      let shown = all.filter { finding in
         let isExplained = finding.dependencies.contains {
           subjects.contains($0) || ![.healthy, .absent].contains(state($0))
         }
         return !isExplained && !state(finding.subject).isBroken
           && !(finding.isSymptom && finding.subject.isOne(of: .pods))
       }
+      return (shown, scope)
     }
     let age = newest.map { .now - $0.time } ?? max(rest, Self.lifetime)
     if age >= rest, newest?.revision != retained.upperBound || age >= Self.lifetime {
@@ -49,10 +55,12 @@ struct FaultIndex: Sendable {
     }
     guard let newest else { return false }
     if revision < newest.revision, retained.contains(revision), revision != displayed {
-      faults.record(try await findings(at: revision), at: revision)
+      let past = try await findings(at: revision)
+      faults.record(past.findings, at: revision, isChecked: past.scope.covers)
       displayed = revision
     }
-    faults.record(newest.findings, at: newest.revision)
+    faults.record(
+      newest.outcome.findings, at: newest.revision, isChecked: newest.outcome.scope.covers)
     return try await search(in: history)
   }
 

@@ -47,10 +47,14 @@ extension PageQueries {
       .revision(min(max(index.knownSince, retained.lowerBound), retained.upperBound)))
     response["knownSince"] = .unsigned(known.timeMilliseconds ?? known.oldestMilliseconds ?? 0)
     response["isPartial"] = .bool(!isChecked || !found.isComplete)
-    let withheld = index.withheld.filter(HealthIndex.resources.contains)
+    let withheld = index.checks.failedLists.union(
+      index.withheld.filter { history.recording != nil || HealthIndex.resources.contains($0) }
+    ).sorted()
     if !withheld.isEmpty {
+      let cause = history.recording == nil ? "you may not list" : "the recording lacks"
       response["notice"] = .string(
-        "Health is incomplete: you may not list \(withheld.joined(separator: ", ")).")
+        "Health is incomplete: \(cause) \(withheld.prefix(8).joined(separator: ", "))"
+          + (withheld.count > 8 ? " and \(withheld.count - 8) more." : "."))
     } else if index.isFull, index.knownSince > first {
       response["notice"] =
         "The lanes are at their size limit; choose a namespace to see further back."

@@ -1,0 +1,19 @@
+import ClusterChecks
+
+/// The resources that one run of the checks could read.
+public struct CheckedScope: Sendable {
+  private let coverage: Coverage
+  public let failedLists: Set<String>
+
+  public init(_ state: PastState) {
+    coverage = state.coverage
+    failedLists = state.foreign?.unavailable ?? []
+  }
+
+  /// Whether the absence of an earlier finding means that its fault has ended.
+  public func covers(_ finding: Finding) -> Bool {
+    finding.kind == .unreadable
+      || coverage.includes(finding.subject.collection)
+        && !finding.reads.contains { failedLists.contains($0.resource) }
+  }
+}
