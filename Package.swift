@@ -73,7 +73,9 @@ let singlePass: [String] = ["-no-emit-module-separately-wmo"]
 
 func settings(of name: String) -> [SwiftSetting] {
   let isEdited = editedModules.contains(name)
-  var flags = isEdited ? incremental : []
+  // Cross-module optimization puts function bodies into the module file, so that an edit of one
+  // recompiles all dependents.
+  var flags = ["-disable-cmo"] + (isEdited ? incremental : singlePass)
   if isEdited || unoptimizedModules.contains(name) {
     flags += ["-Onone", "-assert-config", "Release"]
   }
