@@ -118,6 +118,18 @@ class DiagnosisTests(unittest.TestCase):
             lambda: "validatingwebhookconfigurations/webhook" in ns.taffrail("log why deploy/web"),
         )
 
+    def test_the_creation_of_a_service_that_ran_well_is_no_suspect(self):
+        ns = Namespace(self.cluster, "ran-well")
+        ns.do(deployment(readinessGates=[{"conditionType": "gate"}]))
+        pod = until("the pod", lambda: ns.pods("web"))[0]["metadata"]["name"]
+        ns.do(service())
+        for is_ready in True, False:
+            patch = json.dumps({"status": {"conditions": [{"type": "gate", "status": str(is_ready)}]}})
+            ns.do(f"patch pod {pod} --subresource status -p '{patch}'")
+            until("the endpoints", lambda: bool(ns.endpoints()) == is_ready)
+        reasons = until("a reason", lambda: ns.taffrail("log why svc/web").partition("Reasons:")[2])
+        self.assertNotIn("create  services/", reasons)
+
     def test_why_names_what_a_change_has_taken_from_a_workload(self):
         ns = Namespace(self.cluster, "losses")
         ns.do(ACCOUNT + [service(), CLIENT])

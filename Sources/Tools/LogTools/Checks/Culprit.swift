@@ -58,10 +58,8 @@ extension PastChecks {
     }
     var starts = suspects.map(\.event.revision)
     // An object has the same faults while it starts, so the search must not skip the time between.
-    if case .healthy(let last) = try await source.pastHealth(
-      of: finding.subject, notAfter: revision)
-    {
-      starts.append(last + 1)
+    starts += try await source.healthyRevisions(of: finding.subject, notAfter: revision).map {
+      $0 + 1
     }
     let search = OnsetSearch(in: min(oldest, revision)...revision, suspects: starts.sorted(by: >))
     return try await run(search, for: finding, seeksEnd: false)
@@ -131,9 +129,14 @@ extension PastChecks {
           try await self.context(of: changed, at: event.revision - 1).workload == workload
           && (change.altersContent || event.isDeletion)
       } else if !isRelevant {
+        // A new Service lacks endpoints until its pods are ready.
+        var ranWell = false
+        if event.previousRevision == 0, services.contains(changed) {
+          ranWell = try await !source.healthyRevisions(of: changed, notAfter: revision).isEmpty
+        }
         isRelevant = try await findings(
           of: [workload] + services, at: event.revision, since: event.revision - 1
-        ).contains { !$0.isSymptom }
+        ).contains { !$0.isSymptom && !(ranWell && $0.subject == changed) }
       }
       guard isRelevant else { continue }
       let isPodDeletion = event.isDeletion && changed.isOne(of: .pods)

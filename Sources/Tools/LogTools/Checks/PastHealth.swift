@@ -14,6 +14,7 @@ enum PastHealth: Sendable, Hashable {
   case unknown
 
   fileprivate static let maximumVersions: Int = 64
+  fileprivate static let maximumSlices: Int = 4
   private static let conditions: [String] = ["Ready", "Available", "Established", "Programmed"]
 
   /// Reads the conventions that workloads, pods, claims, Endpoints and custom resources share.
@@ -30,6 +31,7 @@ enum PastHealth: Sendable, Hashable {
       || status.conditions.contains { types.contains($0.type) && $0.status == "True" }
       || BatchV1.CronJob(object).status.lastSuccessfulTime != nil
       || CoreV1.Endpoints(object).subsets.contains { !$0.addresses.isEmpty }
+      || DiscoveryV1.EndpointSlice(object).endpoints.contains { $0.conditions.ready == true }
       || !CoreV1.Service(object).status.loadBalancer.ingress.isEmpty
   }
 
@@ -44,6 +46,30 @@ enum PastHealth: Sendable, Hashable {
 }
 
 extension LogSource {
+  /// Returns the last revision at which an object reported health. For a Service, it adds those of
+  /// its EndpointSlices, which the checks read and which may change later than its Endpoints.
+  func healthyRevisions(of subject: Subject, notAfter revision: Revision) async throws -> [Revision]
+  {
+    var reporters = [subject]
+    if subject.isOne(of: .services) {
+      var query = ObjectQuery(
+        revision: revision, resource: GroupVersionResource.endpointSlices.description,
+        namespace: subject.namespace,
+        labels: try? LabelSelector(parsing: "kubernetes.io/service-name=\(subject.name)"))
+      (query.limit, query.fields) = (PastHealth.maximumSlices, ["kind"])
+      do {
+        reporters += try await objects(query).objects.compactMap { Subject($0.key) }
+      } catch let error as LogToolError where error.isOutOfSight {}
+    }
+    var found: [Revision] = []
+    for reporter in reporters {
+      if case .healthy(let last) = try await pastHealth(of: reporter, notAfter: revision) {
+        found.append(last)
+      }
+    }
+    return found
+  }
+
   /// Searches the versions of an object back to its creation; for a Service, those of its Endpoints.
   func pastHealth(of subject: Subject, notAfter revision: Revision) async throws -> PastHealth {
     let reporter =
