@@ -70,7 +70,8 @@ public struct ChangeQuery: Sendable {
   /// Whether changes carry the object and its previous version.
   public var includesValues: Bool
   /// Limits the query to the last `versionsPerKey` writes of each of these keys, newest first. The
-  /// filter applies afterwards. Earlier servers ignore it, and so do counts.
+  /// filter applies afterwards, but the external writes of a named key are sought among its last
+  /// `maximumLimit`. Earlier servers ignore it, and so do counts.
   public var selection: KeySelection?
   public var versionsPerKey: Int = 1
 

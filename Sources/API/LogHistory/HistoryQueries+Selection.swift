@@ -15,13 +15,22 @@ extension HistoryQueries {
         break
       }
       try Task.checkCancellation()
-      var scan = EventScan(
-        revisions: range, newestFirst: true,
-        limit: max(1, min(query.versionsPerKey, ChangeQuery.maximumLimit)))
+      let wanted = max(1, min(query.versionsPerKey, ChangeQuery.maximumLimit))
+      var scan = EventScan(revisions: range, newestFirst: true, limit: wanted)
       scan.key = key
-      let visible = try await session.headers(scan).filter { access.permits(key, at: $0.revision) }
-      examined += max(1, visible.count)
-      headers += visible.filter(query.filter.matches)
+      var versions = try await session.headers(scan)
+      examined += max(1, versions.count { access.permits(key, at: $0.revision) })
+      // Status writes must not displace the edits of a named object.
+      if query.filter.isExternalOnly, versions.count == wanted, selection.keys.contains(key),
+        !versions.allSatisfy(\.isExternal)
+      {
+        scan.limit = ChangeQuery.maximumLimit
+        versions = try await session.headers(scan)
+      }
+      headers += versions.filter {
+        access.permits(key, at: $0.revision) && query.filter.matches($0)
+      }
+      .prefix(wanted)
     }
     var rest = headers.sorted { ($0.revision, $0.key) > ($1.revision, $1.key) }[...]
     let limit = max(1, min(query.limit, ChangeQuery.maximumLimit))

@@ -11,6 +11,8 @@ public struct Answer: Sendable {
     /// The change fits the failure best, and no check can test it.
     case likely
     case unexplained, starting, healthy
+    /// The only fault is one that the object's annotation accepts.
+    case accepted
     /// A controller or the kubelet removed the object.
     case deleted
     /// Nothing fails in what the caller may read, which is too little.
@@ -71,9 +73,14 @@ public struct Answer: Sendable {
     case .proven, .likely: "Cause (\(verdict.rawValue)): \(change.map(TraceText.line) ?? "")"
     case .unexplained:
       limits.isEmpty ? "No change explains this." : "No change that was searched explains this."
-    case .starting: "Starting: \(subject) waits for pods, and none has failed so far."
+    case .starting:
+      "Starting: \(subject) waits for pods, and none of its present template has failed."
+    case .accepted:
+      "Accepted: \(subject) has a fault that \(Finding.acceptAnnotation) declares intended."
     case .healthy where subject.isOne(of: .configMaps, .secrets):
       "No fault was found in \(subject) itself. Ask about an object that uses it."
+    case .healthy where !limits.isEmpty && faulty == nil:
+      "No fault was found in \(subject) or in the dependencies that could be examined."
     case .healthy:
       faulty.map { "Healthy: \(subject) works, but \($0) has a fault. Ask about that." }
         ?? "Healthy: no fault was found in \(subject) or in what it needs."

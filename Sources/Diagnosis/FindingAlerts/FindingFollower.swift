@@ -104,13 +104,14 @@ public struct FindingFollower {
   ) async -> Alert {
     var alert = Alert(state: .appeared, cluster: cluster, finding: finding)
     guard let object = ObjectReference(key: finding.subject.key) else { return alert }
-    guard diagnoses,
-      let answer = try? await source.diagnosis(of: object, at: .max, Question(finding: finding))
-        .answer
-    else {
+    let answer: Answer
+    do {
+      guard diagnoses else { throw LogToolError("too many faults appeared at once") }
+      answer = try await source.diagnosis(of: object, at: .max, Question(finding: finding)).answer
+    } catch {
       alert.detail =
-        "The search was cut short. For the cause, run: taffrail why \(ShellWord.quoted(object.description))"
-        + source.commandFlags
+        "The search was cut short: \(error). For the cause, run: taffrail why "
+        + ShellWord.quoted(object.description) + source.commandFlags
       return alert
     }
     (alert.change, alert.revertCommand) = (answer.change, answer.undo?.command)

@@ -295,6 +295,51 @@ struct AnswerTests {
     }
   }
 
+  @Test func aFaultOfTheNextPodDoesNotExplainACrash() async throws {
+    try await Story.run { story in
+      try await story.set("configmaps", ["pool": "5"])
+      try await story.release("web", Self.readsSettings)
+      let pod = try await story.start("web")
+      let deletion = try await story.write("configmaps/a/settings", nil)
+      try await expect(story, .proven, deletion)
+      story.wait(3_600)
+      try await story.report(pod, .crash(reason: "OOMKilled"))
+      try await expect(story, .unexplained)
+      #expect(try await story.why().text.contains("deleted by alice"))
+    }
+  }
+
+  @Test(
+    arguments: [(nil, .unexplained), ("2026-01-01T00:00:05Z", .healthy)]
+      as [(JSONValue?, Answer.Verdict)])
+  func aCronJobWithoutPodsIsJudgedByItsStatus(success: JSONValue?, verdict: Answer.Verdict)
+    async throws
+  {
+    try await Story.run { story in
+      var status: JSONValue = ["lastScheduleTime": "2026-01-01T00:00:00Z"]
+      status["lastSuccessfulTime"] = success
+      try await story.write("cronjobs.batch/a/web", ["spec": ["suspend": true], "status": status])
+      #expect(try await story.why(of: "cronjobs.batch").answer.verdict == verdict)
+    }
+  }
+
+  @Test func aRoutesFaultConcernsOnlyItsOwnServiceAndIsNotHealthyOnceAccepted() async throws {
+    try await Story.run { story in
+      _ = try await shop(story)
+      let paths = ["db", "db-2"].map { name -> JSONValue in
+        ["backend": ["service": ["name": .string(name), "port": ["number": 80]]]]
+      }
+      var route: JSONValue = ["spec": ["rules": [["http": ["paths": .array(paths)]]]]]
+      let resource = "ingresses.networking.k8s.io"
+      try await story.write("\(resource)/a/web", route)
+      #expect(try await story.why(of: resource).answer.verdict == .proven)
+      #expect(try await story.why("db", of: "services").answer.verdict == .healthy)
+      route.meta.annotations["taffrail.dev/accept"] = "routeBroken"
+      try await story.write("\(resource)/a/web", route)
+      #expect(try await story.why(of: resource).answer.verdict == .accepted)
+    }
+  }
+
   @Test func aSearchThatWasCutShortSaysSo() async throws {
     try await Story.run { story in
       let hosts = (0..<70).map { "s\($0)" }

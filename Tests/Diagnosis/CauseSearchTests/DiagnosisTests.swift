@@ -79,12 +79,12 @@ import Testing
       let key = "statefulsets.apps/a/db"
       try await history.write(key, value: try Self.object("db", #""spec":{"replicas":1}"#))
       try await history.write(
-        "events/a/db.0", value: Self.event(about: "earlier", "Warning", "Other"))
+        "events/a/e0", value: Self.event(about: "earlier", "Warning", "Other"))
       try await history.write(
-        "events/a/db.1", value: Self.event(about: "db", "Warning", "FailedCreate"))
+        "events/a/e1", value: Self.event(about: "db", "Warning", "FailedCreate"))
       #expect(try await lines(history, key) == ["statefulsets/a/db: FailedCreate (Event): m"])
       try await history.write(
-        "events/a/db.2", value: Self.event(about: "db", "Normal", "SuccessfulCreate"))
+        "events/a/e2", value: Self.event(about: "db", "Normal", "SuccessfulCreate"))
       #expect(try await lines(history, key).isEmpty)
 
       // Without a status to judge by, only warnings after the last write count.

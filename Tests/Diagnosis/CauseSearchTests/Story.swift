@@ -160,7 +160,9 @@ final class Story {
       ], by: "system:kube-controller-manager", cause: cause)
   }
 
-  func why(_ name: String = "web", log: String? = nil) async throws -> Diagnosis {
+  func why(_ name: String = "web", of resource: String = "deployments.apps", log: String? = nil)
+    async throws -> Diagnosis
+  {
     let store = CountingStore(ReplicaHistory(history.replica))
     var question = Question()
     question.secrets = StoreLogSource(store: store, access: UnrestrictedAccess(showsSecrets: true))
@@ -168,7 +170,7 @@ final class Story {
     defer { queries = store.count.withLock { $0 } }
     return try await StoreLogSource(store: store, access: UnrestrictedAccess(showsSecrets: false))
       .diagnosis(
-        of: .init(resource: "deployments.apps", namespace: "a", name: name),
+        of: .init(resource: resource, namespace: "a", name: name),
         at: history.replica.current().revision, question)
   }
 }

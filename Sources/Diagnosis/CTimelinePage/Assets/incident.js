@@ -51,7 +51,7 @@ export function renderIncident(rows) {
   const id = JSON.stringify([row?.key, row?.incident, dom.day(cluster.range.now)]);
   if (!row || id === drawn) return;
   drawn = id;
-  const { start, end, suspect } = row.incident;
+  const { start, end, suspect, limits } = row.incident;
   banner.classList.toggle("over", Boolean(end));
   const first = suspect ?? start;
   const actions = !start.time ? [] : [
@@ -61,6 +61,8 @@ export function renderIncident(rows) {
     action("Zoom", () => zoom(first.time, end?.time ?? cluster.range.now)),
   ];
   dom.replaceKeepingFocus(banner, [
-    element("div.text", headline(row), cause(row)), element("div.actions", ...actions),
+    element("div.text", headline(row), cause(row),
+      limits && element("p", `Search cut short: ${limits}`)),
+    element("div.actions", ...actions),
   ]);
 }

@@ -205,7 +205,8 @@ private struct Diagnoser {
       // Recorders name an Event after its object, and dependents are named after their owner.
       let stems = Set(
         objects.map { $0.value.meta.name.prefix(min(50, first.value.meta.name.count)) })
-      if namespace != nil, stems.count <= 32 {
+      // Any other name is valid too, so all Events are read if they are the only clue.
+      if namespace != nil, stems.count <= 32, objects.contains(where: { !$0.reasons.isEmpty }) {
         query.selection = KeySelection(prefixes: stems.sorted().map { key("events", String($0)) })
       }
       let page = try await listIfPermitted(query)

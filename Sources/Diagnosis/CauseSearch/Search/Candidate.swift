@@ -56,6 +56,10 @@ struct Candidate: Sendable {
   /// The inputs of the failing pod that the caller may not read, and that may be the cause instead.
   var rivals: [Subject] = []
 
+  func names(_ object: Subject) -> Bool {
+    failure.split { " ,:;()".contains($0) }.contains { $0 == object.description }
+  }
+
   static func isOrdered(_ left: Candidate, before right: Candidate) -> Bool {
     (left.score, left.effect, left.write?.revision ?? 0)
       > (right.score, right.effect, right.write?.revision ?? 0)

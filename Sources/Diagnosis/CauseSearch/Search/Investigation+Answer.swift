@@ -15,7 +15,7 @@ extension Investigation {
     let chosen = answers.first { !$0.isTolerated } ?? answers.first
     guard let best = chosen else {
       var answer = answerWithoutFault(status: status)
-      answer.faulty = findings.first { $0.severity == .harm }?.subject
+      answer.faulty = (findings + accepted).first { $0.severity == .harm }?.subject
       let edit = edits.first { edit in
         graph.members.contains(edit.event.subject) && !edit.isTrigger
           && edit.edits.contains { $0.path.hasPrefix("spec") }
@@ -97,6 +97,9 @@ extension Investigation {
         reasons.append(reason)
       }
     }
+    if losses.count > Self.maximumSearches {
+      checks.limits.insert("Only \(Self.maximumSearches) of \(losses.count) losses are listed.")
+    }
     for (finding, edit) in losses.prefix(Self.maximumSearches) {
       reasons.append(
         try await reason(
@@ -147,8 +150,24 @@ extension Investigation {
       $0.namespace == graph.root.namespace && Checks.essential.contains($0.resource)
     }
     guard !isBlind else { return Answer(verdict: .unknown, subject: graph.root) }
-    return Answer(
+    var answer = Answer(
       verdict: starting.isEmpty ? .healthy : .starting, subject: starting.min() ?? graph.root)
+    let value = object(answer.subject)?.object ?? .null
+    if let fault = accepted.first(where: { $0.subject == answer.subject }) {
+      (answer.verdict, answer.failure) = (.accepted, fault.message)
+    } else if answer.subject.isOne(of: .cronJobs), BatchV1.CronJob(value).status.hasFailedLast {
+      (answer.verdict, answer.failure) = (.unexplained, "its last scheduled run did not succeed")
+      answer.evidence = "the history has no failed pod of that run"
+    } else if answer.verdict == .starting, AppsV1.Deployment(value).spec.paused == true {
+      answer.remedy = "The rollout is paused; `kubectl rollout resume` continues it."
+    }
+    return answer
+  }
+}
+
+extension BatchV1.CronJobStatus {
+  fileprivate var hasFailedLast: Bool {
+    active.isEmpty && lastScheduleTime?.seconds ?? 0 > lastSuccessfulTime?.seconds ?? 0
   }
 }
 

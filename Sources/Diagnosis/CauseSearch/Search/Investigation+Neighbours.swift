@@ -20,23 +20,26 @@ extension Investigation {
       DependencyGraph.clients(of: needed.filter { $0.isOne(of: .services) }, in: $0[0])
     }.filter { !graph.members.contains($0.key) }
     let isOverloaded = Self.overloadPhrases.contains(where: comparison.symptom.mentions)
-    return try await checks.edits(of: Set(clients.keys), in: [], after: well.revision).changes
-      .compactMap { edit in
-        let (client, isNew) = (edit.event.subject, edit.event.previousRevision == 0)
-        guard let service = clients[client],
-          comparison.outage.start.seconds(since: edit.event.instant) < Self.loadSeconds
-        else { return nil }
-        let addsLoad = isNew || edit.isTrigger && edit.edits.contains { $0.path == "spec.replicas" }
-        guard addsLoad || !edit.isTrigger else { return nil }
-        let score =
-          if isOverloaded { addsLoad ? Score.dependency : Score.threshold } else {
-            isNew && client.isOne(of: .jobs) ? Score.weak : Score.threshold - 5
-          }
-        var found = comparison.around(
-          score, edit.event, "it shares \(service) with \(client), which changed")
-        found.field = edit.field
-        return found
-      }
+    let edits = try await checks.edits(of: Set(clients.keys), in: [], after: well.revision)
+    if !edits.isComplete {
+      checks.limits.insert("Only the newest edits of the other clients of its Services were read.")
+    }
+    return edits.changes.compactMap { edit in
+      let (client, isNew) = (edit.event.subject, edit.event.previousRevision == 0)
+      guard let service = clients[client],
+        comparison.outage.start.seconds(since: edit.event.instant) < Self.loadSeconds
+      else { return nil }
+      let addsLoad = isNew || edit.isTrigger && edit.edits.contains { $0.path == "spec.replicas" }
+      guard addsLoad || !edit.isTrigger else { return nil }
+      let score =
+        if isOverloaded { addsLoad ? Score.dependency : Score.threshold } else {
+          isNew && client.isOne(of: .jobs) ? Score.weak : Score.threshold - 5
+        }
+      var found = comparison.around(
+        score, edit.event, "it shares \(service) with \(client), which changed")
+      found.field = edit.field
+      return found
+    }
   }
 
   /// Returns the new Services whose variables, such as `REDIS_PORT`, the program reads by accident.
@@ -51,7 +54,7 @@ extension Investigation {
     for service in try await checks.objects([Subject(.services, namespace: run.subject.namespace)])
     where service.createRevision > well.start.revision {
       let variable =
-        service.subject.name.uppercased().split(separator: "-").joined(separator: "_") + "_PORT"
+        String(service.subject.name.uppercased().map { $0 == "-" ? "_" : $0 }) + "_PORT"
       let address = CoreV1.Service(service.object ?? .null).spec.clusterIP
       // A client of that Service prints its address too.
       let isQuoted =

@@ -18,25 +18,7 @@ extension Investigation {
       workload: workload, outage: outage, symptom: try await symptom(of: outage, in: workload),
       now: checks.now)
     let mode = comparison.symptom.mode
-    var found = [comparison.unexplained]
-    for var fault in own + (mode.hasRun ? below : []) {
-      let isOwn = fault.subject == workload
-      // A fault of the next pod does not crash a running one.
-      let applies =
-        isOwn && fault.kind?.has(.impairsRunningPods) == false
-        ? !mode.hasRun && (mode != .imagePull || comparison.isInBracket(fault))
-          || fault.kind?.has(.predictedPodFailure) == false && comparison.isInBracket(fault)
-        : mode.hasRun && comparison.isInBracket(fault)
-      if !applies {
-        fault.score = min(fault.score, isOwn ? Score.threshold : Score.threshold - 2)
-      } else if !isOwn, fault.score < Score.failingDependency,
-        fault.score >= Score.threshold || fault.write == nil
-      {
-        fault.score = Score.failingDependency + fault.score
-      }
-      if applies { fault.trigger = fault.trigger ?? comparison.unexplained.trigger }
-      found.append(fault)
-    }
+    var found = [comparison.unexplained] + (own + (mode.hasRun ? below : [])).map(comparison.ranked)
     if found.contains(where: { $0.score >= Score.proven }) { return found }
     if let lost = try await lostNode(of: outage) { return [lost] }
     for event in try await checks.objects([Subject(.pods, namespace: workload.namespace)]) {
@@ -50,6 +32,9 @@ extension Investigation {
       of: Subject.admissionInputs(of: outage.failing), in: [],
       after: outage.runs.map(\.creation).min() ?? 0)
     found += comparison.differences(in: inputs, admission: admission.changes)
+    if !admission.isComplete {
+      checks.limits.insert("Only the newest edits of webhooks and LimitRanges were read.")
+    }
     found += firstStart(comparison, inputs)
     if mode == .unschedulable, let start = comparison.unexplained.trigger,
       let request = try await trace(of: start)?.externalChange?.event, request.subject == workload,

@@ -25,6 +25,7 @@ final class Investigation {
   let graph: DependencyGraph
   /// The findings that are not accepted.
   private(set) var findings: [Finding] = []
+  private(set) var accepted: [Finding] = []
   private(set) var losses: [(finding: Finding, edit: Change)] = []
   /// The edits of the graph's members and of what their checks read, newest first.
   private(set) var edits: [Change] = []
@@ -53,12 +54,18 @@ final class Investigation {
     var pending = graph.members + graph.dependents
     var seen = Set(pending)
     while !pending.isEmpty, seen.count <= 4 * DependencyGraph.maximumMembers {
-      let found = try await checks.findings(of: pending).filter { !$0.isAccepted }
+      let all = try await checks.findings(of: pending)
+      let found = all.filter { !$0.isAccepted }
+      accepted += all.filter { $0.isAccepted && $0.severity == .harm }
       findings += found
       pending = found.flatMap(\.dependencies).filter { seen.insert($0).inserted }
     }
     for event in try await checks.objects(seen) { objects[event.subject] = event }
     try await findLosses()
+    let outside = graph.absent.filter { $0.namespace != graph.root.namespace }
+    if outside.contains(where: { checks.unreadable.contains($0.collection) }) {
+      checks.limits.insert("It may need Services of other namespaces, which could not be read.")
+    }
   }
 
   /// Returns the explanations of the root's failures, the best first; none if nothing fails.
@@ -68,7 +75,7 @@ final class Investigation {
       for dependent in graph.dependents {
         found += try await faults(of: dependent, isServing: true).filter { fault in
           // A route or a client also has faults that concern other Services.
-          !graph.root.isOne(of: .services) || fault.failure.contains("\(graph.root)")
+          !graph.root.isOne(of: .services) || fault.names(graph.root)
         }
       }
     }
@@ -192,19 +199,12 @@ final class Investigation {
     else { return .well }
     var runs = try await runs(of: subject)
     // The pods of a release that was rolled back belong to an outage that is over.
-    if subject.isOne(of: .deployments, .daemonSets),
-      let well = Outage(runs, at: checks.now)?.baseline
+    if subject.isOne(of: .deployments, .daemonSets), let outage = Outage(runs, at: checks.now),
+      let release = outage.rollback(among: try await checks.edits(ofWorkload: subject))
     {
-      let edits = try await checks.edits(ofWorkload: subject).filter {
-        $0.event.revision > well.creation && $0.event.podTemplate != $0.previous?.podTemplate
-      }
-      let template = edits.last?.previous?.podTemplate
-      if let rollback = edits.first(where: { $0.event.podTemplate == template })?.event.revision {
-        let first = edits.last?.event.revision ?? rollback
-        runs.removeAll { $0.creation > first && $0.creation < rollback }
-        if Outage(runs, at: checks.now, isKnownToFail: isReported) == nil {
-          findings.removeAll { $0.subject == subject && $0.isSymptom }
-        }
+      runs.removeAll { release.contains($0.creation) }
+      if Outage(runs, at: checks.now, isKnownToFail: isReported) == nil {
+        findings.removeAll { $0.subject == subject && $0.isSymptom }
       }
     }
     let outage =

@@ -122,6 +122,7 @@ struct LaneReport: Sendable {
         "state": .string(incident.worst.state.rawValue), "reason": .string(incident.worst.reason),
         "suspect": suspect.map { .object($0.row) } ?? .null, "isExamined": .bool(cause != nil),
         "finding": .string(cause?.finding ?? ""), "revert": .string(cause?.revertCommand ?? ""),
+        "limits": .string(cause?.limits.joined(separator: " ") ?? ""),
       ]
     }
     if let suspect, !changes.contains(where: isSuspect) {

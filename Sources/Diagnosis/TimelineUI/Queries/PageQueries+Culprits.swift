@@ -12,6 +12,8 @@ struct IncidentCause: Sendable {
   /// The message of the check that fails since the change; nil if the change is only a suspect.
   var finding: String?
   var revertCommand: String?
+  /// The limits that cut the search short, as sentences.
+  var limits: [String] = []
 }
 
 extension PageQueries {
@@ -65,7 +67,7 @@ extension PageQueries {
       let finding = answer.subject.key == workload ? failure : "\(answer.subject): \(failure)"
       return IncidentCause(
         change: answer.change, finding: answer.verdict == .proven ? finding : nil,
-        revertCommand: answer.undo?.command)
+        revertCommand: answer.undo?.command, limits: answer.limits)
     }
     return IncidentCause()
   }
