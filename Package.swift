@@ -392,24 +392,27 @@ let modules: [Target] = [
       "SecretEncryption", "UserText", logging,
     ]),
   module(
+    "Diagnosis/ChangeOwners",
+    ["JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "UserText"]),
+  module(
     "Diagnosis/CauseSearch",
     [
-      "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools",
-      "PastCluster", "RecordedLog",
+      "ChangeOwners", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory",
+      "LogTools", "PastCluster", "RecordedLog",
     ]),
   module(
     "Diagnosis/LogRevert",
     [
-      "CauseSearch", "ChangePlan", "ClusterChecks", "ClusterFork", "ClusterReader", "JSONDocument",
-      "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory", "LogTools", "PastCluster",
-      "RecordedLog", "UserText", logging,
+      "CauseSearch", "ChangeOwners", "ChangePlan", "ClusterChecks", "ClusterFork", "ClusterReader",
+      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory", "LogTools",
+      "PastCluster", "RecordedLog", "UserText", logging,
     ]),
   module(
     "Diagnosis/LogTools",
     [
-      "ChildProcesses", "ClusterReader", "EventLog", "EventStore", "JSONDocument", "Keyspace",
-      "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
-      "RecordedLog", "StoreHistory", "TimeExpressions", "UserText",
+      "ChangeOwners", "ChildProcesses", "ClusterReader", "EventLog", "EventStore", "JSONDocument",
+      "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
+      "LogHistory", "RecordedLog", "StoreHistory", "TimeExpressions", "UserText",
     ]),
   module(
     "Diagnosis/ClusterRecorder",
@@ -421,16 +424,16 @@ let modules: [Target] = [
   module(
     "Diagnosis/FindingAlerts",
     [
-      "APIServer", "CauseSearch", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore",
-      "LogTools", "PastCluster", "RecordedLog", "UserText",
+      "APIServer", "CauseSearch", "ChangeOwners", "ClusterChecks", "JSONDocument", "Keyspace",
+      "KubernetesCore", "LogTools", "PastCluster", "RecordedLog", "UserText",
     ]),
   module(
     "Diagnosis/TimelineUI",
     [
-      "CTimelinePage", "CauseSearch", "ClusterChecks", "ClusterConfiguration", "ClusterMessages",
-      "ClusterTools", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory", "LogTools",
-      "PastCluster", "RecordedLog", nio, nioHTTP1, nioPosix,
+      "CTimelinePage", "CauseSearch", "ChangeOwners", "ClusterChecks", "ClusterConfiguration",
+      "ClusterMessages", "ClusterTools", "HTTPServing", "JSONDocument", "Keyspace",
+      "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
+      "LogTools", "PastCluster", "RecordedLog", nio, nioHTTP1, nioPosix,
     ]),
 
   module(
@@ -642,7 +645,7 @@ let testTargets: [Target] = [
   tests(
     "Diagnosis/CauseSearchTests",
     [
-      "CauseSearch", "ClusterChecks", "HistoryFixtures", "JSONDocument", "Keyspace",
+      "CauseSearch", "ChangeOwners", "ClusterChecks", "HistoryFixtures", "JSONDocument", "Keyspace",
       "KubernetesCore", "LogHistory", "LogTools", "StoreHistory",
     ]),
   tests(
@@ -679,7 +682,10 @@ let testTargets: [Target] = [
     ]),
   tests(
     "Diagnosis/TimelineUITests",
-    ["ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "TimelineUI"]),
+    [
+      "ChangeOwners", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory",
+      "TimelineUI",
+    ]),
 
   tests(
     "Tools/ClusterImportTests",

@@ -8,7 +8,12 @@ public struct Change: Sendable, Hashable {
   /// The changed fields in a few words. Contains users' text; escape it for terminals.
   public var summary: String
   /// Derived from the values, and kept without them.
-  var helm: HelmMarker?
+  package var helm: HelmMarker?
+  /// Of the version that an external write stored or removed, and then of the previous one if those
+  /// differ.
+  package var marks: [ObjectMarks] = []
+  /// Whether an external write is an operator's report, autoscaling, or a node that comes or goes.
+  public var isRoutine: Bool = false
 
   public init(event: LoggedEvent, previous: LoggedEvent?) {
     let previous = previous?.markingValues(changedBy: event)
@@ -29,6 +34,10 @@ public struct Change: Sendable, Hashable {
     }
     self.init(event: event, previous: previous, summary: summary)
     helm = HelmMarker(key: event.key, object: new ?? old)
+    guard event.isExternal else { return }
+    isRoutine = RoutineWrites.contains(event, old: old, new: new)
+    marks = [new, old].compactMap { $0.map(ObjectMarks.init(of:)) }
+    if marks.count == 2, marks[0] == marks[1] { marks.removeLast() }
   }
 
   init(event: LoggedEvent, previous: LoggedEvent?, summary: String) {
@@ -47,7 +56,7 @@ public struct Change: Sendable, Hashable {
     return ChangeSummary.text(from: old, to: new, disclosure: .harmless)
   }
 
-  var withoutValues: Change {
+  package var withoutValues: Change {
     var change = self
     change.event.value = []
     change.event.redactedValues = [:]

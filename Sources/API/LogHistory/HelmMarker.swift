@@ -5,18 +5,18 @@ import KubernetesCore
 /// The part that an object plays in a Helm release, read from its labels and annotations.
 package struct HelmMarker: Sendable, Hashable {
   /// The Secret or ConfigMap in which Helm stores one revision of a release.
-  struct Record: Sendable, Hashable {
-    var version: Int
+  package struct Record: Sendable, Hashable {
+    package var version: Int
     /// Such as `pending-upgrade`, `deployed` or `failed`.
-    var status: String
+    package var status: String
   }
 
-  private static let recordPrefix: String = "sh.helm.release.v1."
+  package static let recordPrefix: String = "sh.helm.release.v1."
 
-  var namespace: String
-  var release: String
+  package var namespace: String
+  package var release: String
   /// Nil for an object that the release manages.
-  var record: Record?
+  package var record: Record?
 
   /// Whether a Helm run is in progress; nil unless this is a release record.
   package var isRunning: Bool? {
@@ -26,7 +26,7 @@ package struct HelmMarker: Sendable, Hashable {
   package var releaseID: String { "\(namespace)/\(release)" }
 
   /// Whether the key has the name of a release record.
-  static func isRecord(_ key: Key) -> Bool {
+  package static func isRecord(_ key: Key) -> Bool {
     guard ["secrets", "configmaps"].contains(key.resourceName) else { return false }
     return ObjectReference(key: key)?.name?.hasPrefix(recordPrefix) ?? false
   }

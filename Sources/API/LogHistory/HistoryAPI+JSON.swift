@@ -101,6 +101,8 @@ extension Change {
     for (name, value) in members.objectValue ?? [:] { result[name] = value }
     result["change"] = .string(summary)
     result["helm"] = helm?.json
+    result["marks"] = marks.isEmpty ? nil : .array(marks.map(\.json))
+    result["routine"] = isRoutine ? true : nil
     result["previous"] = previous?.json
     return result
   }
@@ -112,6 +114,8 @@ extension Change {
     helm =
       json["helm"].map(HelmMarker.init(json:))
       ?? HelmMarker(key: event.key, object: json["value"] ?? json.at("previous", "value"))
+    marks = json.list("marks").map(ObjectMarks.init(json:))
+    isRoutine = json["routine"] == true
   }
 }
 

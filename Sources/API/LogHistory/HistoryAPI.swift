@@ -118,6 +118,7 @@ extension ChangeQuery {
       "internal": filter.includesInternal ? "true" : nil,
       "leaseRenewals": filter.includesLeaseRenewals ? nil : "false",
       "external": filter.isExternalOnly ? "true" : nil,
+      "routine": filter.includesRoutine ? nil : "false",
       "versions": selection == nil ? nil : String(versionsPerKey),
     ]) + (filter.writers ?? []).sorted().map { (name: "writer", value: $0) }
       + (selection?.parameters ?? [])
@@ -140,6 +141,7 @@ extension ChangeQuery {
     filter.includesInternal = try reader.flag("internal") ?? false
     filter.includesLeaseRenewals = try reader.flag("leaseRenewals") ?? true
     filter.isExternalOnly = try reader.flag("external") ?? false
+    filter.includesRoutine = try reader.flag("routine") ?? true
     filter.writers = reader.all("writer").map(Set.init)
     self.init(
       filter, after: try reader.number("after") ?? 0, through: try reader.number("through") ?? .max,

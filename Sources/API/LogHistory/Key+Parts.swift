@@ -5,12 +5,12 @@ extension Key {
   private static let namespaces: Key = Key("namespaces//")
 
   /// The storage name at the start of the key, such as `deployments.apps`.
-  var resourceName: String {
+  package var resourceName: String {
     String(decoding: bytes.prefix { $0 != Self.slash }, as: UTF8.self)
   }
 
   /// Whether the key names an object in `namespace`, or that Namespace itself.
-  func belongs(to namespace: String) -> Bool {
+  package func belongs(to namespace: String) -> Bool {
     if hasPrefix(Self.namespaces) {
       return bytes.dropFirst(Self.namespaces.bytes.count).elementsEqual(namespace.utf8)
     }

@@ -22,11 +22,13 @@ public struct LogFilter: Sendable {
   public var includesLeaseRenewals: Bool = true
   /// Whether to match only the changes of people and outside tools.
   public var isExternalOnly: Bool = false
+  /// Whether to include the writes that are `Change.isRoutine`. Counts always do.
+  public var includesRoutine: Bool = true
   /// Exact user names, at most `maximumWriters`.
-  var writers: Set<String>?
+  package var writers: Set<String>?
 
   /// Keeps the URL of a query short.
-  static let maximumWriters: Int = 16
+  package static let maximumWriters: Int = 16
 
   public init() {}
 
@@ -57,6 +59,9 @@ public struct LogFilter: Sendable {
   func matchesValues(_ event: LoggedEvent, previous: LoggedEvent?) -> Bool {
     if !includesLeaseRenewals, Self.isRenewal(event, previous: previous) { return false }
     if verb == Eviction.verb, !Eviction.isStarted(by: event, old: previous?.object) { return false }
+    if !includesRoutine, RoutineWrites.contains(event, old: previous?.object, new: event.object) {
+      return false
+    }
     guard let labels else { return true }
     return [event, previous].contains { version in
       version?.object.map { labels.matches($0.at("metadata", "labels")?.objectValue) } ?? false

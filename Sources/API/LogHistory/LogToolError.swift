@@ -18,3 +18,8 @@ public struct LogToolError: Error, Sendable, CustomStringConvertible {
     self.kind = kind
   }
 }
+
+extension LogToolError {
+  /// Whether the query asked for history that is compacted or hidden from the caller.
+  package var isOutOfSight: Bool { [.notFound, .compacted, .forbidden].contains(kind) }
+}

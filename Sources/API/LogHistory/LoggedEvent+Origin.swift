@@ -27,7 +27,14 @@ extension LoggedEvent {
     return name.hasSuffix(".exe") ? String(name.dropLast(4)) : name
   }
 
-  private var isByServiceAccount: Bool { provenance.user.hasPrefix("system:serviceaccount:") }
+  package var version: KeyVersion { KeyVersion(key: key, revision: revision) }
+
+  /// Whether the client is a program that people run for one change.
+  package var isByCommandLine: Bool {
+    session != nil || ["kubectl", "oc", "k9s", "helm", "taffrail-revert"].contains(program)
+  }
+
+  package var isByServiceAccount: Bool { provenance.user.hasPrefix("system:serviceaccount:") }
 
   private var isBuiltIn: Bool {
     if let evidence {

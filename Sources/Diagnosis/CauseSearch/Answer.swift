@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import JSONDocument
 import LogHistory
@@ -46,6 +47,14 @@ public struct Answer: Sendable {
   /// The way in which it fails. May quote objects.
   public internal(set) var failure: String?
   public internal(set) var undo: UndoAdvice?
+  /// The application or release that made the cause, or from which it drifted.
+  public internal(set) var origin: Origin?
+  /// The edit of a custom resource that led its owner to the cause.
+  var ownerEdit: Change?
+  /// Takes the place of `undo`, which the owner would overwrite.
+  var ownerUndo: OwnerUndo?
+  /// The deletions of healthy objects to which the undo may lead the owner.
+  var ownerHarms: [String] = []
   /// The limits that cut the search short, as sentences.
   public internal(set) var limits: [String] = []
   /// The examined object, if it needs `subject`.
@@ -93,6 +102,7 @@ public struct Answer: Sendable {
   public var text: String {
     let need = dependent.map { ", which \($0) needs" } ?? ""
     var rows: [(title: String, text: String?)] = [
+      ("Owner", origin?.text), ("Edit behind it", ownerEdit.map(TraceText.line)),
       ("Field", field), ("Failure", failure.map { "\(subject)\(need): \($0)" }),
       ("Evidence", evidence), ("Trigger", trigger.map(TraceText.line)),
       ("Edited again, so a revert reports a conflict", laterEdit.map(TraceText.line)),
@@ -103,14 +113,16 @@ public struct Answer: Sendable {
       rows.append(other.clearance.map { ("Cleared", "\(line) (\($0))") } ?? ("Less likely", line))
     }
     rows += limits.map { ("Search cut short", $0) }
-    if undo?.command == nil { rows.append(("Remedy", remedy)) }
+    if lastingCommand == nil { rows.append(("Remedy", remedy)) }
     var lines = [headline] + rows.compactMap { title, text in text.map { "  \(title): \($0)" } }
-    switch undo {
+    if let command = ownerUndo?.command { lines.append("  To undo it at its source: \(command)") }
+    switch ownerUndo == nil ? undo : nil {
     case .command(let command, let isWholeChange):
       lines.append("  To undo \(isWholeChange ? "this change" : "only this write"): \(command)")
     case .harmful(let harm): lines.append("  Undoing this change would \(harm).")
     case nil: break
     }
+    lines += undoNotes.map { (lastingCommand == nil ? "  " : "    ") + $0 }
     if let log {
       // The margin keeps a program's output from passing for advice.
       lines +=
@@ -133,6 +145,9 @@ public struct Answer: Sendable {
     json["lastChange"] = lastEdit.map(member)
     json["editedAgain"] = laterEdit.map(member)
     json["revert"] = undo?.command.map(JSONValue.string)
+    json["owner"] = origin?.json
+    json["undo"] = lastingCommand.map(JSONValue.string)
+    json["undoNotes"] = .array(undoNotes.map(JSONValue.string))
     json["lessLikely"] = .array(others.filter { $0.clearance == nil }.map { member($0.change) })
     json["cleared"] = .array(others.filter { $0.clearance != nil }.map { member($0.change) })
     json["limits"] = .array(limits.map(JSONValue.string))

@@ -14,6 +14,8 @@ public struct Question: Sendable {
   /// The same history with the Secret values that the caller may read. They are checked and
   /// compared, and reach no output.
   public var secrets: (any LogSource)?
+  /// Whether a routine write, such as an autoscaler's, can be the answer.
+  public var includesRoutine: Bool = false
   public var log: LogReader?
 
   public init(finding: Finding? = nil) { self.finding = finding }

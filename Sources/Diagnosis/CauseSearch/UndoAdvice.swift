@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import JSONDocument
 import Keyspace
@@ -35,12 +36,32 @@ public enum UndoAdvice: Sendable, Hashable {
 
   public var command: String? { if case .command(let command, _) = self { command } else { nil } }
 
+  /// Returns the harm of undoing each object that a write's run has created.
+  static func harms(ofRunOf change: Change, in source: any LogSource, _ ownership: Ownership)
+    async throws -> [String]
+  {
+    var (seen, harms): (Set<Key>, [String]) = ([], [])
+    let created = try await (source.run(containing: change, ownership) ?? [change]).map(\.event)
+      .filter {
+        seen.insert($0.key).inserted && $0.previousRevision == 0
+          && !$0.subject.isOne(of: .jobs, .pods)
+      }
+    for write in created.prefix(maximumObjects) {
+      if let harm = try await harm(undoing: write, isSuspect: false, in: source) {
+        harms.append(harm)
+      }
+    }
+    return harms
+      + (created.count > maximumObjects
+        ? ["delete \(created.count - maximumObjects) further objects"] : [])
+  }
+
   private static func isHarmless(
     runOf change: Change, isSuspect: Bool, in source: any LogSource
   ) async throws -> Bool {
     let (write, run): (LoggedEvent, [Change]?)
     do {
-      (write, run) = (change.event, try await source.run(containing: change))
+      (write, run) = (change.event, try await source.run(containing: change, Ownership(in: source)))
     } catch let error as LogToolError where error.isOutOfSight {
       return false
     }

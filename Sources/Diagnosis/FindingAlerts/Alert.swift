@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import JSONDocument
 import KubernetesCore
@@ -26,6 +27,10 @@ public struct Alert: Sendable {
   var change: Change?
   var isSuspect: Bool = false
   var revertCommand: String?
+  var origin: Origin?
+  /// The undo that lasts, which is the owner's if there is one.
+  var undoCommand: String?
+  var undoNotes: [String] = []
 
   private var disclosed: Alert {
     var alert = self
@@ -52,11 +57,13 @@ public struct Alert: Sendable {
       lines.append(
         "  \(isSuspect ? "Suspect" : "Cause"): \(event.revision)  \(event.who)  \(event.verb)  "
           + "\(event.objectName): \(change.summary)")
+      if let origin { lines.append("  Owner: \(origin.text)") }
       if !detail.isEmpty { lines.append("  " + detail) }
     } else if state == .appeared {
       lines.append("  " + (detail.isEmpty ? "No recorded change explains it." : detail))
     }
-    if let revertCommand { lines.append("  Undo: \(revertCommand)") }
+    if let undoCommand { lines.append("  Undo: \(undoCommand)") }
+    if !undoNotes.isEmpty { lines.append("  " + undoNotes.joined(separator: " ")) }
     return lines.map(TerminalText.escaped)
   }
 
@@ -79,6 +86,8 @@ public struct Alert: Sendable {
     json["change"] = change.map { EventLine($0).json(includeObject: false) }
     if isSuspect { json["suspect"] = true }
     json["revert"] = revertCommand.map(JSONValue.string)
+    json["owner"] = origin?.json
+    json["undo"] = undoCommand.map(JSONValue.string)
     return json
   }
 }

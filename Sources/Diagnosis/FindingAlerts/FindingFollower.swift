@@ -115,6 +115,9 @@ public struct FindingFollower {
       return alert
     }
     (alert.change, alert.revertCommand) = (answer.change, answer.undo?.command)
+    (alert.origin, alert.undoCommand, alert.undoNotes) = (
+      answer.origin, answer.lastingCommand, answer.undoNotes
+    )
     if !answer.limits.isEmpty {
       alert.detail =
         "The search for its cause was cut short. " + answer.limits.joined(separator: " ")

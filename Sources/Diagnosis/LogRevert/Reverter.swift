@@ -22,10 +22,11 @@ public struct Reverter: Sendable {
     var input = try await reader.input(for: request)
     input.overwrites = overwrites
     try await reader.addUnloggedContents(to: &input)
-    let (plan, immutableFields) = try await predict(input)
-    guard !immutableFields.isEmpty else { return plan }
-    input.immutableFields = immutableFields
-    return try await predict(input).plan
+    var plan: RevertPlan
+    (plan, input.immutableFields) = try await predict(input)
+    if !input.immutableFields.isEmpty { plan = try await predict(input).plan }
+    plan.healings = try await reader.healings(after: plan, for: request)
+    return plan
   }
 
   /// Returns a plan whose `differences` and `tolerated` compare the cluster with the target.

@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import Keyspace
 import LogHistory
@@ -16,6 +17,9 @@ public struct Blame: Sendable {
   /// The fields that no examined write set, and the oldest version known to have them.
   private var open: Set<Path>
   private var oldest: LoggedEvent
+  /// The writes among `authors`, and their owners.
+  private var writes: [Change] = []
+  private var origins: [KeyVersion: Origin] = [:]
 
   /// Reads the object's versions backwards from `revision` until every field has an author.
   public init(of reference: ObjectReference, at revision: Revision, in source: any LogSource)
@@ -47,6 +51,7 @@ public struct Blame: Sendable {
     }
     // A compacted creation is kept for as long as a retained version is based on it.
     if oldest.previousRevision == 0 { examine(Change(event: oldest, previous: nil)) }
+    origins = try await Ownership(in: source).origins(of: writes)
   }
 
   private mutating func examine(_ change: Change) {
@@ -62,6 +67,7 @@ public struct Blame: Sendable {
       oldest = previous
     }
     for path in set { authors[path] = author }
+    if !set.isEmpty { writes.append(change.withoutValues) }
     open.subtract(set)
   }
 
@@ -78,10 +84,12 @@ public struct Blame: Sendable {
     }
     let all = [(cells: ["REVISION", "TIME (UTC)", "WHO"], "")] + rows
     let widths = (0..<3).map { column in all.map { $0.cells[column].count }.max() ?? 0 }
+    let owners = origins.sorted { $0.key.revision < $1.key.revision }
+      .map { TerminalText.escaped("\($0.key.revision): \($0.value.text)") + "\n" }
     return all.map { cells, yaml in
       let margin = zip(cells, widths).map { $0 + String(repeating: " ", count: $1 - $0.count) }
       return margin.joined(separator: "  ") + (yaml.isEmpty ? "  |\n" : "  | \(yaml)\n")
-    }.joined()
+    }.joined() + (owners.isEmpty ? "" : "\nOwners:\n" + owners.joined())
   }
 
   /// One object per field. A field that was set before the retained history has `notAfter`.
@@ -90,6 +98,7 @@ public struct Blame: Sendable {
     return Self.lines(of: object, path: [], indent: 0).compactMap(\.path).map { path in
       var item = authors[path]?.authorship ?? ["notAfter": .int(Int64(clamping: oldest.revision))]
       item["path"] = .string(String(path.joined().dropFirst(path.first?.first == "." ? 1 : 0)))
+      item["owner"] = authors[path].flatMap { origins[$0.version] }?.json
       item["value"] = values[path]
       return item
     }

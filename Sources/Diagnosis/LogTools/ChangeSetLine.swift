@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import Keyspace
 import KubernetesCore
@@ -16,7 +17,8 @@ public enum ChangeSetLine {
     let rows = sets.flatMap { set -> [[String]] in
       let row = [
         String(set.firstRevision), time(set.timeMilliseconds, wide: wide), set.who, set.title,
-        String(set.changes.count), set.objectSummary { filter.matches($0.event) },
+        String(set.changes.count),
+        (set.origin.map { "[\($0.text)] " } ?? "") + set.objectSummary { filter.matches($0.event) },
       ]
       guard wide else { return [row] }
       return [row]
@@ -38,6 +40,7 @@ public enum ChangeSetLine {
     result["lastRevision"] = .int(Int64(clamping: set.lastRevision))
     result["command"] = .string(set.command)
     result["releaseStatus"] = set.releaseStatus.map { .string($0) }
+    result["owner"] = set.origin?.json
     result["summary"] = .string(set.summary)
     result["changes"] = .array(set.changes.map { EventLine($0).json(includeObject: false) })
     return result

@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import Keyspace
 import KubernetesCore
@@ -7,10 +8,16 @@ import LogHistory
 public struct EventLine: Sendable {
   public var event: LoggedEvent
   public var summary: String
+  public var origin: Origin?
 
   public init(_ change: Change) {
     event = change.event
     summary = change.summary
+  }
+
+  public init(_ change: Change, origin: Origin?) {
+    self.init(change)
+    self.origin = origin
   }
 
   public static let header = ["REVISION", "TIME (UTC)", "WHO", "VERB", "OBJECT", "CHANGE", "CAUSE"]
@@ -21,7 +28,7 @@ public struct EventLine: Sendable {
     let time = Timestamp(milliseconds: Int64(clamping: event.timeMilliseconds))
     var cells = [
       String(event.revision), wide ? time.rfc3339Milli() : Self.clock(event.timeMilliseconds),
-      event.who, event.verb, event.objectName, summary,
+      event.who, event.verb, event.objectName, summary + (origin.map { " [\($0.text)]" } ?? ""),
       event.provenance.cause == 0
         ? "-" : String(event.provenance.cause) + (event.hasInferredCause ? " (inferred)" : ""),
     ]
@@ -55,6 +62,7 @@ public struct EventLine: Sendable {
       object["impersonator"] = .string(event.provenance.impersonator)
     }
     if !event.provenance.reason.isEmpty { object["reason"] = .string(event.provenance.reason) }
+    object["owner"] = origin?.json
     object["evidence"] = event.evidenceJSON
     if event.isEviction { object["eviction"] = true }
     if let session = event.session { object["command"] = .string(session.command) }

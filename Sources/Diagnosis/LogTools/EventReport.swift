@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import Keyspace
 import KubernetesCore
@@ -6,7 +7,9 @@ import LogHistory
 /// One event in full: who, when, why, and what it made different.
 public enum EventReport {
   /// - Parameter whole: print the object too, not only how it differs.
-  public static func text(_ change: Change, whole: Bool, color: Bool) -> String {
+  public static func text(_ change: Change, origin: Origin? = nil, whole: Bool, color: Bool)
+    -> String
+  {
     let (event, previous) = (change.event, change.previous)
     let time = Timestamp(milliseconds: Int64(clamping: event.timeMilliseconds)).rfc3339Milli()
     var output = ""
@@ -25,6 +28,7 @@ public enum EventReport {
     field("Command", event.session?.command ?? "")
     field("Verb", event.verb)
     field("Object", event.objectName)
+    field("Owner", origin?.text ?? "")
     field("Before", event.previousRevision == 0 ? "absent" : "revision \(event.previousRevision)")
     let cause = event.provenance.cause == 0 ? "none" : "revision \(event.provenance.cause)"
     field("Cause", cause + (event.evidence == nil ? "" : " (inferred)"))

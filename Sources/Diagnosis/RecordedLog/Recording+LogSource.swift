@@ -54,7 +54,9 @@ extension Recording: LogSource {
     _ filter: LogFilter, after revision: Revision, receive: ([Change]) async throws -> Void
   ) async throws {
     try await RecordingReader(files, showsSecrets: showsSecrets)
-      .follow(filter, after: revision, notice: { _ in }, receive: receive)
+      .follow(
+        filter, after: revision, notice: { _ in },
+        receive: { changes, _ in try await receive(changes) })
   }
 
   /// The first list writes each object once, so its revisions stand for the state at its end.

@@ -32,7 +32,7 @@ public actor RecordingReader {
   /// As `LogSource.follow`, and passes each new line of `Recording.notices` to `notice`.
   public nonisolated func follow(
     _ filter: LogFilter, after revision: Revision, notice: (String) -> Void,
-    receive: ([Change]) async throws -> Void
+    receive: ([Change], Recording) async throws -> Void
   ) async throws {
     var (position, shown) = (revision, try await present().notices())
     while true {
@@ -42,7 +42,7 @@ public actor RecordingReader {
       for line in notices where !shown.contains(line) { notice(line) }
       shown = notices
       let covered = try await recording.forEachPage(ChangeQuery(filter, after: position)) {
-        if !$0.isEmpty { try await receive($0) }
+        if !$0.isEmpty { try await receive($0, recording) }
         return true
       }
       position = max(position, covered)

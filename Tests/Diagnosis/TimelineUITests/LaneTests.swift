@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import JSONDocument
 import Keyspace
@@ -154,7 +155,8 @@ struct LaneTests {
     let broken = Key("statefulsets.apps/n/w3999")
     #expect(request.incidents(in: found, changes: external).map(\.workload) == [broken])
     let cause = IncidentCause(change: Self.change(9, "nodes//a", user: "bob"))
-    let report = request.json(found, changes: external, causes: [broken: cause])
+    let sets = external.all.compactMap { ChangeSet(changes: [$0], command: "kubectl") }
+    let report = request.json(found, changes: external, sets: sets, causes: [broken: cause])
     let lanes = try #require(report["lanes"]?.arrayValue)
     #expect(lanes.map { $0["key"]?.stringValue?.suffix(4) } == ["3999", "3000", "1000"])
     #expect(lanes.map { $0.at("current", "state") } == ["healthy", "absent", "healthy"])

@@ -51,7 +51,7 @@ export function renderIncident(rows) {
   const id = JSON.stringify([row?.key, row?.incident, dom.day(cluster.range.now)]);
   if (!row || id === drawn) return;
   drawn = id;
-  const { start, end, suspect, limits } = row.incident;
+  const { start, end, suspect, owner, undoNotes, limits } = row.incident;
   banner.classList.toggle("over", Boolean(end));
   const first = suspect ?? start;
   const actions = !start.time ? [] : [
@@ -62,6 +62,7 @@ export function renderIncident(rows) {
   ];
   dom.replaceKeepingFocus(banner, [
     element("div.text", headline(row), cause(row),
+      undoNotes && element("p", undoNotes), owner && element("p", `Owner: ${owner}`),
       limits && element("p", `Search cut short: ${limits}`)),
     element("div.actions", ...actions),
   ]);

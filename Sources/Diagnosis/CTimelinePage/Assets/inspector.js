@@ -70,6 +70,7 @@ function drawDiff() {
   });
   endGap();
   if (detail?.notice) nodes.unshift(element("div.gap", detail.notice));
+  if (detail?.owner) nodes.unshift(element("div.gap", `Owner: ${detail.owner}`));
   byID("diff").replaceChildren(...nodes);
   byID("diff").scrollTop = 0;
 }

@@ -44,7 +44,10 @@ extension PastChecks {
       }
       found.isComplete = found.isComplete && more.isComplete && more.changes.count < query.limit
     }
-    return (found.changes.filter { !$0.edits.isEmpty }, found.isComplete)
+    return (
+      found.changes.filter { !$0.edits.isEmpty && (includesRoutine || !$0.isRoutine) },
+      found.isComplete
+    )
   }
 
   /// Returns the revision since which a finding lasts; nil if it is as old as the retained history.

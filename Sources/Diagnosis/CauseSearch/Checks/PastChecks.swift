@@ -36,6 +36,7 @@ final class PastChecks {
   var limits: Set<String> = []
   /// The time at which each revision is checked, as far as it is known.
   var times: [Revision: UInt64]
+  var includesRoutine: Bool = false
   var workloadEdits: [Subject: [Change]] = [:]
 
   private var coverage: Coverage?

@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import JSONDocument
 import Keyspace
@@ -23,14 +24,6 @@ extension LoggedEvent {
 }
 
 extension Change {
-  /// The differences in labels and outside metadata and status. Needs the values.
-  var edits: [ObjectChange] {
-    ObjectDiff.changes(from: previous?.object, to: event.object).filter {
-      $0.path.hasPrefix("metadata.labels")
-        || !$0.path.hasPrefix("metadata") && !$0.path.hasPrefix("status")
-    }
-  }
-
   /// Whether it edits a field that an earlier update has edited. Needs the values.
   func overwrites(_ earlier: Change) -> Bool {
     let fields = earlier.edits

@@ -94,8 +94,3 @@ extension KeySelection {
       prefixes: sorted.filter(\.name.isEmpty).map(\.key))
   }
 }
-
-extension LogToolError {
-  /// Whether the query asked for history that is compacted or hidden from the caller.
-  var isOutOfSight: Bool { [.notFound, .compacted, .forbidden].contains(kind) }
-}

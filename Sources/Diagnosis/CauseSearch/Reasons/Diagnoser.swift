@@ -15,11 +15,13 @@ extension LogSource {
   {
     // Every query reads the same state.
     let checks = try await PastChecks(source: question.secrets ?? self, at: revision)
+    checks.includesRoutine = question.includesRoutine
     let last = try await requireLastChange(of: object, at: checks.now.revision)
     var diagnoser = Diagnoser(
       source: self, checks: checks, question: question, namespace: object.namespace,
       diagnosis: Diagnosis(answer: Answer(verdict: .deleted, subject: last.event.subject)))
     try await diagnoser.examine(last)
+    try await diagnoser.diagnosis.answer.askOwners(in: self)
     return diagnoser.diagnosis
   }
 }

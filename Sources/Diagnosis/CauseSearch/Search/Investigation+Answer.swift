@@ -34,6 +34,12 @@ extension Investigation {
       answer.dependent = graph.root
     }
     if let write = best.write, let trace = try await trace(of: write.version) {
+      if let routine = trace.externalChange, routine.isRoutine, !question.includesRoutine {
+        (answer.trigger, answer.evidence) = (
+          routine, "it follows a routine write, which only `why --routine` gives as a cause"
+        )
+        return answer
+      }
       answer.verdict = best.proof == nil ? .likely : .proven
       (answer.trace, answer.field) = (trace, best.field)
       if best.isTolerated {
@@ -121,7 +127,7 @@ extension Investigation {
     if change.event.revision == answer.change?.event.revision {
       reason.undo = answer.undo
     } else if proof.proof != nil, findings.contains(finding), finding.severity == .harm,
-      !change.event.deletesPod
+      !change.event.deletesPod, !change.isRoutine
     {
       reason.undo = try await UndoAdvice(undoing: change, isSuspect: false, in: source)
     }

@@ -157,7 +157,3 @@ extension Change {
     return paths.isEmpty ? nil : Disclosure.masking(listed(paths))
   }
 }
-
-extension LoggedEvent {
-  var version: KeyVersion { KeyVersion(key: key, revision: revision) }
-}

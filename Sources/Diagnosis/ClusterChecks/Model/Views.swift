@@ -1,5 +1,6 @@
 import JSONDocument
 import KubernetesCore
+import LogHistory
 
 // Read-only views of the kinds for which the catalogue generates none.
 
@@ -118,10 +119,4 @@ struct SecretSourceView: JSONView {
     return [text("spec", "target", "name"), text("spec", "destination", "name"), json.meta.name]
       .first { !$0.isEmpty }
   }
-}
-
-extension JSONView {
-  func text(_ path: String...) -> String { json.at(path: path)?.stringValue ?? "" }
-
-  func list(_ path: String...) -> [JSONValue] { json.at(path: path)?.arrayValue ?? [] }
 }

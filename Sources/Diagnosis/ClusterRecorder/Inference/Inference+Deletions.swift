@@ -6,6 +6,11 @@ import LogHistory
 
 // A deletion leaves no field manager. It is a controller's if the state gave one a reason for it.
 extension Inference {
+  /// By the taint that each sets before it drains a node.
+  private static let autoscalers: [String: String] = [
+    "ToBeDeletedByClusterAutoscaler": "cluster-autoscaler", "karpenter.sh/disrupted": "karpenter",
+  ]
+
   func requester(of write: SourceWrite, in state: Lookup) -> Attribution {
     let object = write.object
     let definition = ClusterReader.definitions.key(name: write.resource.description)
@@ -18,7 +23,7 @@ extension Inference {
         return .rule(program, cause: deletion)
       }
     }
-    if write.resource == .pods, let author = disruptor(of: write) { return author }
+    if write.resource == .pods, let author = disruptor(of: write, in: state) { return author }
     if let (key, reference) = owner(of: object) {
       let marks = recent[key]
       guard let owner = state(key), owner.meta.uid == reference.uid, !owner.meta.isBeingDeleted
@@ -61,15 +66,20 @@ extension Inference {
     return author
   }
 
-  private func disruptor(of write: SourceWrite) -> Attribution? {
+  private func disruptor(of write: SourceWrite, in state: Lookup) -> Attribution? {
     let pod = CoreV1.Pod(write.object)
     if pod.metadata.controller?.kind == "Node" { return .rule(Attribution.kubelet) }
     guard let condition = pod.condition("DisruptionTarget"), condition.status == "True" else {
       return nil
     }
     let node = GroupVersionResource.nodes.key(name: pod.spec.nodeName)
+    let taints = CoreV1.Node(state(node) ?? .null).spec.taints
     return switch condition.reason {
-    case "EvictionByEvictionAPI": Attribution(subresource: "eviction")
+    case "EvictionByEvictionAPI":
+      taints.compactMap { Self.autoscalers[$0.key] }.first.map {
+        .rule($0, subresource: "eviction")
+      }
+        ?? Attribution(subresource: "eviction")
     case "PreemptionByScheduler": .rule(Attribution.scheduler)
     case "TerminationByKubelet": nil
     default: .rule(Attribution.controllerManager, cause: recent[node].intent)

@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import KubernetesCore
 
@@ -22,7 +23,7 @@ enum Regeneration {
       let isWrittenByPerson = subject.scope != .allChanges && !subject.isWrittenBySystem
       if subject.target == nil, !isWrittenByPerson { return true }
       guard data.contains(subject.reference.resource) else {
-        return derived.contains(subject.reference.shortResource) || isOperator(owner)
+        return derived.contains(subject.reference.shortResource) || owner.isCustom
       }
       // An ephemeral claim has the name of its pod as a prefix.
       return subject.reference.isClaim && owner.kind == "Pod"
@@ -89,12 +90,5 @@ enum Regeneration {
     }
     return AppsV1.StatefulSet(owner).spec.persistentVolumeClaimRetentionPolicy.whenDeleted
       == "Delete"
-  }
-
-  /// Whether the owner is a custom object, whose controller is not part of the control plane.
-  static func isOperator(_ owner: OwnerReference) -> Bool {
-    let type = GroupVersionResource(apiVersion: owner.apiVersion, "")
-    return BuiltInResources.resource(group: type.group, version: type.version, kind: owner.kind)
-      == nil
   }
 }

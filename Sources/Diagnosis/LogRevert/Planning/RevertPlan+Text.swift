@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import LogHistory
 
@@ -34,6 +35,7 @@ extension RevertPlan {
     section("Notes:", notes.map(\.description) + general + forecast.limits)
     section("Left different from the target:", tolerated.map(\.description))
     section("Cannot be restored:", skipped.map(\.description))
+    section("Owners that will put this back:", healings.flatMap(Self.lines))
     section("Conflicts:", conflicts.map(\.description))
     return lines
   }
@@ -48,6 +50,16 @@ extension RevertPlan {
 
   private static func section(_ heading: String, _ items: [String]) -> [String] {
     items.isEmpty ? [] : ["", heading] + items.map { "  " + $0 }
+  }
+
+  private static func lines(of healing: Healing) -> [String] {
+    let commands = [
+      ("Pause", healing.pause), ("Resume", healing.resume),
+      ("To undo it at its source", healing.undo?.command),
+    ]
+    return ["\(healing.owner) \(healing.effect)."]
+      + commands.compactMap { title, command in command.map { "  \(title): \($0)" } }
+      + (healing.undo?.notes ?? []).map { "  " + $0 }
   }
 
   private static func heading(of step: Step) -> String {

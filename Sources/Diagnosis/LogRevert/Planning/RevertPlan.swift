@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import KubernetesCore
 import LogHistory
@@ -76,6 +77,8 @@ public struct RevertPlan: Sendable {
   public internal(set) var controlled: [ObjectReference] = []
   /// Resources that the plan cannot cover, because the caller may not list them.
   public internal(set) var withheldResources: [String] = []
+  /// The owners that would repeat what the revert undoes.
+  public internal(set) var healings: [Healing] = []
   /// The objects that the revert restores, also those that an earlier run has written.
   var subjects: [ObjectReference] = []
   /// The cause of `withheldResources`, as a subject and a verb.

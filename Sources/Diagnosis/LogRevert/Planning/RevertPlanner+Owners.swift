@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import KubernetesCore
 
@@ -16,7 +17,7 @@ extension RevertPlanner {
       skip(subject, "it follows the pods that use the volume; revert the write to the workload")
     } else if subject.role == .named, subject.current == nil {
       skip(subject, "a controller derives it; restore its Service or namespace instead")
-    } else if let owner, Regeneration.isOperator(owner), let target = subject.target,
+    } else if let owner, owner.isCustom, let target = subject.target,
       subject.content(target) != subject.current.map(subject.content)
     {
       let state = subject.current == nil ? "is missing" : "has changed"

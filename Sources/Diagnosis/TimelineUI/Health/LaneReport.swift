@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import Foundation
 import JSONDocument
@@ -78,7 +79,9 @@ struct LaneReport: Sendable {
   }
 
   /// - Parameter causes: By workload, for the incidents that have been examined.
-  func json(_ lanes: Lanes, changes: ExternalChanges, causes: [Key: IncidentCause]) -> JSONObject {
+  func json(
+    _ lanes: Lanes, changes: ExternalChanges, sets: [ChangeSet], causes: [Key: IncidentCause]
+  ) -> JSONObject {
     let (entries, counts) = lanes
     let totals = Health.State.allCases.reversed().compactMap { state -> JSONValue? in
       counts[state].map { ["state": .string(state.rawValue), "size": JSONValue($0)] }
@@ -87,7 +90,7 @@ struct LaneReport: Sendable {
       "lanes": .array(
         entries.prefix(limit).map { row($0, changes: changes, cause: causes[$0.key]) }),
       "total": JSONValue(entries.count), "counts": .array(totals),
-      "marks": changeSetMarks(changes.all),
+      "marks": marks(of: sets),
     ]
   }
 
@@ -122,6 +125,8 @@ struct LaneReport: Sendable {
         "state": .string(incident.worst.state.rawValue), "reason": .string(incident.worst.reason),
         "suspect": suspect.map { .object($0.row) } ?? .null, "isExamined": .bool(cause != nil),
         "finding": .string(cause?.finding ?? ""), "revert": .string(cause?.revertCommand ?? ""),
+        "owner": .string(cause?.owner ?? ""),
+        "undoNotes": .string(cause?.undoNotes.joined(separator: " ") ?? ""),
         "limits": .string(cause?.limits.joined(separator: " ") ?? ""),
       ]
     }
@@ -140,13 +145,13 @@ struct LaneReport: Sendable {
   }
 
   /// One mark for each run of kubectl, Helm or another tool. It opens the run's first write.
-  private func changeSetMarks(_ changes: [Change]) -> JSONValue {
-    let sets = ChangeSet.group(changes.filter { window.contains($0.event.timeMilliseconds) })
+  private func marks(of sets: [ChangeSet]) -> JSONValue {
     let parts = window.partition(sets, slots: Self.markSlots, time: \.timeMilliseconds)
     return .array(
       parts.compactMap { part in
         guard let set = part.last, var mark = set.changes.first?.row else { return nil }
         if set.changes.count > 1 { mark["summary"] = .string(set.summary) }
+        if let origin = set.origin { mark["summary"] = .string("[\(origin.text)] \(set.summary)") }
         mark["others"] = JSONValue(part.count - 1)
         return .object(mark)
       })

@@ -16,7 +16,8 @@ extension Change {
       "verb": .string(event.verb), "deleted": .bool(event.kind == .delete),
       "who": .string(event.who), "user": .string(event.provenance.user),
       "change": .string(summary), "reason": .string(event.provenance.reason),
-      "isCauseInferred": .bool(event.hasInferredCause), "external": .bool(self.event.isExternal),
+      "isCauseInferred": .bool(event.hasInferredCause),
+      "external": .bool(self.event.isExternal && !isRoutine),
     ]
   }
 

@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import Keyspace
 import KubernetesCore
@@ -19,6 +20,8 @@ struct HealthIndex: Sendable {
 
   private(set) var health: HealthHistory = HealthHistory()
   private(set) var changes: ExternalChanges = ExternalChanges()
+  /// Of the `changes` that have been on display.
+  var origins: [KeyVersion: Origin] = [:]
   var checks: FaultIndex = FaultIndex()
   /// The resources that the caller may not list in this scope.
   private(set) var withheld: [String] = []
@@ -39,6 +42,7 @@ struct HealthIndex: Sendable {
     filter.namespace = namespace
     var external = filter
     (external.isExternalOnly, external.includesLeaseRenewals) = (true, false)
+    external.includesRoutine = false
     changeScan = HistoryScan(ChangeQuery(external), at: revision)
     filter.resources = Set(Self.resources)
     healthScan = HistoryScan(ChangeQuery(filter, includesValues: true), at: revision)

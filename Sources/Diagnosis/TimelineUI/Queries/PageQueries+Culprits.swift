@@ -12,6 +12,8 @@ struct IncidentCause: Sendable {
   /// The message of the check that fails since the change; nil if the change is only a suspect.
   var finding: String?
   var revertCommand: String?
+  var owner: String?
+  var undoNotes: [String] = []
   /// The limits that cut the search short, as sentences.
   var limits: [String] = []
 }
@@ -20,7 +22,7 @@ extension PageQueries {
   /// The number of lanes whose incidents are examined.
   private static let maximumIncidents: Int = 50
   /// After this long no further search begins, and the page asks again.
-  private static let searchBudget: Duration = .milliseconds(400)
+  static let searchBudget: Duration = .milliseconds(400)
 
   /// Returns the causes of the first incidents by workload, and whether all of them are known.
   func causes(
@@ -67,7 +69,8 @@ extension PageQueries {
       let finding = answer.subject.key == workload ? failure : "\(answer.subject): \(failure)"
       return IncidentCause(
         change: answer.change, finding: answer.verdict == .proven ? finding : nil,
-        revertCommand: answer.undo?.command, limits: answer.limits)
+        revertCommand: answer.lastingCommand, owner: answer.origin?.text,
+        undoNotes: answer.undoNotes, limits: answer.limits)
     }
     return IncidentCause()
   }

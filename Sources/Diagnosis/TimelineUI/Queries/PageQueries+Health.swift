@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import JSONDocument
 import Keyspace
@@ -39,15 +40,19 @@ extension PageQueries {
         namespace: scope, displayed: report.revision, retained: retained, health: health,
         from: history)
     }
+    let ownership = Ownership(in: history, known: index.origins, deadline: .now + Self.searchBudget)
+    let sets = try await ownership.sets(
+      of: index.changes.all.filter { report.window.contains($0.event.timeMilliseconds) })
+    index.origins = ownership.known
     indexes.store(index, for: scope)
 
     let lanes = report.lanes(in: health, faults: index.checks.faults)
     let found = try await causes(of: report.incidents(in: lanes, changes: index.changes), history)
-    var response = report.json(lanes, changes: index.changes, causes: found.causes)
+    var response = report.json(lanes, changes: index.changes, sets: sets, causes: found.causes)
     let known = try await history.moment(
       .revision(min(max(index.knownSince, retained.lowerBound), retained.upperBound)))
     response["knownSince"] = .unsigned(known.timeMilliseconds ?? known.oldestMilliseconds ?? 0)
-    response["isPartial"] = .bool(!isChecked || !found.isComplete)
+    response["isPartial"] = .bool(!isChecked || !found.isComplete || !ownership.isComplete)
     let withheld = index.checks.failedLists.union(
       index.withheld.filter { history.recording != nil || HealthIndex.resources.contains($0) }
     ).sorted()

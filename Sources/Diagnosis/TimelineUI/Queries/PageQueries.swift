@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterMessages
 import ClusterTools
 import JSONDocument
@@ -155,8 +156,12 @@ struct PageQueries: Sendable {
     -> JSONValue
   {
     let (key, revision) = (try parameters.object().prefix, try parameters.number("at"))
-    return try await history.lastChange(of: key, notAfter: revision)?.detail
-      ?? ["absence": "The object did not exist at this revision, or you may not list it."]
+    guard let change = try await history.lastChange(of: key, notAfter: revision) else {
+      return ["absence": "The object did not exist at this revision, or you may not list it."]
+    }
+    var detail = change.detail
+    detail["owner"] = try await Ownership(in: history).origin(of: change).map { .string($0.text) }
+    return detail
   }
 
   private func tree(_ parameters: PageParameters, _ history: any LogSource) async throws

@@ -51,6 +51,7 @@ struct PageParameters: Sendable {
     filter.namespace = try values["namespace"].map(Self.checked)
     filter.user = values["user"]
     filter.isExternalOnly = values["external"] != nil
+    filter.includesRoutine = !filter.isExternalOnly
     filter.includesLeaseRenewals = values["leases"] != nil
     if values["key"] != nil { filter.reference = try object() }
     if let selector = values["selector"] {

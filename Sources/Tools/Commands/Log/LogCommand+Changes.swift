@@ -6,10 +6,11 @@ import LogTools
 extension LogCommand {
   struct Changes: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-      abstract: "List what people and outside tools changed, one entry per kubectl or Helm run.",
+      abstract: "List what people and outside tools changed, one entry per run, sync or release.",
       discussion: """
         Leaves out the writes of the built-in controllers, the scheduler and the kubelets, as well \
-        as Events, Lease renewals and operators' status updates. The filters select entries; an \
+        as Events, Lease renewals and routine writes. An entry names the application or release that \
+        made it, or from which it drifted. The filters select entries; an \
         entry always has all writes of its run. `taffrail log revert --change CHANGE` undoes \
         an entry. With a namespace, standard error names the cluster-scoped changes that affect it.
         """)
@@ -24,6 +25,8 @@ extension LogCommand {
     @OptionGroup var times: LogTimeOptions
     @Option(help: "Print only this many of the most recent entries.")
     var tail: Int?
+    @Flag(help: "Include operators' reports, autoscaling, and nodes that come and go.")
+    var routine: Bool = false
     @Option(
       name: .shortAndLong,
       help: "Output format; wide lists every write, and json prints one entry per line.")
@@ -41,6 +44,7 @@ extension LogCommand {
         showsSecrets: redaction.showSecrets, namespace: filters.namedNamespace(resources))
       var filter = try await filters.filter(resources, in: opened)
       (filter.sinceMilliseconds, filter.untilMilliseconds) = try times.range()
+      filter.includesRoutine = routine
       let sets = try await opened.source.changeSets(ChangeQuery(filter), last: tail ?? .max)
       // A closed pipe ends the program, as it does other filters.
       signal(SIGPIPE, SIG_DFL)

@@ -36,11 +36,11 @@ extension LogCommand {
     func run() async throws {
       let (source, filter, covered) = try await showPast()
       guard follow else { return }
-      try await source?.follow(filter, after: covered) { show($0) }
+      try await source?.follow(filter, after: covered) { await show($0, in: source) }
       guard let recording = log.recording else { return }
       try await RecordingReader(recording, showsSecrets: redaction.showSecrets).follow(
         filter, after: covered, notice: { LogOutput.note(TerminalText.escaped($0)) },
-        receive: { show($0) })
+        receive: { await show($0, in: $1) })
     }
 
     /// Returns no source for a recording, whose view must not stay open.
@@ -67,18 +67,20 @@ extension LogCommand {
           newest += changes
           return newest.count < tail
         }
-        show(newest.prefix(tail).reversed())
+        await show(newest.prefix(tail).reversed(), in: source)
       } else {
         covered = try await source.forEachPage(ChangeQuery(filter)) { changes in
-          show(changes)
+          await show(changes, in: source)
           return true
         }
       }
       return (source.recording == nil ? source : nil, filter, covered)
     }
 
-    private func show(_ changes: [Change]) {
-      for line in changes.map(EventLine.init) {
+    private func show(_ changes: [Change], in source: (any LogSource)?) async {
+      // A failed lookup must not end a list that follows the log.
+      let origins = try? await source.map { Ownership(in: $0) }?.origins(of: changes)
+      for line in changes.map({ EventLine($0, origin: origins?[$0.event.version]) }) {
         if output == .json {
           print(TerminalText.escaped(line.json(includeObject: false).text))
         } else {

@@ -214,12 +214,22 @@ extension LogCommand {
             + "cause and run this command again to plan the rest")
       }
       let stale = try await handleStalePods(resolved, opened, client)
+      if !comparison.steps.isEmpty, let owners = Self.owners(of: plan) {
+        Self.say(
+          "\(owners) may have put the change back already; the plan above has the undo that lasts.")
+      }
       try Self.requireRestored(comparison)
       try await requireAllFields(resolved, opened)
       // Stale pods and the rest of a change do not heal by waiting.
       let waits = stale == 0 && resolved.remainder == nil
       let checks = await reportChecks(plan, resolved, opened, start: start, waits: waits)
-      Self.conclude(comparison, resolved, staleWorkloads: stale, checks: checks)
+      Self.conclude(
+        comparison, resolved, owners: Self.owners(of: plan), staleWorkloads: stale, checks: checks)
+    }
+
+    /// Names the owners that would put the change back; nil if there are none.
+    private static func owners(of plan: RevertPlan) -> String? {
+      plan.healings.isEmpty ? nil : listed(plan.healings.map(\.owner.description))
     }
 
     /// Lists the checks that fail and passed at the target. Returns a reservation, or nil if none.
@@ -248,10 +258,12 @@ extension LogCommand {
 
     /// Prints the last line of a revert whose objects are as at the target.
     private static func conclude(
-      _ comparison: RevertPlan, _ resolved: RevertTargetOptions.Resolved, staleWorkloads: Int,
+      _ comparison: RevertPlan, _ resolved: RevertTargetOptions.Resolved, owners: String?,
+      staleWorkloads: Int,
       checks: String?
     ) {
       let reservations = [
+        owners.map { "\($0) will put the change back unless it is undone at its source" },
         resolved.remainder == nil ? nil : "the rest of the change is not undone",
         staleWorkloads == 0 ? nil : "the pods above need a restart", checks,
       ].compactMap(\.self)

@@ -21,12 +21,16 @@ extension LogCommand {
     func run() async throws {
       let opened = try await log.open(showsSecrets: redaction.showSecrets, namespace: namespace)
       let changes = try await opened.source.changes(at: revision)
+      let ownership = Ownership(in: opened.source)
       for change in changes {
+        let origin = try await ownership.origin(of: change)
         if output == .json {
-          print(TerminalText.escaped(EventLine(change).json(includeObject: true).text))
+          print(
+            TerminalText.escaped(EventLine(change, origin: origin).json(includeObject: true).text))
         } else {
           print(
-            EventReport.text(change, whole: output == .wide, color: color || isatty(1) == 1),
+            EventReport.text(
+              change, origin: origin, whole: output == .wide, color: color || isatty(1) == 1),
             terminator: "")
         }
       }

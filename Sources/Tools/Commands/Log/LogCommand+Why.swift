@@ -18,12 +18,15 @@ extension LogCommand {
         """)
 
     @OptionGroup var target: LogObjectOptions
+    @Flag(help: "Also consider operators' reports, autoscaling, and nodes that come and go.")
+    var routine: Bool = false
 
     func run() async throws {
       let (log, object, revision) = try await target.open()
       let source = log.source
       let chains = try await source.chains(of: object, at: revision)
       var question = Question()
+      question.includesRoutine = routine
       question.secrets = log.secretSource
       if revision == .max { question.log = log.kubeconfig.map(Self.logReader) }
       let diagnosis = try await source.diagnosis(of: object, at: revision, question)

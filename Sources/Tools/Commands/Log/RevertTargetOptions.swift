@@ -95,7 +95,8 @@ struct RevertTargetOptions: ParsableArguments {
       return Resolved(
         request: .undo(set.changes),
         heading: "Undo change \(set.firstRevision) (\(revisions)): \(set.title) by \(set.who) at "
-          + "\(TimeExpression.text(set.timeMilliseconds)).", reason: "revert of \(revisions)")
+          + TimeExpression.text(set.timeMilliseconds)
+          + (set.origin.map { " (\($0.text))." } ?? "."), reason: "revert of \(revisions)")
     }
     let changes = try await log.source.changes(at: revision ?? 0).filter { !$0.event.isInternal }
     guard let event = changes.first?.event else {

@@ -1,4 +1,5 @@
 import Keyspace
+import LogHistory
 
 extension LogSource {
   /// Returns the runs of people and outside tools that made a change that `query` matches.
@@ -19,8 +20,9 @@ extension LogSource {
     var found: [Revision: ChangeSet] = [:]
     var matches: [Change] = []
     var batchSize = count
+    let ownership = Ownership(in: self)
     func groupMatches() async throws {
-      for set in try await self.sets(containing: matches.reversed()) {
+      for set in try await self.sets(containing: matches.reversed(), ownership) {
         found[set.firstRevision] = set
       }
       matches = []
@@ -55,15 +57,15 @@ extension LogSource {
   /// Returns the writes of the run that made an external change; nil if the run is very long.
   ///
   /// Unlike `changeSet(containing:)`, it reads only the revisions next to the run, and so misses what
-  /// the run writes after a pause of hundreds of other writes. Only Helm waits that long, for hooks,
-  /// so its runs are read in full.
-  package func run(containing change: Change) async throws -> [Change]? {
+  /// the run writes after a pause of hundreds of other writes. Only owners wait that long, for hooks,
+  /// so their runs are read in full.
+  package func run(containing change: Change, _ ownership: Ownership) async throws -> [Change]? {
     let (revision, margin): (Revision, Revision) = (change.event.revision, 500)
     var filter = LogFilter(externalWritesOf: [change])
     if restrictedNamespace != nil {
       filter.namespace = ObjectReference(key: change.event.key)?.namespace
     }
-    guard change.event.program != "helm" else {
+    guard try await ownership.origin(of: change)?.author != .owner else {
       let query = ChangeQuery(filter, after: max(revision, 1) - 1, through: revision)
       return try await changeSets(query).first?.changes
     }
@@ -71,9 +73,7 @@ extension LogSource {
     for reach in [margin, 8 * margin] {
       let first = max(revision - min(revision, reach), oldest == 1 ? 1 : oldest + 1)
       let context = try await read(filter, in: first..<max(first, revision + reach))
-      let set = ChangeGrouper.sets(of: context).first { set in
-        set.changes.contains { $0.event.revision == revision }
-      }
+      let set = try await ownership.sets(of: context, containing: [revision]).first
       guard let set else { return [change] }
       if set.lastRevision - set.firstRevision <= reach / 2 { return set.changes }
     }
@@ -81,7 +81,9 @@ extension LogSource {
   }
 
   /// Groups `matches`, which are in revision order, with the other writes of their users.
-  private func sets(containing matches: [Change]) async throws -> [ChangeSet] {
+  private func sets(containing matches: [Change], _ ownership: Ownership) async throws
+    -> [ChangeSet]
+  {
     var result: [ChangeSet] = []
     var rest = matches[...]
     // The history between distant matches is not read.
@@ -91,14 +93,16 @@ extension LogSource {
         defer { time = change.event.timeMilliseconds }
         return change.event.timeMilliseconds <= time + 2 * ChangeGrouper.horizonMilliseconds
       }
-      result += try await sets(containingNearby: Array(nearby))
+      result += try await sets(containingNearby: Array(nearby), ownership)
       rest = rest.dropFirst(nearby.count)
     }
     return result
   }
 
   /// Widens the range that is read until it extends a horizon beyond every selected set.
-  private func sets(containingNearby matches: [Change]) async throws -> [ChangeSet] {
+  private func sets(containingNearby matches: [Change], _ ownership: Ownership) async throws
+    -> [ChangeSet]
+  {
     let revisions = Set(matches.map(\.event.revision))
     let filter = LogFilter(externalWritesOf: matches)
     var context: [Change] = []
@@ -122,9 +126,7 @@ extension LogSource {
         context.sort { $0.event.revision < $1.event.revision }
         loaded = needed
       }
-      selected = ChangeGrouper.sets(of: context).filter { set in
-        set.changes.contains { revisions.contains($0.event.revision) }
-      }
+      selected = try await ownership.sets(of: context, containing: revisions)
     }
   }
 
@@ -205,11 +207,8 @@ extension LogFilter {
     self.init()
     isExternalOnly = true
     includesLeaseRenewals = false
+    includesRoutine = changes.contains(where: \.isRoutine)
     let users = Set(changes.map(\.event.provenance.user))
     writers = users.count <= Self.maximumWriters ? users : nil
   }
-}
-
-extension LoggedEvent {
-  fileprivate var version: KeyVersion { KeyVersion(key: key, revision: revision) }
 }

@@ -1,4 +1,5 @@
 import Keyspace
+import LogHistory
 
 /// The writes of one run of a client, such as `kubectl apply` or `helm upgrade`.
 public struct ChangeSet: Sendable, Hashable {
@@ -18,9 +19,13 @@ public struct ChangeSet: Sendable, Hashable {
   public var releaseStatus: String?
   /// The command and its changes in one line. Contains users' text; escape it for terminals.
   public var summary: String
+  /// The owner that made the run, or the first from which it drifted.
+  public var origin: Origin?
 
   /// Fails if `changes` is empty.
-  public init?(changes: [Change], command: String, releaseStatus: String? = nil) {
+  public init?(
+    changes: [Change], command: String, releaseStatus: String? = nil, origin: Origin? = nil
+  ) {
     guard let first = changes.first?.event, let last = changes.last?.event else { return nil }
     self.changes = changes
     self.command = command
@@ -28,7 +33,8 @@ public struct ChangeSet: Sendable, Hashable {
     firstRevision = first.revision
     lastRevision = last.revision
     timeMilliseconds = first.timeMilliseconds
-    who = first.who
+    self.origin = origin
+    who = (changes.first { !$0.event.hasUnknownAuthor }?.event ?? first).who
     summary = ""
     summary = [title, objectSummary()].filter { !$0.isEmpty }.joined(separator: ": ")
   }
@@ -61,7 +67,7 @@ public struct ChangeSet: Sendable, Hashable {
   /// One change per object: its deletion or creation if the run has one, or else its last change.
   /// Leaves out a Helm run's release records, and the objects that the server adds to a request's
   /// transaction, such as a Service's IPAddress or a quota's usage.
-  private var principalChanges: [Change] {
+  var principalChanges: [Change] {
     var revision: Revision = 0
     var result: [Change] = []
     var indices: [Key: Int] = [:]

@@ -1,0 +1,242 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import LogHistory
+
+/// An Application's operation is one sync, and its history has the revision before it.
+struct ArgoCD: Owner {
+  private static let resource: String = "applications.argoproj.io"
+  private static let manager: String = "argocd-controller"
+  private static let pauseAnnotation: String = "argocd.argoproj.io/skip-reconcile"
+
+  func claim(_ write: Change, _ marks: ObjectMarks) -> Claim? {
+    let isAuthor = write.event.isWritten(
+      by: Self.manager, "argocd-application-controller", "argocd")
+    var instance: Substring?
+    if let id = marks.annotation("argocd.argoproj.io/tracking-id") {
+      // APPLICATION:GROUP/KIND:NAMESPACE/NAME. A copy on another object does not count.
+      let parts = id.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+      guard parts.count == 3, let object = ObjectReference(key: write.event.key),
+        isAuthor == true
+          || parts[1].hasSuffix("/" + marks.kind)
+            && parts[2].hasSuffix("\(object.namespace ?? "")/\(object.name ?? "")")
+      else { return nil }
+      instance = parts[0]
+    } else if isAuthor == true || marks.managers.contains(Self.manager) {
+      instance =
+        (marks.label("argocd.argoproj.io/instance") ?? marks.label("app.kubernetes.io/instance"))?[
+          ...]
+    }
+    // NAMESPACE_NAME outside Argo CD's own namespace.
+    guard let names = instance?.split(separator: "_", maxSplits: 1).map(String.init),
+      let name = names.last
+    else { return nil }
+    return Claim(
+      owner: OwnerName(
+        tool: "Argo CD", kind: "Application", namespace: names.dropLast().joined(), name: name,
+        resource: Self.resource), isAuthor: isAuthor)
+  }
+
+  func revision(of owner: OwnerName, at write: Change, in history: OwnerHistory) async throws
+    -> OwnerRevision?
+  {
+    guard let (owner, application) = try await find(owner, at: write.event.revision, in: history)
+    else { return nil }
+    var revision = OwnerRevision(owner: owner, isActive: application.isSyncing)
+    if application.json.meta.isBeingDeleted {
+      (revision.isActive, revision.run) = (true, "deletion")
+      revision.edit = try await history.lastEdit(of: [owner.key], before: write)
+      return revision
+    }
+    // After a gap, a recording has the writes of several syncs in any order.
+    guard application.isSyncing, write.event.evidence?.sighting != .relisted else {
+      return OwnerRevision(owner: owner)
+    }
+    let step = try await step(of: application, owner, at: write, in: history)
+    (revision.from, revision.to) = (step.from, step.to)
+    revision.repository = GitRange.disclosed(url: step.source.url)
+    revision.run =
+      "\(application.startedAt) \(application.request.revisions) \(application.healAttempts)"
+    if let before = application.history.last?.sources, !before.isEmpty,
+      before != application.sources
+    {
+      revision.edit = try await history.lastEdit(
+        of: [owner.key], field: "spec.source", before: write)
+    }
+    return revision
+  }
+
+  func healing(
+    of write: Change, by revision: OwnerRevision, restored: Set<Key>, in history: OwnerHistory
+  ) async throws -> Healing? {
+    guard let (owner, application) = try await find(revision.owner, at: .max, in: history) else {
+      if try await history.isDeleted(revision.owner.key) { return nil }
+      return Healing(
+        owner: revision.owner,
+        effect:
+          "puts it back at its next sync, or at once if it self-heals; its settings could not be read"
+      )
+    }
+    var healing = Healing(owner: owner, effect: "puts it back at its next sync")
+    let isPaused = application.json.meta.annotation(Self.pauseAnnotation) == "true"
+    guard application.isAutomated || isPaused else { return healing }
+    healing.resume = owner.kubectl("annotate", Self.pauseAnnotation + "-")
+    guard !isPaused else {
+      healing.effect = "is paused, and puts it back once it syncs again"
+      return healing
+    }
+    healing.effect =
+      application.selfHeals
+      ? "self-heals, and puts it back at once" : "puts it back with the next commit"
+    healing.pause = owner.kubectl("annotate", "--overwrite", Self.pauseAnnotation + "=true")
+    if let set = application.json.meta.controller {
+      healing.effect +=
+        "; a pause lasts only if \(set.kind) \(set.name) lists its annotation in spec.preservedFields.annotations"
+    }
+    return healing
+  }
+
+  func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
+    -> OwnerUndo?
+  {
+    let (owner, moment) = (revision.owner, write.event.revision)
+    guard let from = revision.from, from != revision.to,
+      let application = try await history.object(owner.key, at: moment).map(Application.init)
+    else { return OwnerUndo(withoutCommits: revision) }
+    let step = try await step(of: application, owner, at: write, in: history)
+    if application.history.contains(where: { $0.revision(step.index) == step.to }) {
+      return OwnerUndo(notes: [
+        "This sync went back to an earlier revision. Sync \(owner) to \(from) again."
+      ])
+    }
+    // Commits that changed nothing for the application have no entry in its history.
+    let synced = try await history.neighbours(of: owner.key, at: moment, areLater: false)
+      .map(Application.init).prefix { $0.history.last == application.history.last }.filter(
+        \.isSynced
+      )
+      .compactMap { $0.comparison.revision(step.index) }.first { $0 != step.to }
+    let paths = application.sources.flatMap {
+      $0.paths(in: step.source, among: application.sources)
+    }
+    return GitRange(from: synced ?? from, to: step.to)?.undo(in: revision.repository, paths: paths)
+      ?? OwnerUndo(withoutCommits: revision)
+  }
+
+  /// Returns the first source whose revision the running sync changes.
+  private func step(
+    of application: Application, _ owner: OwnerName, at write: Change, in history: OwnerHistory
+  )
+    async throws -> (index: Int, source: Source, from: String?, to: String?)
+  {
+    var target = application.request
+    // A manual request may name a branch, which only its result resolves.
+    if !application.isAutomatic,
+      target.revisions.isEmpty || !target.revisions.allSatisfy(GitRange.isCommit)
+    {
+      var states = [application]
+      if !application.result.isPresent {
+        states = try await history.neighbours(
+          of: owner.key, at: write.event.revision, areLater: true
+        ).map(Application.init)
+      }
+      target =
+        states.first { $0.startedAt == application.startedAt && $0.result.isPresent }?.result
+        ?? target
+    }
+    let (last, sources) = (application.history.last, application.sources)
+    let index = sources.indices.first { target.revision($0) != last?.revision($0) } ?? 0
+    return (
+      index, sources.dropFirst(index).first ?? Source(), last?.revision(index),
+      target.revision(index)
+    )
+  }
+
+  /// The marks leave out Argo CD's own namespace.
+  private func find(_ owner: OwnerName, at revision: Revision, in history: OwnerHistory)
+    async throws -> (OwnerName, Application)?
+  {
+    var found = owner
+    if owner.namespace.isEmpty { found.namespace = "argocd" }
+    if let object = try await history.object(found.key, at: revision) {
+      return (found, Application(object))
+    }
+    guard owner.namespace.isEmpty else { return nil }
+    let all = try await history.objects(below: Key(Self.resource + "/"), in: nil, at: .max)
+    for namespace in Set(all.compactMap { ObjectReference(key: $0.write.key)?.namespace }).sorted()
+    {
+      found.namespace = namespace
+      guard
+        let application = try await history.object(found.key, at: revision).map(Application.init),
+        ["", namespace].contains(application.controllerNamespace)
+      else { continue }
+      return (found, application)
+    }
+    return nil
+  }
+}
+
+private struct Application: JSONView {
+  var json: JSONValue
+
+  init(_ json: JSONValue) { self.json = json }
+
+  var controllerNamespace: String { text("status", "controllerNamespace") }
+  var isAutomated: Bool { policy?.objectValue != nil && policy?["enabled"] != false }
+  var selfHeals: Bool { policy?["selfHeal"] == true }
+  var isSynced: Bool { text("status", "sync", "status") == "Synced" }
+  var isSyncing: Bool {
+    ["Running", "Terminating"].contains(text("status", "operationState", "phase"))
+  }
+  var startedAt: String { text("status", "operationState", "startedAt") }
+  var isAutomatic: Bool { operation?.at("initiatedBy", "automated") == true }
+  var healAttempts: Int64 { operation?.at("sync", "autoHealAttemptsCount")?.intValue ?? 0 }
+  var request: Revisions { Revisions(operation?["sync"] ?? .null) }
+  var result: Revisions { Revisions(json.at("status", "operationState", "syncResult") ?? .null) }
+  var comparison: Revisions { Revisions(json.at("status", "sync") ?? .null) }
+  /// The complete syncs that succeeded, oldest first.
+  var history: [Revisions] { list("status", "history").map(Revisions.init) }
+  var sources: [Source] {
+    request.sources.isEmpty ? Revisions(json["spec"] ?? .null).sources : request.sources
+  }
+
+  private var policy: JSONValue? { json.at("spec", "syncPolicy", "automated") }
+  private var operation: JSONValue? { json.at("status", "operationState", "operation") }
+}
+
+/// A part of an Application with either one source and revision, or lists of both.
+private struct Revisions: JSONView {
+  var json: JSONValue
+
+  init(_ json: JSONValue) { self.json = json }
+
+  var revisions: [String] { all("revision").compactMap(\.stringValue) }
+  var sources: [Source] { all("source").map(Source.init) }
+
+  func revision(_ index: Int) -> String? { revisions.dropFirst(index).first }
+
+  private func all(_ name: String) -> [JSONValue] {
+    list(name + "s").isEmpty ? json[name].map { [$0] } ?? [] : list(name + "s")
+  }
+}
+
+private struct Source: JSONView {
+  var json: JSONValue
+
+  init(_ json: JSONValue) { self.json = json }
+
+  var url: String { text("repoURL") }
+
+  /// Returns the directory and the value files that it reads from the repository of `changed`.
+  func paths(in changed: Source, among sources: [Source]) -> [String] {
+    let references = sources.filter { $0.url == changed.url }.map { "$\($0.text("ref"))/" }
+    let directory = url == changed.url ? json["path"]?.stringValue : nil
+    let files = list("helm", "valueFiles").compactMap(\.stringValue).compactMap { file -> String? in
+      if let reference = references.first(where: file.hasPrefix) {
+        return String(file.dropFirst(reference.count))
+      }
+      guard let directory else { return nil }
+      return file.hasPrefix("/") ? file : file.hasPrefix("..") ? "\(directory)/\(file)" : nil
+    }
+    return [directory].compactMap(\.self) + files
+  }
+}
