@@ -718,8 +718,8 @@ let testTargets: [Target] = [
       logging, nio, nioLocks, nioPosix,
     ],
     exclude: [
-      "Clients", "Corpus", "KubectlTour", "Monitoring", "Outbound", "Recorder", "Releases",
-      "TimelinePage", "Twin",
+      "Clients", "Corpus", "KubectlTour", "Monitoring", "Outbound", "Owners", "Recorder",
+      "Releases", "TimelinePage", "Twin",
     ]),
   tests(
     "EndToEnd", ["ChildProcesses", "ClusterHarness", "TestSupport"],

@@ -254,6 +254,7 @@ install_server() {
 # package_of PROGRAM: prints the conda-forge package and version that provide a program of the tests.
 package_of() {
   case $1 in
+    argocd) echo argocd-cli=3.4.3 ;;
     biome) echo biome=2.4.10 ;;
     coredns) echo coredns=1.8.4 ;;
     helm) echo kubernetes-helm=4.2.0 ;;
@@ -263,6 +264,7 @@ package_of() {
     kube-proxy | kubeadm | kubelet) echo kubernetes-node=1.34.3 ;;
     node) echo nodejs=22.22.3 ;;
     prometheus) echo prometheus=2.34.0 ;;
+    redis-server) echo redis-server=8.8.0 ;;
     weed) echo seaweedfs=4.18 ;;
     *) fail "no package is pinned for $1" ;;
   esac

@@ -9,7 +9,9 @@ CLUSTER_TARGETS = ("ProcessTests", "EndToEndTests")
 # Long suites whose members share nothing. Each member is a job.
 DIVIDED = re.compile(r"\.(Cluster|Corpus|DualStack|Node|Recorder)Tests$")
 # Jobs that keep a core busy take two slots, as the unit tests do.
-BUSY = re.compile(r"^EndToEndTests|\.(Corpus|ImportRehearsal|OutboundTwin|Plan|Recorder|TimelinePage|Torture)Tests")
+BUSY = re.compile(
+    r"^EndToEndTests|\.(Corpus|ImportRehearsal|OutboundTwin|Owners|Plan|Recorder|TimelinePage|Torture)Tests"
+)
 # These run two busy clusters, and take three.
 TWINS = re.compile(r"\.(Controller|Kubelet)TwinTests")
 # `log changes` separates Helm's runs at pauses of two seconds, so this job takes all slots.
