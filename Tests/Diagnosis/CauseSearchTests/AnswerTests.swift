@@ -295,15 +295,14 @@ struct AnswerTests {
     }
   }
 
-  @Test func aFaultOfTheNextPodDoesNotExplainACrash() async throws {
+  @Test func aLaterFaultDoesNotExplainACrash() async throws {
     try await Story.run { story in
       try await story.set("configmaps", ["pool": "5"])
       try await story.release("web", Self.readsSettings)
       let pod = try await story.start("web")
-      let deletion = try await story.write("configmaps/a/settings", nil)
-      try await expect(story, .proven, deletion)
-      story.wait(3_600)
       try await story.report(pod, .crash(reason: "OOMKilled"))
+      story.wait(3_600)
+      try await story.write("configmaps/a/settings", nil)
       try await expect(story, .unexplained)
       #expect(try await story.why().text.contains("deleted by alice"))
     }

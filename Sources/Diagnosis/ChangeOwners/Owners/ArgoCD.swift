@@ -80,7 +80,9 @@ struct ArgoCD: Owner {
     var healing = Healing(owner: owner, effect: "puts it back at its next sync")
     let isPaused = application.json.meta.annotation(Self.pauseAnnotation) == "true"
     guard application.isAutomated || isPaused else { return healing }
-    healing.resume = owner.kubectl("annotate", Self.pauseAnnotation + "-")
+    // The controller has dropped the events of the pause.
+    healing.resume = owner.kubectl(
+      "annotate", "--overwrite", Self.pauseAnnotation + "-", "argocd.argoproj.io/refresh=normal")
     guard !isPaused else {
       healing.effect = "is paused, and puts it back once it syncs again"
       return healing
@@ -141,7 +143,7 @@ struct ArgoCD: Owner {
       }
       target =
         states.first { $0.startedAt == application.startedAt && $0.result.isPresent }?.result
-        ?? target
+        ?? application.comparison
     }
     let (last, sources) = (application.history.last, application.sources)
     let index = sources.indices.first { target.revision($0) != last?.revision($0) } ?? 0
@@ -200,7 +202,10 @@ private struct Application: JSONView {
   }
 
   private var policy: JSONValue? { json.at("spec", "syncPolicy", "automated") }
-  private var operation: JSONValue? { json.at("status", "operationState", "operation") }
+  /// Its copy in the status may keep members of the operation before it.
+  private var operation: JSONValue? {
+    json["operation"] ?? json.at("status", "operationState", "operation")
+  }
 }
 
 /// A part of an Application with either one source and revision, or lists of both.
