@@ -398,7 +398,7 @@ let modules: [Target] = [
     "Diagnosis/CauseSearch",
     [
       "ChangeOwners", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory",
-      "LogTools", "PastCluster", "RecordedLog",
+      "LogTools", "PastCluster", "RecordedLog", "UserText",
     ]),
   module(
     "Diagnosis/LogRevert",

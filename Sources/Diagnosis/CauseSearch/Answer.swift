@@ -71,6 +71,8 @@ public struct Answer: Sendable {
   var lastEdit: Change?
   /// A write that has changed a field of the cause again.
   var laterEdit: Change?
+  /// Whether that write has put the fields back.
+  var isUndone: Bool = false
   /// A neighbour whose fault leaves a healthy object working.
   var faulty: Subject?
 
@@ -105,7 +107,10 @@ public struct Answer: Sendable {
       ("Owner", origin?.text), ("Edit behind it", ownerEdit.map(TraceText.line)),
       ("Field", field), ("Failure", failure.map { "\(subject)\(need): \($0)" }),
       ("Evidence", evidence), ("Trigger", trigger.map(TraceText.line)),
-      ("Edited again, so a revert reports a conflict", laterEdit.map(TraceText.line)),
+      (
+        isUndone ? "Already undone" : "Edited again, so a revert may need --overwrite",
+        laterEdit.map(TraceText.line)
+      ),
       ("Last change among them", lastEdit.map(TraceText.line)),
     ]
     for other in others {

@@ -5,6 +5,7 @@ import Keyspace
 import KubernetesCore
 import LogHistory
 import RecordedLog
+import UserText
 
 /// The command that undoes a change, or the harm for which none is offered.
 public enum UndoAdvice: Sendable, Hashable {
@@ -14,11 +15,20 @@ public enum UndoAdvice: Sendable, Hashable {
 
   /// The most objects of one change whose past is examined.
   private static let maximumObjects: Int = 100
+  /// The longest time between the deletion of an object and the creation that replaces it.
+  private static let replacementSeconds: Double = 3_600
 
   /// Offers to undo the whole change of a write, or else the write alone.
   init(undoing change: Change, isSuspect: Bool, in source: any LogSource) async throws {
     let write = change.event
     let command = "taffrail log revert "
+    if let target = try await Self.predecessor(of: write, in: source) {
+      let object = write.key.description.split(separator: "/").joined(separator: "/")
+      self = .command(
+        command + "\(ShellWord.quoted(object)) --overwrite --to \(target)" + source.commandFlags,
+        isWholeChange: false)
+      return
+    }
     if try await Self.isHarmless(runOf: change, isSuspect: isSuspect, in: source) {
       self = .command(command + "--change \(write.revision)" + source.commandFlags)
       return
@@ -35,6 +45,26 @@ public enum UndoAdvice: Sendable, Hashable {
   }
 
   public var command: String? { if case .command(let command, _) = self { command } else { nil } }
+
+  /// Returns the last revision of an object that one run deleted and another soon created again.
+  /// Undoing the creation alone would leave neither.
+  private static func predecessor(of write: LoggedEvent, in source: any LogSource) async throws
+    -> Revision?
+  {
+    guard write.previousRevision == 0, write.revision > 1, !write.subject.namespace.isEmpty,
+      !write.subject.isOne(of: .pods, .jobs, .persistentVolumeClaims)
+    else { return nil }
+    let query = ChangeQuery(through: write.revision - 1, newestFirst: true, limit: 16)
+    let earlier = try await source.writes(to: write.key, query).changes
+    guard
+      let request = earlier.first(where: { $0.previous?.object?.meta.isBeingDeleted == false })?
+        .event,
+      request.isDeletion, request.isExternal,
+      write.instant.seconds(since: request.instant) < replacementSeconds,
+      write.session == nil || request.session != write.session
+    else { return nil }
+    return request.revision - 1
+  }
 
   /// Returns the harm of undoing each object that a write's run has created.
   static func harms(ofRunOf change: Change, in source: any LogSource, _ ownership: Ownership)

@@ -74,7 +74,8 @@ extension RevertRequest {
     switch self {
     case .restore(let selection, let revision): return (revision, selection.namespace)
     case .undo(let changes):
-      let namespaces = Set(changes.map { ObjectReference(key: $0.event.key)?.namespace })
+      let namespaces = Set(
+        RevertReader.requested(changes).map { ObjectReference(key: $0.event.key)?.namespace })
       let first = changes.first?.event.revision ?? 1
       return (first - 1, namespaces.count == 1 ? namespaces.first ?? nil : nil)
     }

@@ -25,6 +25,11 @@ public struct Reverter: Sendable {
     var plan: RevertPlan
     (plan, input.immutableFields) = try await predict(input)
     if !input.immutableFields.isEmpty { plan = try await predict(input).plan }
+    for rejection in plan.forecast.rejections
+    where plan.steps.contains(where: { $0.isReplacement && $0.reference == rejection.reference }) {
+      input.rejectedReplacements[rejection.reference] = rejection.text
+    }
+    if !input.rejectedReplacements.isEmpty { plan = try await predict(input).plan }
     plan.healings = try await reader.healings(after: plan, for: request)
     return plan
   }

@@ -339,6 +339,36 @@ struct AnswerTests {
     }
   }
 
+  @Test func aChangeThatIsUndoneIsNotOfferedAgain() async throws {
+    try await Story.run { story in
+      try await story.set("configmaps", ["pool": "5"])
+      try await story.release("web", Self.readsSettings)
+      try await story.start("web")
+      try await story.set("configmaps", ["pool": "auto"])
+      try await story.start("web", .crash())
+      let undo = try await story.set("configmaps", ["pool": "5"])
+      #expect(try await expect(story, .likely).text.contains("Already undone: \(undo) "))
+    }
+  }
+
+  @Test func aSharedSecretThatIsPutBackIsNoLoss() async throws {
+    try await Story.run { story in
+      let reads: JSONObject = ["envFrom": [["secretRef": ["name": "settings"]]]]
+      try await story.set("secrets", ["password": "b2xk"])
+      for name in ["db", "web"] { try await story.release(name, reads) }
+      try await story.start("db")
+      try await story.expose("db")
+      try await story.release("web", Self.variable("DB_URL", "http://db:80"))
+      try await story.start("web")
+      let rotation = try await story.set("secrets", ["password": "bmV3"])
+      try await story.start("web")
+      try await expect(story, .proven, rotation)
+      try await story.set("secrets", ["password": "b2xk"])
+      try await story.start("web")
+      try await expect(story, .healthy)
+    }
+  }
+
   @Test func aSearchThatWasCutShortSaysSo() async throws {
     try await Story.run { story in
       let hosts = (0..<70).map { "s\($0)" }

@@ -103,7 +103,7 @@ final class Story {
     let owner = "\(name)-\(releases[name]?.revision ?? 0)"
     let key = "pods/a/\(owner)-\(seconds)"
     var pod = CoreV1.Pod(releases[name]?.template.json ?? [:])
-    pod.spec.nodeName = "node"
+    (pod.spec.nodeName, pod.metadata.uid) = ("node", key)
     pod.metadata.ownerReferences = [
       OwnerReference(
         apiVersion: "apps/v1", kind: "ReplicaSet", name: owner, uid: owner, isController: true)

@@ -64,6 +64,17 @@ struct UndoAdviceTests {
     }
   }
 
+  @Test func aReplacementIsUndoneByRestoringItsPredecessor() async throws {
+    try await TestHistory.run { history in
+      let first = try await history.write("services/a/web")
+      try await history.write("services/a/web", value: nil)
+      let second = try await history.write("services/a/web")
+      #expect(
+        try await advice(second, history).command
+          == "taffrail log revert services/a/web --overwrite --to \(first)")
+    }
+  }
+
   @Test func theHealthyRestOfAChangeStays() async throws {
     try await TestHistory.run { history in
       try await history.write("deployments.apps/a/web")

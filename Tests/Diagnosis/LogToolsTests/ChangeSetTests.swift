@@ -133,6 +133,20 @@ import Testing
     }
   }
 
+  @Test func concurrentRevertsStayApartAndWhole() async throws {
+    try await TestHistory.run { history in
+      for name in ["a", "b", "a"] {
+        let revert = Provenance(
+          user: "u", agent: "taffrail-revert", verb: "update", reason: "revert of \(name)")
+        try await history.commit("services/a/\(name)", [:], by: revert, at: 0)
+      }
+      #expect(
+        shape(try await history.source().changeSets(ChangeQuery())) == [
+          "taffrail-revert [1, 3]", "taffrail-revert [2]",
+        ])
+    }
+  }
+
   @Test func writesWithoutASessionFormBursts() async throws {
     try await TestHistory.run { history in
       let steps: [(user: String, name: String, milliseconds: UInt64)] = [

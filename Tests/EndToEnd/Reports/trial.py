@@ -184,7 +184,7 @@ class Trial:
 
     def ask_why(self, suffix, revision, *source):
         code, text = self.taffrail(suffix, "why", self.result["victim"], *source)
-        offers = [int(number) for number in re.findall(r"revert (?:--change )?(\d+)", text)]
+        offers = [int(number) + bool(to) for to, number in re.findall(r"revert (?:--change |(.* --to ))?(\d+)", text)]
         named = [int(number) for number in re.findall(r"\ACause \(\w+\): (\d+)", text)]
         return {"asked_at": revision, "exit": code, "named": named, "offers": list(dict.fromkeys(offers)), "guilty": []}
 

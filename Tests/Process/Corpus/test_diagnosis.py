@@ -225,6 +225,23 @@ class DiagnosisTests(unittest.TestCase):
         until("the quota as the cause", lambda: f"revert --change {bad}\n" in ns.taffrail("why deploy/web"))
         self.assertRegex(ns.taffrail("why deploy/web"), "Trigger: .*spec.replicas")
 
+    def test_the_undo_of_a_replaced_service_never_leaves_it_deleted(self):
+        for name, quota in ("regains", 2), ("crowded", 1):
+            ns = self.shop(name)
+            address = ns.get("services/web")["spec"]["clusterIP"]
+            ns.do(service("other", app="web"), "delete service web", service(app="www"))
+            ns.do(
+                deployment("client", container={"env": [{"name": "PEER", "value": "$(WEB_SERVICE_HOST)"}]}),
+                "rollout status deploy/client",
+                f"create quota services --hard services={quota}",
+                "wait quota/services --for jsonpath={.status.used.services}=2",
+            )
+            undo = json.loads(ns.taffrail("why service/web -o json").splitlines()[0])["answer"]["undo"]
+            output = self.cluster.run(f"{undo} --yes").stdout
+            spec = ns.get("services/web")["spec"]
+            self.assertEqual((spec["selector"], spec["clusterIP"] == address), ({"app": "web"}, quota == 2), output)
+            self.assertIn("holds the former cluster IP" if quota == 2 else "a fork rejected that", output)
+
     def test_why_names_a_replaced_certificate_and_shows_no_value(self):
         ns = self.shop("certificate")
         ns.do(

@@ -49,9 +49,17 @@ extension Investigation {
         answer.remedy =
           "The pod also reads \(listed(best.rivals.map(\.description))), which could not be compared. Ask a user who may list that before you undo anything."
       } else if let change = trace.externalChange, !change.event.deletesPod {
-        answer.laterEdit = try await laterEdit(than: change.event)
-        answer.undo = try await UndoAdvice(
-          undoing: change, isSuspect: best.proof == nil, in: source)
+        let later = try await laterEdit(than: change.event)
+        (answer.laterEdit, answer.isUndone) = (
+          later?.edit, later?.isUndo == true && best.proof == nil
+        )
+        if answer.isUndone {
+          answer.remedy =
+            "Wait for the pods to recover, or restart those that started with the change."
+        } else {
+          answer.undo = try await UndoAdvice(
+            undoing: change, isSuspect: best.proof == nil, in: source)
+        }
       }
     }
     if let start = best.trigger, let change = try await trace(of: start)?.externalChange,
@@ -134,16 +142,28 @@ extension Investigation {
     return reason
   }
 
-  /// Returns the newest write that has changed one of the same fields again.
-  private func laterEdit(than write: LoggedEvent) async throws -> Change? {
+  /// Returns the newest write that has changed one of the same fields again, and whether it has put
+  /// them all back.
+  private func laterEdit(than write: LoggedEvent) async throws -> (edit: Change, isUndo: Bool)? {
     guard try await checks.objects([write.subject]).first?.revision ?? 0 > write.revision else {
       return nil
     }
     var query = ChangeQuery(after: write.revision - 1, through: checks.now.revision, limit: 100)
     query.filter.isExternalOnly = true
     guard query.after >= checks.oldest else { return nil }
-    let changes = try await source.writes(to: write.key, query).changes
-    return changes.first.flatMap { first in changes.dropFirst().last { $0.overwrites(first) } }
+    let changes = try await checks.source.writes(to: write.key, query).changes
+    guard let first = changes.first,
+      let last = changes.dropFirst().last(where: {
+        $0.overwrites(first) && (write.session == nil || $0.event.session != write.session)
+      }),
+      // The history of the checks may have Secret values.
+      let shown = try await source.lastChange(of: write.key, notAfter: last.event.revision)
+    else { return nil }
+    return (
+      shown,
+      !last.event.isRedacted
+        && !Change(event: last.event, previous: first.previous).overwrites(first)
+    )
   }
 
   private func answerWithoutFault(status: StatusReason?) -> Answer {

@@ -129,6 +129,7 @@ extension Investigation {
   private func isUndone(_ edit: Change) -> Bool {
     let all = edits.filter { $0.event.key == edit.event.key }
     guard let last = all.first else { return false }
+    if last.event.isDeletion, last.event.subject.isOne(of: .services) { return edit != last }
     return all.contains {
       $0 != last && $0.event.revision <= edit.event.revision
         && Change(event: last.event, previous: $0.previous).edits.isEmpty

@@ -225,7 +225,19 @@ final class Investigation {
     if !found.isComplete {
       checks.limits.insert("Only the newest edits of roles, policies and Services were read.")
     }
-    edits = found.changes.filter { !$0.event.deletesPod }
+    let deletions = found.changes.map(\.event).filter {
+      $0.isDeletion && $0.subject.isOne(of: .services)
+    }
+    edits = found.changes.filter { edit in
+      // The API server deletes a Service's Endpoints in the name of the same user.
+      let write = edit.event
+      return !write.deletesPod
+        && !(write.isDeletion && write.subject.isOne(of: .endpoints)
+          && deletions.contains {
+            $0.subject.name == write.subject.name && $0.instant <= write.instant
+              && write.instant.seconds(since: $0.instant) < 2
+          })
+    }
     let isWell = !findings.contains { $0.severity == .harm || $0.isSymptom }
     let harm = findings.filter { $0.severity == .harm }
     losses = try await checks.losses(
@@ -242,6 +254,21 @@ final class Investigation {
           $0.kind == .serviceWithoutEndpoints && $0.isSameFault(as: loss)
             && graph.members.contains($0.subject)
         }
+    }
+    // Two states do not show that a pod started before both, and so with a third value of a Secret.
+    for (loss, edit) in losses
+    where loss.kind == .connectionBroken && edit.event.subject.isOne(of: .secrets) {
+      guard
+        let earlier = edits.first(where: {
+          $0.previous != nil && $0.event.instant < edit.event.instant && edit.overwrites($0)
+        })
+      else { continue }
+      for workload in graph.members.filter(\.isWorkload).compactMap(object)
+      where try await checks.pods(of: workload).contains(where: {
+        $0.createRevision < earlier.event.revision
+      }) {
+        losses.removeAll { $0.finding == loss }
+      }
     }
   }
 }

@@ -13,6 +13,8 @@ struct ChangeGrouper: Sendable {
   static let burstPauseMilliseconds: UInt64 = 2_000
   /// kubectl waits for nothing between the objects of a manifest.
   private static let kubectlPauseMilliseconds: UInt64 = 1_000
+  /// By default, a revert waits this long for a deletion.
+  private static let revertPauseMilliseconds: UInt64 = 120_000
 
   /// The maker of a series of runs.
   private enum Actor: Hashable {
@@ -68,6 +70,9 @@ struct ChangeGrouper: Sendable {
     var (actor, run): (Actor, String?) = (
       .writer(event.writer, isRoutine: change.isRoutine), event.session?.id
     )
+    // A revert gives all its writes one reason.
+    let isRevert = event.program == "taffrail-revert" && !event.provenance.reason.isEmpty
+    if isRevert { run = event.provenance.reason }
     if let origin, origin.author == .owner || origin.author == .other && event.hasUnknownAuthor {
       (actor, run) = (.owner(origin.nearest.owner), origin.nearest.run)
     }
@@ -77,7 +82,8 @@ struct ChangeGrouper: Sendable {
       run == nil
         ? Self.continuesBurst(
           last, with: event, of: actor, isRepeat: groups[known].targets.contains(target))
-        : last.pause(until: event) <= Self.horizonMilliseconds
+        : last.pause(until: event)
+          <= (isRevert ? Self.revertPauseMilliseconds : Self.horizonMilliseconds)
     {
       index = known
     } else {

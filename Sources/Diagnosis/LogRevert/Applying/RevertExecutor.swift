@@ -171,7 +171,8 @@ public struct RevertExecutor: Sendable {
           try await client.create(resource, namespace: reference.namespace, object: $0)
         }
         return true
-      } catch let error as APIStatus where error.reason == "AlreadyExists" || Self.isSettling(error)
+      } catch let error as APIStatus
+        where error.reason == "AlreadyExists" || Self.isSettling(error, of: step)
       {
         rejection = error
         guard error.reason == "AlreadyExists", let existing = try await get(reference, resource)
@@ -218,7 +219,8 @@ public struct RevertExecutor: Sendable {
   }
 
   /// Whether a create failed only because a controller has not caught up with an earlier step.
-  private static func isSettling(_ error: APIStatus) -> Bool {
+  private static func isSettling(_ error: APIStatus, of step: RevertPlan.Step) -> Bool {
+    if step.isReplacement, error.message.contains("exceeded quota") { return true }
     if error.code == 404 { return error.kind != "namespaces" }
     return error.code == 403
       && ["status unknown for quota", "error looking up service account"]

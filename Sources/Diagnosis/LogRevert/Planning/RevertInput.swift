@@ -73,6 +73,8 @@ struct RevertInput: Sendable {
   var autoscalers: [RevertSubject] = []
   /// The fields that the API does not let an update change, by object.
   var immutableFields: [ObjectReference: [String]] = [:]
+  /// The objects that a fork could not create again after their deletion, with its error.
+  var rejectedReplacements: [ObjectReference: String] = [:]
   /// The resources that the caller may not list.
   var withheldResources: [String] = []
   var isRecording: Bool = false

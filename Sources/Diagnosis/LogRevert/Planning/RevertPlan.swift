@@ -33,6 +33,8 @@ public struct RevertPlan: Sendable {
     var awaited: [(reference: ObjectReference, object: JSONValue)] = []
     /// The object that a later step creates in place of the deleted one.
     var replacement: JSONValue?
+    /// Whether the step is that later one.
+    var isReplacement: Bool = false
     /// Whether the create lets a terminating claim disappear although pods use it.
     var removesProtection: Bool = false
     /// The object whose steps must have succeeded.

@@ -54,7 +54,14 @@ extension RevertPlanner {
           subject,
           "it was created again later and differs in \(Self.list(replacement.overwritten))")
       }
-      if subject.reference.resource == "services", regainsClusterIP(of: target, from: current) {
+      if subject.reference.resource == "services",
+        input.rejectedReplacements[subject.reference] == nil,
+        regainsClusterIP(of: target, from: current)
+      {
+        note(
+          subject,
+          "clients that have learned \(CoreV1.Service(current).spec.clusterIP) since will need a restart"
+        )
         let object = ThreeWayMerge(base: present, target: desired, current: current).result
         return recreate(subject, current, as: object, because: "its cluster IP cannot change")
       }
@@ -92,6 +99,18 @@ extension RevertPlanner {
     let lost = ServiceAddresses.held(by: target).filter { !held.contains($0) }
     guard !lost.isEmpty else { return }
     tolerate(subject, "has \(held.joined(separator: ", ")), not \(lost.joined(separator: ", "))")
+    let former = CoreV1.Service(target).spec
+    guard let address = IPAddress(former.clusterIP), !ServiceAddresses.holds(address, desired),
+      !former.selector.isEmpty
+    else { return }
+    if let error = input.rejectedReplacements[subject.reference] {
+      note(
+        subject, "is not replaced to regain its cluster IP, because a fork rejected that: \(error)")
+    } else if input.services.contains(where: { ServiceAddresses.holds(address, $0) }) {
+      note(subject, "another Service has taken its cluster IP")
+    } else if !input.overwrites {
+      note(subject, "--overwrite replaces it to regain its cluster IP")
+    }
   }
 
   private mutating func update(
@@ -125,6 +144,9 @@ extension RevertPlanner {
     if FinishedWork.result(of: current, resource: resource) != nil || hasFinished(subject) {
       return skip(subject, "\(cause), and a replacement would run finished work again")
     }
+    if let error = input.rejectedReplacements[subject.reference] {
+      return skip(subject, "\(cause), and a fork rejected its replacement: \(error)")
+    }
     guard input.overwrites else {
       return conflict(subject, "\(cause); --overwrite deletes the object and creates it again")
     }
@@ -138,7 +160,9 @@ extension RevertPlanner {
     plan.steps.append(
       RevertPlan.Step(reference: subject.reference, action: .delete(current), replacement: creation)
     )
-    append(subject, .create(creation))
+    var second = step(subject, .create(creation))
+    second.isReplacement = true
+    plan.steps.append(second)
     note(subject, "is replaced, because \(cause)")
   }
 

@@ -7,7 +7,9 @@ import LogHistory
 extension RevertReader {
   /// Bounds the former versions that are examined for each object, newest first.
   private static let maximumStaleVersions: Int = 50
-  private static let podInputs: Set<String> = ["configmaps", "secrets", "serviceaccounts"]
+  private static let podInputs: Set<String> = [
+    "configmaps", "secrets", "serviceaccounts", "services",
+  ]
 
   /// Depends only on the history, so a later run finds the same pods until they restart.
   func staleWorkloads(after input: RevertInput) async throws -> [StaleWorkload] {
@@ -23,7 +25,9 @@ extension RevertReader {
       let used = Set(pods.flatMap(\.references).map { [$0.kind.resource.resource, $0.name] })
       var inputs: [StaleInput] = []
       for subject in subjects
-      where used.contains([subject.reference.resource, subject.reference.name ?? ""]) {
+      where subject.reference.resource == "services"
+        || used.contains([subject.reference.resource, subject.reference.name ?? ""])
+      {
         inputs += try await staleInputs(of: subject, since: input.targetRevision)
       }
       guard !inputs.isEmpty || admissions[namespace] != nil else { continue }

@@ -46,7 +46,7 @@ extension RevertReader {
   }
 
   /// Leaves out the keys that the server writes together with a request's object.
-  private static func requested(_ changes: [Change]) -> [Change] {
+  static func requested(_ changes: [Change]) -> [Change] {
     let services = Set(
       changes.filter { $0.event.key.hasPrefix(Key("services/")) }.map(\.event.revision))
     return changes.filter { change in

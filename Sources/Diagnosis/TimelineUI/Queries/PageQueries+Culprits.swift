@@ -56,16 +56,20 @@ extension PageQueries {
     return (causes, isComplete)
   }
 
-  /// Asks about the present, as `why` does. After a repair, only the start shows the failure.
+  /// Asks about the present, as `why` does. The middle of a past incident has more evidence than
+  /// its start, unless the repair has begun.
   private static func cause(of incident: Lane.Incident, in workload: Key, _ history: some LogSource)
     async throws -> IncidentCause
   {
     guard let object = LogHistory.ObjectReference(key: workload) else { return IncidentCause() }
-    for revision in (incident.end == nil ? [.max] : []) + [incident.start.revision] {
+    let start = incident.start.revision
+    for revision in [incident.end.map { (start + $0.revision) / 2 } ?? .max, start] {
       var question = Question()
-      question.isKnownToFail = revision != .max
+      question.isKnownToFail = revision == start
       let answer = try await history.diagnosis(of: object, at: revision, question).answer
-      guard let failure = answer.failure else { continue }
+      guard let failure = answer.failure,
+        [.max, start].contains(revision) || answer.change?.event.revision ?? .max <= start
+      else { continue }
       let finding = answer.subject.key == workload ? failure : "\(answer.subject): \(failure)"
       return IncidentCause(
         change: answer.change, finding: answer.verdict == .proven ? finding : nil,
