@@ -67,11 +67,15 @@ enum RoutineWrites {
       text.utf8.split { $0.isOne(of: " \n\",") }.map { String(decoding: $0, as: UTF8.self) }
     }
     let (before, after) = (words(change.old?.stringValue ?? "-"), words(new))
+    func isPresent(_ word: String) -> Bool {
+      milliseconds(ofRFC3339: word).map { max($0, time) - min($0, time) <= stampMilliseconds }
+        == true
+    }
+    // Data may be set to the present on purpose, so only a heartbeat counts there.
+    let isAnnotation = change.path.hasPrefix("metadata")
     return before.count == after.count && before != after
-      && zip(before, after).allSatisfy { old, new in
-        old == new
-          || milliseconds(ofRFC3339: new).map { max($0, time) - min($0, time) <= stampMilliseconds }
-            == true
+      && zip(before, after).allSatisfy {
+        $0 == $1 || isPresent($1) && (isAnnotation || isPresent($0))
       }
   }
 }

@@ -10,12 +10,12 @@ extension Answer {
 
   /// Adds the owner of the cause, and moves the undo to the place where it lasts.
   mutating func askOwners(in source: any LogSource) async throws {
-    guard let change else { return }
+    guard let change = change ?? lastEdit else { return }
     let ownership = Ownership(in: source)
     origin = try await ownership.origin(of: change)
     guard origin?.author == .owner, undo != nil else { return }
     let lasting = try await ownership.lastingUndo(of: change, field: field)
-    ownerUndo = lasting.byOwner
+    (ownerUndo, undoNotes) = (lasting.byOwner, lasting.byOwner?.notes ?? lasting.notes)
     var writes = [change]
     if lasting.write.event.key != change.event.key {
       ownerEdit = lasting.write
@@ -30,12 +30,9 @@ extension Answer {
     }
     guard lastingCommand != nil, ownerUndo != nil || ownerEdit != nil else { return }
     for write in writes {
-      ownerHarms += try await UndoAdvice.harms(ofRunOf: write, in: source, ownership)
+      undoNotes += try await UndoAdvice.harms(ofRunOf: write, in: source, ownership).map {
+        "Check first: the undo may \($0)."
+      }
     }
-  }
-
-  /// The sentences that belong to `lastingCommand`, or stand in for it.
-  public var undoNotes: [String] {
-    (ownerUndo?.notes ?? []) + ownerHarms.map { "Check first: the undo may \($0)." }
   }
 }

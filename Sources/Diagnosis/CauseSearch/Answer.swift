@@ -53,8 +53,8 @@ public struct Answer: Sendable {
   var ownerEdit: Change?
   /// Takes the place of `undo`, which the owner would overwrite.
   var ownerUndo: OwnerUndo?
-  /// The deletions of healthy objects to which the undo may lead the owner.
-  var ownerHarms: [String] = []
+  /// The sentences that belong to `lastingCommand`, or stand in for it.
+  public internal(set) var undoNotes: [String] = []
   /// The limits that cut the search short, as sentences.
   public internal(set) var limits: [String] = []
   /// The examined object, if it needs `subject`.

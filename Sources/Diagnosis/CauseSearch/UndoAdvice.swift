@@ -70,8 +70,11 @@ public enum UndoAdvice: Sendable, Hashable {
   static func harms(ofRunOf change: Change, in source: any LogSource, _ ownership: Ownership)
     async throws -> [String]
   {
+    guard let run = try await source.run(containing: change, ownership) else {
+      return ["delete objects that this long run has created"]
+    }
     var (seen, harms): (Set<Key>, [String]) = ([], [])
-    let created = try await (source.run(containing: change, ownership) ?? [change]).map(\.event)
+    let created = run.map(\.event)
       .filter {
         seen.insert($0.key).inserted && $0.previousRevision == 0
           && !$0.subject.isOne(of: .jobs, .pods)

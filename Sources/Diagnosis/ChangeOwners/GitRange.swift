@@ -41,13 +41,23 @@ struct GitRange: Sendable {
       command: "git revert --no-edit $(git rev-list --no-merges \(range)\(filter))",
       notes: [
         "Run it at the top of a clone of \(repository ?? "the repository"), and push.",
-        "`git log \(range)` lists the commits of the sync"
-          + (isWhole ? "." : ", also those to shared files elsewhere, which this leaves alone."),
+        isWhole
+          ? "`git log \(range)` lists the commits of the sync."
+          : "If the fault is in a file elsewhere, such as a Kustomize base, take its commit from `git log \(range)` instead.",
       ])
   }
 }
 
 extension OwnerUndo {
+  /// Adds the fate of the objects that the reverted commits have added.
+  mutating func notePruning(_ isEnabled: Bool) {
+    guard command != nil else { return }
+    notes.append(
+      isEnabled
+        ? "The next sync deletes any objects that these commits added."
+        : "Pruning is off, so any objects that these commits added stay until you prune them.")
+  }
+
   /// The advice for a step that no range of commits describes.
   init(withoutCommits revision: OwnerRevision) {
     let source = revision.repository ?? "the source of \(revision.owner)"

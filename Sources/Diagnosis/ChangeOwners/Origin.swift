@@ -39,6 +39,8 @@ struct OwnerRevision: Sendable, Hashable {
   var toChart: String?
   /// The edit of the owner, or of its settings, that led to the step. Without its values.
   var edit: Change?
+  /// A sentence on a second change that the same step applied.
+  var rival: String?
   /// Tells the step from the owner's others; nil if only time does.
   var run: String?
   /// Whether the owner was writing objects.

@@ -34,14 +34,16 @@ final class OwnerHistory {
     try await lastVersion(of: key, at: .max)?.write.kind == .delete
   }
 
-  /// Returns the objects below a prefix with their labels. It may lack objects that were deleted
+  /// Returns the objects below a prefix with their marks. It may lack objects that were deleted
   /// between `revision` and an earlier request, if none of the others was written meanwhile.
   func objects(below prefix: Key, in namespace: String?, at revision: Revision) async throws
     -> [Version]
   {
     if let known = lists[prefix], known.validity.contains(revision) { return known.value }
     var query = ObjectQuery(revision: revision, resource: prefix.resourceName, namespace: namespace)
-    (query.selection, query.fields) = (KeySelection(prefixes: [prefix]), ["metadata.labels"])
+    (query.selection, query.fields) = (
+      KeySelection(prefixes: [prefix]), ["metadata.labels", "metadata.annotations"]
+    )
     let page = try await visible { try await source.allObjects(query) }
     let found = (page?.objects ?? []).filter { $0.key.hasPrefix(prefix) }.map {
       ($0, $0.object ?? .null)

@@ -8,6 +8,8 @@ public struct LastingUndo: Sendable {
   public var write: Change
   /// Takes the place of that revert if an owner would repeat the write.
   public var byOwner: OwnerUndo?
+  /// Sentences that belong to the revert; those of `byOwner` are its own.
+  public var notes: [String] = []
 }
 
 extension Ownership {
@@ -29,11 +31,12 @@ extension Ownership {
       (write, origin) = (first, earlier)
       notes = [note, "The value comes from \(earlier.text)."]
     }
+    notes += origin.chain.compactMap(\.rival)
     let last = origin.further.last ?? origin.nearest
     write = origin.chain.compactMap(\.edit).last ?? write
     guard last.edit == nil,
       var undo = try await write.claim?.owner.undo(last, at: write, in: history)
-    else { return LastingUndo(write: write) }
+    else { return LastingUndo(write: write, notes: notes) }
     undo.notes += notes
     return LastingUndo(write: origin.further.isEmpty ? change : write, byOwner: undo)
   }

@@ -75,13 +75,26 @@ public final class Ownership {
     }
     for index in sets.indices.reversed() where delimited.contains(sets[index].firstRevision) {
       // An update has the marks of both versions, and so tells the most.
-      let claimed = (sets[index].principalChanges + sets[index].changes).filter { $0.claim != nil }
+      let claimed =
+        (sets[index].principalChanges + sets[index].changes.filter { !$0.event.isDeletion }).filter
+      { $0.claim != nil }
       guard let write = claimed.first(where: { $0.marks.count > 1 }) ?? claimed.first else {
         continue
       }
       sets[index].origin = try await origin(of: write)
     }
     return sets
+  }
+
+  /// Whether the owner of a write is taking the same step at another revision.
+  func continues(_ write: Change, at revision: Revision) async throws -> Bool {
+    guard let own = try await origin(of: write), own.author == .owner,
+      let (owner, claim) = write.claim
+    else { return false }
+    var probe = write
+    (probe.event.revision, probe.event.timeMilliseconds) = (revision, 0)
+    let other = try await owner.revision(of: claim.owner, at: probe, in: history)
+    return other?.isActive == true && other?.run == own.nearest.run && other?.to == own.nearest.to
   }
 
   private func nearestOrigin(of write: Change) async throws -> Origin? {

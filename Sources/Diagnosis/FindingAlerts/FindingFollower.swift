@@ -104,10 +104,17 @@ public struct FindingFollower {
   ) async -> Alert {
     var alert = Alert(state: .appeared, cluster: cluster, finding: finding)
     guard let object = ObjectReference(key: finding.subject.key) else { return alert }
-    let answer: Answer
+    var answer: Answer
     do {
       guard diagnoses else { throw LogToolError("too many faults appeared at once") }
       answer = try await source.diagnosis(of: object, at: .max, Question(finding: finding)).answer
+      // The fault may have been repaired since the check.
+      if answer.change == nil, let revision = checked?.revision,
+        try await source.moment(.latest).revision > revision
+      {
+        answer = try await source.diagnosis(of: object, at: revision, Question(finding: finding))
+          .answer
+      }
     } catch {
       alert.detail =
         "The search was cut short: \(error). For the cause, run: taffrail why "

@@ -24,10 +24,15 @@ struct OwnerTests {
       return try #require(try await history.source().changes(at: revision).first)
     }
 
-    func begin(_ name: String, from: String, to: String, in namespace: String = "argocd")
+    func begin(
+      _ name: String, from: String, to: String, in namespace: String = "argocd",
+      values: JSONValue? = nil
+    )
       async throws
     {
       let source: JSONValue = ["repoURL": "https://token@git.test/apps", "path": .string(name)]
+      var edited = source
+      edited["helm"] = values.map { ["valuesObject": $0] }
       let state: JSONValue = [
         "phase": "Running", "startedAt": .string(String(seconds)),
         "operation": ["sync": ["revision": .string(commit(to))]],
@@ -35,8 +40,11 @@ struct OwnerTests {
       try await write(
         "applications.argoproj.io/\(namespace)/\(name)",
         [
-          "spec": ["source": source, "syncPolicy": ["automated": ["selfHeal": true]]],
-          "status": ["operationState": state, "history": [["revision": .string(commit(from))]]],
+          "spec": ["source": edited, "syncPolicy": ["automated": ["selfHeal": true]]],
+          "status": [
+            "operationState": state,
+            "history": [["revision": .string(commit(from)), "source": source]],
+          ],
         ], by: "argocd-application-controller")
     }
 
@@ -52,7 +60,9 @@ struct OwnerTests {
     }
 
     @discardableResult
-    func record(_ version: Int, _ status: String) async throws -> Change {
+    func record(_ version: Int, _ status: String, by program: String = "Helm") async throws
+      -> Change
+    {
       try await write(
         "secrets/a/sh.helm.release.v1.web.v\(version)",
         [
@@ -61,7 +71,7 @@ struct OwnerTests {
               "name": "web", "version": .string(String(version)), "status": .string(status),
             ]
           ]
-        ], by: "Helm")
+        ], by: program)
     }
   }
 
@@ -132,8 +142,40 @@ struct OwnerTests {
       #expect(
         try await log.ownership.healings(of: [write], restored: [record]).first?.undo?.notes.first?
           .contains("up to 4") == true)
+      try await log.write(
+        "persistentvolumeclaims/a/data", ["metadata": ["annotations": marks]], by: "Helm")
+      let undo = try await log.ownership.lastingUndo(of: write).byOwner
+      #expect(
+        undo?.command == nil
+          && undo?.notes.first?.contains("delete persistentvolumeclaims/a/data") == true)
+      try await log.write("persistentvolumeclaims/a/data", nil, by: "Helm")
       try await log.write("secrets/a/sh.helm.release.v1.web.v1", nil, by: "Helm")
       #expect(try await log.ownership.lastingUndo(of: write).byOwner?.command == nil)
+    }
+  }
+
+  @Test(arguments: ["bad", "blue"])
+  func aParameterAndACommitInOneSyncAreToldApart(parameter: String) async throws {
+    try await TestHistory.run { history in
+      let log = Log(history)
+      try await log.begin("cart", from: "0", to: "1")
+      try await log.set("one", of: "cart", "good")
+      try await log.begin("cart", from: "1", to: "2", values: ["x": .string(parameter)])
+      let write = try await log.set("one", of: "cart", "bad")
+      let undo = try await log.ownership.lastingUndo(of: write)
+      #expect((undo.byOwner == nil) == (parameter == "bad"))
+      #expect(
+        (undo.byOwner?.notes ?? undo.notes).contains { $0.hasSuffix("may be the cause instead.") })
+    }
+  }
+
+  @Test func aRestoredRecordBeginsNoRun() async throws {
+    try await TestHistory.run { history in
+      let log = Log(history)
+      try await log.record(2, "pending-upgrade", by: "taffrail-revert")
+      log.seconds += 20
+      try await log.write("services/b/web", [:], by: "taffrail-revert")
+      #expect(try await history.source().changeSets(ChangeQuery()).count == 2)
     }
   }
 
@@ -151,6 +193,10 @@ struct OwnerTests {
     let table:
       [(program: String, resource: String, old: JSONValue?, new: JSONValue?, isRoutine: Bool)] = [
         ("manager", "dbs.a.io", ["status": 1], ["status": 2], true),
+        (
+          "terraform", "configmaps", ["data": ["end": "2030-01-01T00:00:00Z"]],
+          ["data": ["end": now]], false
+        ),
         ("kubectl", "dbs.a.io", ["status": 1], ["status": 2], false),
         ("manager", "dbs.a.io", ["spec": 1, "status": 1], ["spec": 2, "status": 2], false),
         ("manager", "configmaps", ["data": ["seen": earlier]], ["data": ["seen": now]], true),

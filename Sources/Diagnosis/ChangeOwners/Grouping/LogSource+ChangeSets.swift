@@ -58,20 +58,23 @@ extension LogSource {
   ///
   /// Unlike `changeSet(containing:)`, it reads only the revisions next to the run, and so misses what
   /// the run writes after a pause of hundreds of other writes. Only owners wait that long, for hooks,
-  /// so their runs are read in full.
+  /// and their state shows how far a run reaches.
   package func run(containing change: Change, _ ownership: Ownership) async throws -> [Change]? {
     let (revision, margin): (Revision, Revision) = (change.event.revision, 500)
     var filter = LogFilter(externalWritesOf: [change])
     if restrictedNamespace != nil {
       filter.namespace = ObjectReference(key: change.event.key)?.namespace
     }
-    guard try await ownership.origin(of: change)?.author != .owner else {
-      let query = ChangeQuery(filter, after: max(revision, 1) - 1, through: revision)
-      return try await changeSets(query).first?.changes
-    }
-    let oldest = try await moment(.latest).retained.lowerBound
-    for reach in [margin, 8 * margin] {
+    let retained = try await moment(.latest).retained
+    let oldest = retained.lowerBound
+    for reach in [margin, 8 * margin, 64 * margin] {
       let first = max(revision - min(revision, reach), oldest == 1 ? 1 : oldest + 1)
+      if first > oldest + 1, try await ownership.continues(change, at: first) { continue }
+      if revision + reach < retained.upperBound,
+        try await ownership.continues(change, at: revision + reach)
+      {
+        continue
+      }
       let context = try await read(filter, in: first..<max(first, revision + reach))
       let set = try await ownership.sets(of: context, containing: [revision]).first
       guard let set else { return [change] }

@@ -2,12 +2,13 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import LogHistory
+import UserText
 
 /// An Application's operation is one sync, and its history has the revision before it.
 struct ArgoCD: Owner {
   private static let resource: String = "applications.argoproj.io"
   private static let manager: String = "argocd-controller"
-  private static let pauseAnnotation: String = "argocd.argoproj.io/skip-reconcile"
+  fileprivate static let pauseAnnotation: String = "argocd.argoproj.io/skip-reconcile"
 
   func claim(_ write: Change, _ marks: ObjectMarks) -> Claim? {
     let isAuthor = write.event.isWritten(
@@ -62,6 +63,24 @@ struct ArgoCD: Owner {
     {
       revision.edit = try await history.lastEdit(
         of: [owner.key], field: "spec.source", before: write)
+      // A new parameter and new commits can arrive in one sync. The written values tell them apart.
+      if let edit = revision.edit?.event, step.from != step.to,
+        before.map(\.location) == application.sources.map(\.location),
+        let earlier = try await history.object(owner.key, at: edit.revision - 1).map(
+          Application.init),
+        !earlier.isSynced || earlier.comparison.revision(step.index) != step.to
+      {
+        let edited = Self.words(before.map(\.json.text)).symmetricDifference(
+          Self.words(application.sources.map(\.json.text)))
+        if edited.isDisjoint(with: Self.words([write.summary])) {
+          (revision.edit, revision.rival) = (
+            nil,
+            "The same sync applied edit \(edit.revision) of \(owner), which may be the cause instead."
+          )
+        } else {
+          revision.rival = "The same sync brought new commits, which may be the cause instead."
+        }
+      }
     }
     return revision
   }
@@ -78,7 +97,7 @@ struct ArgoCD: Owner {
       )
     }
     var healing = Healing(owner: owner, effect: "puts it back at its next sync")
-    let isPaused = application.json.meta.annotation(Self.pauseAnnotation) == "true"
+    let isPaused = application.isPaused
     guard application.isAutomated || isPaused else { return healing }
     // The controller has dropped the events of the pause.
     healing.resume = owner.kubectl(
@@ -91,9 +110,27 @@ struct ArgoCD: Owner {
       application.selfHeals
       ? "self-heals, and puts it back at once" : "puts it back with the next commit"
     healing.pause = owner.kubectl("annotate", "--overwrite", Self.pauseAnnotation + "=true")
-    if let set = application.json.meta.controller {
+    // An ApplicationSet removes the annotations that it does not preserve.
+    guard let controller = application.json.meta.controller, controller.kind == "ApplicationSet"
+    else { return healing }
+    let set = OwnerName(
+      kind: controller.kind, namespace: owner.namespace, name: controller.name,
+      resource: "applicationsets.argoproj.io")
+    guard
+      let kept = try await history.object(set.key, at: .max).map(Application.init)?
+        .preservedAnnotations
+    else {
       healing.effect +=
-        "; a pause lasts only if \(set.kind) \(set.name) lists its annotation in spec.preservedFields.annotations"
+        "; a pause lasts only if \(set) has its annotation in spec.preservedFields.annotations"
+      return healing
+    }
+    if !kept.contains(.string(Self.pauseAnnotation)) {
+      let patch: JSONValue = [
+        "spec": ["preservedFields": ["annotations": .array(kept + [.string(Self.pauseAnnotation)])]]
+      ]
+      healing.pause = healing.pause.map {
+        set.kubectl("patch", "--type=merge", "--patch=" + patch.text) + " && " + $0
+      }
     }
     return healing
   }
@@ -108,7 +145,9 @@ struct ArgoCD: Owner {
     let step = try await step(of: application, owner, at: write, in: history)
     if application.history.contains(where: { $0.revision(step.index) == step.to }) {
       return OwnerUndo(notes: [
-        "This sync went back to an earlier revision. Sync \(owner) to \(from) again."
+        application.isAutomatic
+          ? "The source went back to an earlier revision, as after a force push. Return it to \(from)."
+          : "This sync went back to an earlier revision. Sync \(owner) to \(from) again."
       ])
     }
     // Commits that changed nothing for the application have no entry in its history.
@@ -120,8 +159,33 @@ struct ArgoCD: Owner {
     let paths = application.sources.flatMap {
       $0.paths(in: step.source, among: application.sources)
     }
-    return GitRange(from: synced ?? from, to: step.to)?.undo(in: revision.repository, paths: paths)
+    var undo =
+      GitRange(from: synced ?? from, to: step.to)?.undo(in: revision.repository, paths: paths)
       ?? OwnerUndo(withoutCommits: revision)
+    guard let present = try await history.object(owner.key, at: .max).map(Application.init) else {
+      return undo
+    }
+    let name = ShellWord.quoted("\(owner.namespace)/\(owner.name)")
+    if present.isSyncing {
+      undo.notes.append(
+        "A sync is running, and blocks the next one. If it waits for the broken objects, end it: argocd app terminate-op \(name)"
+      )
+    }
+    if present.isPaused { undo.notes.append("Then resume \(owner), which is paused.") }
+    if !present.isAutomated {
+      undo.notes.append("Automated sync is off, so then run: argocd app sync \(name)")
+    }
+    undo.notePruning(present.prunes)
+    return undo
+  }
+
+  /// Returns the words of settings, without those that only structure them.
+  private static func words(_ texts: [String]) -> Set<Substring> {
+    Set(
+      texts.flatMap { $0.split(separator: "\\n") }.flatMap {
+        $0.split { !$0.isLetter && !$0.isNumber }
+      }
+    ).subtracting(["name", "value", "helm", "spec"])
   }
 
   /// Returns the first source whose revision the running sync changes.
@@ -184,6 +248,10 @@ private struct Application: JSONView {
 
   var controllerNamespace: String { text("status", "controllerNamespace") }
   var isAutomated: Bool { policy?.objectValue != nil && policy?["enabled"] != false }
+  var isPaused: Bool { json.meta.annotation(ArgoCD.pauseAnnotation) == "true" }
+  var prunes: Bool { policy?["prune"] == true }
+  /// Of an ApplicationSet.
+  var preservedAnnotations: [JSONValue] { list("spec", "preservedFields", "annotations") }
   var selfHeals: Bool { policy?["selfHeal"] == true }
   var isSynced: Bool { text("status", "sync", "status") == "Synced" }
   var isSyncing: Bool {
@@ -230,6 +298,8 @@ private struct Source: JSONView {
   init(_ json: JSONValue) { self.json = json }
 
   var url: String { text("repoURL") }
+  /// The members that select its files, as opposed to its parameters.
+  var location: [String] { [url, text("path"), text("chart"), text("targetRevision")] }
 
   /// Returns the directory and the value files that it reads from the repository of `changed`.
   func paths(in changed: Source, among sources: [Source]) -> [String] {

@@ -98,7 +98,12 @@ struct Flux: Owner {
       let range = GitRange(from: revision.from, to: revision.to),
       Self.parse(object.applied).reference == Self.parse(object.attempted).reference
     else { return OwnerUndo(withoutCommits: revision) }
-    return range.undo(in: revision.repository, paths: [object.path])
+    var undo = range.undo(in: revision.repository, paths: [object.path])
+    let present =
+      try await history.object(revision.owner.key, at: .max).map(Reconciled.init) ?? object
+    undo.notePruning(present.prunes)
+    if present.isSuspended { undo.notes.append("Then resume \(revision.owner).") }
+    return undo
   }
 
   /// Reads `[REFERENCE@]sha1:COMMIT`, or the earlier `REFERENCE/COMMIT`. Other text is its own ID.
@@ -120,6 +125,7 @@ private struct Reconciled: JSONView {
   var isRelease: Bool { text("kind") == "HelmRelease" }
   var url: String { text("spec", "url") }
   var path: String { text("spec", "path") }
+  var prunes: Bool { json.at("spec", "prune") == true }
   var isSuspended: Bool { json.at("spec", "suspend") == true }
   var correctsDrift: Bool { !isRelease || text("spec", "driftDetection", "mode") == "enabled" }
   var isEdited: Bool { json.at("status", "observedGeneration")?.intValue != json.meta.generation }

@@ -92,8 +92,26 @@ struct Helm: Owner {
     )
     if last.version > version {
       undo.notes.append(
-        "This also undoes the later revisions, up to \(last.version). To keep them, upgrade with the old value instead."
+        "This also undoes the later revisions, up to \(last.version), and deletes the objects that they added. To keep them, upgrade with the old value instead."
       )
+    }
+    let since = records.first { $0.version > target }?.write.createRevision ?? 0
+    let claims = try await history.objects(
+      below: Key("persistentvolumeclaims/\(owner.namespace)/"), in: owner.namespace, at: .max
+    )
+    .filter {
+      $0.write.createRevision > since
+        && HelmMarker(key: $0.write.key, object: $0.value)?.release == owner.name
+    }
+    if !claims.isEmpty {
+      let names = claims.map(\.write.objectName).joined(separator: ", ")
+      return OwnerUndo(notes: [
+        "Upgrade \(owner) with the old value. A rollback to revision \(target) would delete \(names)."
+      ])
+    }
+    // A recording shows server-side apply as a patch.
+    if write.event.provenance.verb == (write.event.evidence == nil ? "apply" : "patch") {
+      undo.notes.append("If a manual edit conflicts with it, --force-conflicts overwrites that.")
     }
     if Self.actions[last.status] != nil {
       undo.notes.append("Revision \(last.version) is \(last.status); stop that run first.")
@@ -103,7 +121,10 @@ struct Helm: Owner {
 
   func runs(among writes: [Change]) -> [OwnerRun] {
     var runs = HelmRuns()
-    for write in writes where write.event.session == nil { runs.add(write) }
+    // A revert or kubectl may write a record too.
+    for write in writes where write.event.program == "helm" || !write.event.isByCommandLine {
+      runs.add(write)
+    }
     return runs.all
   }
 
