@@ -3,6 +3,8 @@
 import html
 import json
 import re
+import time
+import urllib.parse
 
 from Harness.client import Client
 from Harness.cluster import Cluster
@@ -111,7 +113,25 @@ class Scenario:
             for word in words:
                 self.assertIn(word, text)
                 self.assertIn(word, alert["text"])
+        owner, revision = answer["owner"]["text"], answer["change"]["revision"]
+        for view in f"show {revision}", f"blame services/{ns.name}/web", f"list services/{ns.name}/web":
+            self.assertIn(owner, self.taffrail(f"log {view}"))
+        incident = self.incident(ns)
+        self.assertEqual((incident["owner"], incident["revert"]), (owner, answer["undo"]))
         return answer
+
+    def incident(self, ns):
+        """Returns the incident of the Service as the timeline page gets it."""
+        with self.cluster.start("taffrail", "ui", *self.source) as page:
+            url = page.printed(r"http://\S+\n").strip()
+
+            def examined():
+                now = int(time.time() * 1000)
+                query = f"namespace={ns.name}&search=services&since={now - 600000}&until={now}&at=99999999&limit=9"
+                lanes = Client(url).call("GET", f"{urllib.parse.urlsplit(url).path}api/lanes?{query}")["lanes"]
+                return [lane["incident"] for lane in lanes if lane.get("incident", {}).get("isExamined")]
+
+            return until("an incident", examined)[0]
 
     def warning(self, output):
         """Returns the scripts that pause and resume the owners, from the output of `revert`."""
