@@ -26,12 +26,14 @@ struct ContainerLog: Sendable {
     now: Timestamp, policy: LogRotationPolicy, reopen: @Sendable () async throws -> Void
   ) async throws {
     var status = stat()
-    guard stat(path, &status) == 0 else {
+    guard lstat(path, &status) == 0 else {
       guard errno == ENOENT, !path.isEmpty else { return }
       try FileManager.default.createDirectory(
         atPath: (path as NSString).deletingLastPathComponent, withIntermediateDirectories: true)
       return try await reopen()
     }
+    // A link leads to a file that the runtime manages, as Docker does.
+    guard status.st_mode & S_IFMT != S_IFLNK else { return }
     guard policy.maximumBytes >= 0, Int64(status.st_size) >= policy.maximumBytes else { return }
     for old in files.dropLast().dropLast(max(policy.maximumFiles - 2, 0)) { unlink(old) }
     let time = now.rfc3339().filter { $0 != "-" && $0 != ":" && $0 != "Z" }

@@ -8,10 +8,12 @@ import KubernetesCore
 /// A pure filter: bytes in, bytes out; an incomplete last line waits for its rest.
 struct ContainerLogFilter {
   var timestamps: Bool
-  /// Lines before it are dropped. Nil once one came that is not: those that follow are newer.
+  /// Lines before it are dropped.
   var since: Timestamp?
   /// Bytes that may still be put out; nil: no bound.
   var remainingBytes: Int?
+  /// Records that may still be read; nil for no limit.
+  var remainingRecords: Int?
 
   private var pending: [UInt8] = []
   private var continuesLine = false
@@ -25,8 +27,8 @@ struct ContainerLogFilter {
     remainingBytes = limitBytes
   }
 
-  /// Whether the bound on bytes has been reached.
-  var isExhausted: Bool { remainingBytes == 0 }
+  /// Whether the bound on bytes or records has been reached.
+  var isExhausted: Bool { remainingBytes == 0 || remainingRecords == 0 }
 
   mutating func filter(_ bytes: some Sequence<UInt8>) -> [UInt8] {
     var output: [UInt8] = []
@@ -60,27 +62,19 @@ struct ContainerLogFilter {
   }
 
   private mutating func append(_ line: [UInt8], to output: inout [UInt8]) {
-    // Three blanks end the head; a line without them was not written by a runtime.
-    var blanks: [Int] = []
-    for (position, byte) in line.enumerated() where byte == UInt8(ascii: " ") {
-      blanks.append(position)
-      if blanks.count == 3 { break }
-    }
-    guard blanks.count >= 2 else { return }
-    let time = line[..<blanks[0]]
-    let tag = line[(blanks[1] + 1)..<(blanks.count > 2 ? blanks[2] : line.count)]
-    let message = blanks.count > 2 ? line[(blanks[2] + 1)...] : []
+    guard remainingRecords != 0 else { return }
+    remainingRecords? -= 1
+    guard let record = ContainerLogRecord.parse(line) else { return }
     // Runtimes write times of the machine's own zone.
-    if let since, let written = Timestamp(parsing: String(decoding: time, as: UTF8.self)) {
+    if let since, let written = Timestamp(parsing: String(decoding: record.time, as: UTF8.self)) {
       if written < since { return }
-      self.since = nil
     }
     if timestamps, !continuesLine {
-      output += Self.fixedWidth(time)
+      output += Self.fixedWidth(record.time)
       output.append(UInt8(ascii: " "))
     }
-    output += message
-    continuesLine = tag.first == UInt8(ascii: "P")
+    output += record.message
+    continuesLine = record.isPartial
     if !continuesLine { output.append(UInt8(ascii: "\n")) }
   }
 }
@@ -100,20 +94,17 @@ enum LogTail {
   static func start(
     ofLast lines: Int, size: Int, read: (_ offset: Int, _ count: Int) throws -> [UInt8]
   ) rethrows -> (offset: Int, missing: Int) {
-    if lines <= 0 { return (size, 0) }
     var found = 0
     var end = size
     while end > 0 {
       let start = max(0, end - 65_536)
       let block = try read(start, end - start)
       for position in block.indices.reversed() where block[position] == UInt8(ascii: "\n") {
-        // The file's own last newline ends a line and begins none.
-        if start + position + 1 == size { continue }
+        if found >= lines { return (start + position + 1, 0) }
         found += 1
-        if found == lines { return (start + position + 1, 0) }
       }
       end = start
     }
-    return (0, size == 0 ? lines : lines - found - 1)
+    return (0, lines - found)
   }
 }

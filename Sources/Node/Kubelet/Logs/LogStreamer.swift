@@ -17,6 +17,7 @@ struct LogStreamer {
     defer { for file in files + successors { try? file.close() } }
     var filter = ContainerLogFilter(
       timestamps: query.timestamps, since: query.since, limitBytes: query.limitBytes)
+    if !query.follow { filter.remainingRecords = query.tailLines }
     if let lines = query.tailLines { try Self.seek(toLast: lines, of: &files) }
     var hasEnded = false
     while !filter.isExhausted, let file = files.first {
