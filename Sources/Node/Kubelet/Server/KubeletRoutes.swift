@@ -115,13 +115,10 @@ struct KubeletRoutes: Sendable {
       return await responder.answer(
         error.isNotFound ? .notFound : .internalServerError, error.message)
     }
-    guard let url = WebAddress(parsing: address), url.scheme == "http",
-      let port = Int(url.port.isEmpty ? "80" : url.port)
-    else {
+    guard let url = StreamingURL(parsing: address) else {
       return await responder.answer(
         .internalServerError, "the container runtime returned an unusable streaming address: \(address)\n")
     }
-    let uri = url.query.isEmpty ? url.path : "\(url.path)?\(url.query)"
-    await responder.pass(head, on: Backend(host: url.hostname, port: port), uri: uri)
+    await responder.pass(head, on: Backend(host: url.host, port: url.port), uri: url.uri)
   }
 }
