@@ -62,6 +62,8 @@ struct ObservedPod: Sendable, Hashable {
     var memoryRequestBytes: Int64? = nil
     /// Whether it exited after the kubelet began to stop it, other than for the pod's deletion.
     var isInterrupted: Bool = false
+    /// Whether `resources` must be applied again to be sure of them; see `AppliedResources`.
+    var hasUncertainResources: Bool = false
 
     /// Whether its program finished by itself, with exit code 0.
     var hasSucceeded: Bool { state == .exited && exitCode == 0 && !isInterrupted }

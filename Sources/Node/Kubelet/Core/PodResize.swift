@@ -30,7 +30,7 @@ enum PodResize {
     // The runtime does not know a memory request, so only a restart applies one.
     let hasNewRequest = instance.memoryRequestBytes.map { $0 != container.memoryRequestBytes }
     if hasNewRequest == true, restarts(for: "memory") { return .restart }
-    if wanted == actual { return .none }
+    if wanted == actual { return instance.hasUncertainResources ? .update : .none }
     let isMemory = wanted.memoryLimitBytes != actual.memoryLimitBytes
     let isCPU =
       wanted.cpuShares != actual.cpuShares
@@ -94,6 +94,7 @@ enum PodResize {
         else { return nil }
         return (instance.id, now, ContainerResources(container))
       }
+    let uncertain = observed.containers.filter(\.hasUncertainResources).map(\.id)
     var operations: [Operation] = []
     for keys in [
       [\ContainerResources.memoryLimitBytes],
@@ -114,7 +115,9 @@ enum PodResize {
       for index in order {
         let before = changes[index].now
         for key in keys { changes[index].now[keyPath: key] = changes[index].wanted[keyPath: key] }
-        if changes[index].now == before { continue }
+        // An update carries all values, so one in the last round is enough.
+        let isForced = keys.contains(\.cpuShares) && uncertain.contains(changes[index].id)
+        if changes[index].now == before, !isForced { continue }
         operations.append(
           .container(id: changes[index].id, changes[index].now))
       }
