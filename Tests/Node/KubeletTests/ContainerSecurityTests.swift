@@ -25,6 +25,19 @@ import Testing
     return context
   }
 
+  @Test(arguments: [
+    ("Localhost", "localhost/web"), ("RuntimeDefault", "runtime/default"),
+    ("Unconfined", "unconfined"),
+  ])
+  func appArmorIsAlsoSentInTheDeprecatedField(type: String, expected: String) throws {
+    let setting: JSONValue = [
+      "appArmorProfile": ["type": .string(type), "localhostProfile": "web"]
+    ]
+    #expect(try complete(setting).apparmorProfile == expected)
+    #expect(try complete([:], shared: setting).apparmorProfile == expected)
+    #expect(try complete([:]).apparmorProfile == "")
+  }
+
   @Test(
     arguments: [
       ("runAsUser breaks non-root policy", 0, 5, ""), ("image will run as root", nil, 0, ""),

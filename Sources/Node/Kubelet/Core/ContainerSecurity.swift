@@ -41,12 +41,18 @@ struct ContainerSecurity {
         "\(seccompFolder)/\(seccomp?["localhostProfile"]?.stringValue ?? "")"
     }
     if let profile = Self.appArmorProfile(pod: pod, container: container) {
+      // cri-dockerd reads only the deprecated `apparmorProfile`.
       switch profile["type"]?.stringValue {
       case "Localhost":
         context.apparmor.profileType = .localhost
         context.apparmor.localhostRef = profile["localhostProfile"]?.stringValue ?? ""
-      case "RuntimeDefault": context.apparmor.profileType = .runtimeDefault
-      default: context.apparmor.profileType = .unconfined
+        context.apparmorProfile = "localhost/\(context.apparmor.localhostRef)"
+      case "RuntimeDefault":
+        context.apparmor.profileType = .runtimeDefault
+        context.apparmorProfile = "runtime/default"
+      default:
+        context.apparmor.profileType = .unconfined
+        context.apparmorProfile = "unconfined"
       }
     }
   }
