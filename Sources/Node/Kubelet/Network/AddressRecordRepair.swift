@@ -33,15 +33,17 @@ actor AddressRecordRepair {
   private func runPass() async throws {
     let sandboxes = try await runtime.listPodSandboxes(podUID: nil)
     var ready: [String: [String]] = [:]
+    var pending: Set<String> = []
     for sandbox in sandboxes where sandbox.state == .sandboxReady {
       ready[sandbox.id] = addresses[sandbox.id]
       // The sandbox may have been removed since it was listed.
       guard ready[sandbox.id] == nil,
-        let network = try? await runtime.podSandboxStatus(id: sandbox.id).network
+        let status = try? await runtime.podSandboxStatus(id: sandbox.id)
       else { continue }
-      ready[sandbox.id] = [network.ip] + network.additionalIps.map(\.ip)
+      ready[sandbox.id] = [status.network.ip] + status.network.additionalIps.map(\.ip)
+      if status.awaitsAddress { pending.insert(sandbox.id) }
     }
-    addresses = ready
+    addresses = ready.filter { !pending.contains($0.key) }
     try records.repair(addresses: ready, sandboxes: Set(sandboxes.map(\.id)))
   }
 }
