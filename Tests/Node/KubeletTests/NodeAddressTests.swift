@@ -84,6 +84,27 @@ import Testing
     #expect(node.metadata.json == stored.metadata.json)
   }
 
+  @Test(arguments: [
+    (true, true, "CalicoIsDown", "False"), (false, true, "CalicoIsDown", "True"),
+    (true, false, "CalicoIsDown", "True"), (true, true, "NoRouteCreated", "True"),
+  ])
+  func aWorkingBuiltInNetworkClearsAPluginsCondition(
+    isBuiltIn: Bool, isReady: Bool, reason: String, expected: String
+  ) throws {
+    var node = Self.node(Self.configuration("192.0.2.1"))
+    let ranges = try #require(IPRanges(parsing: "10.244.0.0/16"))
+    node.configuration.network = NodeNetworkSettings(
+      addresses: try #require(IPAddresses(parsing: "192.0.2.1")), clusterRanges: ranges,
+      serviceRanges: ranges, cniDirectory: "", cniNetwork: "", ipamDirectory: "")
+    node.configuration.settings.network.disabled = isBuiltIn ? [] : [.network]
+    node.problem = isReady ? nil : "NetworkReady=false"
+    let old: JSONValue = [
+      "type": "NetworkUnavailable", "status": "True", "reason": .string(reason),
+    ]
+    let conditions = CoreV1.NodeStatus(node.status(old: ["conditions": [old]])).conditions
+    #expect(conditions.filter { $0.type == "NetworkUnavailable" }.map(\.status) == [expected])
+  }
+
   @Test(arguments: [true, false])
   func registrationAwaitsTheCloudProvider(cloud: Bool) {
     var configuration = Self.configuration("192.0.2.1,2001:db8::1", cloud: cloud)

@@ -242,6 +242,15 @@ struct NodeObject: Sendable {
     "RestartAllContainersOnContainerExits", .string(PeerView.nodeFeature),
   ]
 
+  /// Whether a former network plugin has left `NetworkUnavailable` set, although the built-in
+  /// network works. A cloud provider's route controller clears its own condition.
+  func clearsNetworkUnavailable(in status: CoreV1.NodeStatus) -> Bool {
+    configuration.ownsPodNetwork && problem == nil
+      && status.conditions.contains {
+        $0.type == "NetworkUnavailable" && $0.status == "True" && $0.reason != "NoRouteCreated"
+      }
+  }
+
   private func conditions(_ old: JSONValue?) -> [JSONValue] {
     let isReady = problem == nil
     let pressures = PressureCondition.allCases.map { type in
@@ -254,7 +263,12 @@ struct NodeObject: Sendable {
         condition(component.conditionType, "True", "\(component.rawValue)Failed", $0.message, old)
       }
     }
-    return failures + pressures + [
+    var network: [JSONValue] = []
+    if clearsNetworkUnavailable(in: CoreV1.NodeStatus(old ?? [:])) {
+      let message = "the built-in pod network is ready"
+      network = [condition("NetworkUnavailable", "False", "PodNetworkReady", message, old)]
+    }
+    return network + failures + pressures + [
       condition(
         "PIDPressure", "False", "KubeletHasSufficientPID",
         "kubelet has sufficient PID available", old),

@@ -165,11 +165,16 @@ struct NodeReporter: Sendable {
     }
   }
 
+  private func clearsNetworkUnavailable(_ node: NodeObject) -> Bool {
+    knownNode().map { node.clearsNetworkUnavailable(in: CoreV1.Node($0).status) } ?? false
+  }
+
   private func reason(for node: NodeObject, after old: NodeObject?) -> String {
     if isMarkedUnreachable { return "the kubelet is reachable again" }
     guard let old else { return "the kubelet started" }
     if let event = node.health.events(since: old.health).first { return event.message }
     if old.problem != node.problem { return node.problem ?? "the container runtime recovered" }
+    if clearsNetworkUnavailable(node) { return "the built-in pod network is ready" }
     if old.pressure != node.pressure { return "the node's resource pressure changed" }
     if old.devices != node.devices { return "the node's devices changed" }
     return old.images != node.images ? "the node's images changed" : "periodic status report"
@@ -191,6 +196,7 @@ struct NodeReporter: Sendable {
         written.node.runtimeFeatures == node.runtimeFeatures,
         knownNode().map({ !CoreV1.Node($0).status.addresses.isEmpty }) ?? true,
         knownNode().map({ node.devices.isReported(by: CoreV1.Node($0)) }) ?? true,
+        !clearsNetworkUnavailable(node),
         ExtendedResources.changes(of: knownNode()?["status"], except: node.devices).isEmpty,
         ContinuousClock.now - written.time < .seconds(Self.statusSeconds)
       {
