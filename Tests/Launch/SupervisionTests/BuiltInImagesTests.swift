@@ -1,5 +1,6 @@
 import ChildProcesses
 import Foundation
+import JSONDocument
 import Testing
 
 @testable import Supervision
@@ -37,6 +38,22 @@ struct BuiltInImagesTests {
       try await BuiltInImages.write(to: directory)
       #expect(try Data(contentsOf: file) == after)
     }
+  }
+
+  @Test func dockersManifestNamesTheBlobsAndTags() throws {
+    var layer = TarArchive()
+    try layer.addFile("program", [1])
+    let archive = try OCIImage(
+      repository: "example.com/a", tags: ["1", "2"], runtimeConfiguration: [:], layer: layer
+    ).archive()
+    func read(_ path: JSONValue?, through command: String = "cat") throws -> String {
+      try shell("tar -xOf \"$0\" \(path?.stringValue ?? "missing") | \(command)", writing: archive)
+    }
+    let entry = try #require(try JSONValue(parsing: read("manifest.json")).arrayValue?.first)
+    #expect(entry["RepoTags"] == ["example.com/a:1", "example.com/a:2"])
+    let digest = try read(entry["Layers"]?.arrayValue?.first, through: "sha256sum").prefix(64)
+    let configuration = try JSONValue(parsing: read(entry["Config"]))
+    #expect(configuration.at("rootfs", "diff_ids") == [.string("sha256:\(digest)")])
   }
 
   @Test(arguments: [0, 1, 511, 512, 513])

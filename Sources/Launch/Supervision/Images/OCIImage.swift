@@ -23,7 +23,8 @@ struct OCIImage {
       && archive.range(of: Data((prefix + architecture).utf8)) == nil
   }
 
-  /// The image as an OCI image layout in a tar archive, as `ctr images import` reads it.
+  /// The image as an OCI image layout in a tar archive, as `ctr images import` reads it. Its
+  /// `manifest.json` names the same blobs for `docker load`.
   func archive() throws -> [UInt8] {
     var layout = TarArchive()
     func addBlob(_ bytes: [UInt8], type: String) throws -> JSONValue {
@@ -40,9 +41,11 @@ struct OCIImage {
       "config": runtimeConfiguration,
       "rootfs": ["type": "layers", "diff_ids": [layerDescriptor["digest"] ?? .null]],
     ]
+    let configurationDescriptor = try addBlob(
+      Array(configuration.text.utf8), type: "config.v1+json")
     let manifest: JSONValue = [
       "schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
-      "config": try addBlob(Array(configuration.text.utf8), type: "config.v1+json"),
+      "config": configurationDescriptor,
       "layers": [layerDescriptor],
     ]
     let descriptor = try addBlob(Array(manifest.text.utf8), type: "manifest.v1+json")
@@ -57,6 +60,15 @@ struct OCIImage {
     let index: JSONValue = ["schemaVersion": 2, "manifests": .array(named)]
     try layout.addFile("index.json", Array(index.text.utf8))
     try layout.addFile("oci-layout", Array(#"{"imageLayoutVersion":"1.0.0"}"#.utf8))
+    let entry: JSONValue = [
+      "Config": Self.path(of: configurationDescriptor), "Layers": [Self.path(of: layerDescriptor)],
+      "RepoTags": .array(tags.map { .string("\(repository):\($0)") }),
+    ]
+    try layout.addFile("manifest.json", Array(JSONValue.array([entry]).text.utf8))
     return layout.bytes
+  }
+
+  private static func path(of descriptor: JSONValue) -> JSONValue {
+    .string("blobs/" + (descriptor["digest"]?.stringValue ?? "").replacing(":", with: "/"))
   }
 }
