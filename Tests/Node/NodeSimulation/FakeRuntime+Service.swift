@@ -20,9 +20,17 @@ extension FakeRuntime: RuntimeService {
 
   private func error(_ code: ContainerRuntimeError.Code, _ message: String)
     -> ContainerRuntimeError
-  { ContainerRuntimeError(code: code, operation: "CRI", message: message) }
+  {
+    let code = code == .notFound && has(.untypedErrors) ? .other : code
+    return ContainerRuntimeError(code: code, operation: "CRI", message: message)
+  }
+
+  private func ordered<Entry>(_ entries: [Entry]) -> [Entry] {
+    has(.newestFirst) ? entries.reversed() : entries
+  }
 
   func watchEvents(changed: @escaping @Sendable () -> Void) async throws {
+    if has(.noEvents) { throw error(.unimplemented, "unknown service") }
     while world.now >= outageEnd {
       let seen = eventCount
       try await events.wait { eventCount != seen }
@@ -46,8 +54,8 @@ extension FakeRuntime: RuntimeService {
   // MARK: Sandboxes
 
   /// As Docker's runtime, which lists a sandbox as ready while it sets up the network.
-  private static func reportsAddressLate(_ sandbox: PodSandbox) -> Bool {
-    sandbox.id.hasSuffix("3")
+  private func reportsAddressLate(_ sandbox: PodSandbox) -> Bool {
+    has(.lateAddresses) || sandbox.id.hasSuffix("3")
   }
 
   func runPodSandbox(_ config: PodSandboxConfig, handler: String) async throws -> String {
@@ -64,7 +72,7 @@ extension FakeRuntime: RuntimeService {
       world.invariants.willRun(sandbox)
       sandboxes.append(sandbox)
       addresses[sandbox.id] = "10.0.\(number / 256).\(number % 256)"
-      if Self.reportsAddressLate(sandbox) { try await Task.sleep(for: .seconds(2)) }
+      if reportsAddressLate(sandbox) { try await Task.sleep(for: .seconds(2)) }
       return sandbox.id
     }
   }
@@ -75,6 +83,8 @@ extension FakeRuntime: RuntimeService {
 
   func removePodSandbox(id: String) async throws {
     try await call(write: "RemovePodSandbox \(id)") {
+      world.require(
+        !has(.noImplicitStop) || addresses[id] == nil, "\(id) is removed and leaks its address")
       stopSandbox(id)
       world.trace("runtime: remove \(id)")
       containers.removeAll { $0.sandboxID == id }
@@ -96,7 +106,7 @@ extension FakeRuntime: RuntimeService {
       }
       var status = PodSandboxStatus()
       (status.id, status.state, status.network.ip) = (id, sandbox.state, addresses[id] ?? "")
-      if Self.reportsAddressLate(sandbox), timestamp < sandbox.createdAt + 2_000_000_000 {
+      if reportsAddressLate(sandbox), timestamp < sandbox.createdAt + 2_000_000_000 {
         status.network.ip = ""
       }
       return status
@@ -104,7 +114,7 @@ extension FakeRuntime: RuntimeService {
   }
 
   func listPodSandboxes(podUID: String?) async throws -> [PodSandbox] {
-    try await call { sandboxes.filter { podUID == nil || $0.metadata.uid == podUID } }
+    try await call { ordered(sandboxes).filter { podUID == nil || $0.metadata.uid == podUID } }
   }
 
   // MARK: Containers
@@ -166,20 +176,25 @@ extension FakeRuntime: RuntimeService {
 
   func listContainers(podUID: String?) async throws -> [Container] {
     try await call {
-      containers.filter { podUID == nil || $0.pod.uid == podUID }.map { instance in
+      ordered(containers).filter { podUID == nil || $0.pod.uid == podUID }.map { instance in
         let (status, config) = (instance.status, instance.config)
         var listed = Container()
         (listed.id, listed.podSandboxID) = (status.id, instance.sandboxID)
         (listed.metadata, listed.image) = (config.metadata, config.image)
         (listed.labels, listed.annotations) = (config.labels, config.annotations)
         (listed.state, listed.createdAt) = (status.state, status.createdAt)
+        if has(.coarseTimes) { listed.createdAt -= listed.createdAt % 1_000_000_000 }
         return listed
       }
     }
   }
 
   func containerStatus(id: String) async throws -> ContainerStatus {
-    try await call { try container(id).status }
+    try await call {
+      var status = try container(id).status
+      if has(.noResources) { status.clearResources() }
+      return status
+    }
   }
 
   func updateContainerResources(id: String, _ resources: LinuxContainerResources) async throws {

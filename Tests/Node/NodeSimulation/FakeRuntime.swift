@@ -3,7 +3,8 @@ import Foundation
 import KubernetesClient
 import KubernetesCore
 
-/// The sandboxes, containers and processes of a runtime that behaves like containerd.
+/// The sandboxes, containers and processes of a runtime that behaves like containerd, apart from
+/// the seed's `RuntimeTrait`s.
 ///
 /// Sendable because `SimulatedExecutor` runs every task on one thread.
 final class FakeRuntime: @unchecked Sendable {
@@ -30,6 +31,8 @@ final class FakeRuntime: @unchecked Sendable {
     eventCount += 1
     events.notify()
   }
+
+  func has(_ trait: RuntimeTrait) -> Bool { world.runtimeTraits.contains(trait) }
 
   func nextID() -> Int {
     lastID += 1

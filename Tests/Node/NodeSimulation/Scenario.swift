@@ -27,6 +27,7 @@ struct Scenario {
   /// Returns the first violated invariant.
   mutating func run() throws -> String? {
     world.trace("faults: \(world.enabledFaults.map { "\($0)" }.joined(separator: ", "))")
+    world.trace("traits: \(world.runtimeTraits.map { "\($0)" }.joined(separator: ", "))")
     try ClusterObjects.create(in: world)
     world.executor.stalls = world.faults.contains(.stalls)
     world.host.boot()

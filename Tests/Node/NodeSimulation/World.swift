@@ -20,6 +20,7 @@ final class World: @unchecked Sendable {
   /// The directory that holds all files of the run.
   let directory: String
   let enabledFaults: [Fault]
+  let runtimeTraits: [RuntimeTrait]
   /// The faults that are still injected.
   var faults: Set<Fault>
   /// The first violated invariant.
@@ -45,6 +46,7 @@ final class World: @unchecked Sendable {
       random.next(below: 8) == 0
       ? [.apiOutages] : Fault.allCases.filter { _ in random.next(below: 2) == 0 }
     faults = Set(enabledFaults)
+    runtimeTraits = RuntimeTrait.chosen(seed: seed)
     (self.random, self.directory, self.isTracing) = (random, directory, isTracing)
   }
 
