@@ -124,6 +124,8 @@ public struct Answer: Sendable {
     switch ownerUndo == nil ? undo : nil {
     case .command(let command, let isWholeChange):
       lines.append("  To undo \(isWholeChange ? "this change" : "only this write"): \(command)")
+    case .restoration(let command):
+      lines.append("  To undo the replacement, with all later edits of the object: \(command)")
     case .harmful(let harm): lines.append("  Undoing this change would \(harm).")
     case nil: break
     }

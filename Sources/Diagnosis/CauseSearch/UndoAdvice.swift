@@ -10,6 +10,8 @@ import UserText
 /// The command that undoes a change, or the harm for which none is offered.
 public enum UndoAdvice: Sendable, Hashable {
   case command(String, isWholeChange: Bool = true)
+  /// A command that brings back the predecessor of an object.
+  case restoration(String)
   /// Completes "undoing it would".
   case harmful(String)
 
@@ -24,9 +26,8 @@ public enum UndoAdvice: Sendable, Hashable {
     let command = "taffrail log revert "
     if let target = try await Self.predecessor(of: write, in: source) {
       let object = write.key.description.split(separator: "/").joined(separator: "/")
-      self = .command(
-        command + "\(ShellWord.quoted(object)) --overwrite --to \(target)" + source.commandFlags,
-        isWholeChange: false)
+      self = .restoration(
+        command + "\(ShellWord.quoted(object)) --overwrite --to \(target)" + source.commandFlags)
       return
     }
     if try await Self.isHarmless(runOf: change, isSuspect: isSuspect, in: source) {
@@ -44,7 +45,12 @@ public enum UndoAdvice: Sendable, Hashable {
     self = .command(command + "\(write.revision)" + source.commandFlags, isWholeChange: false)
   }
 
-  public var command: String? { if case .command(let command, _) = self { command } else { nil } }
+  public var command: String? {
+    switch self {
+    case .command(let command, _), .restoration(let command): command
+    case .harmful: nil
+    }
+  }
 
   /// Returns the last revision of an object that one run deleted and another soon created again.
   /// Undoing the creation alone would leave neither.

@@ -363,9 +363,29 @@ struct AnswerTests {
       let rotation = try await story.set("secrets", ["password": "bmV3"])
       try await story.start("web")
       try await expect(story, .proven, rotation)
+      try await story.release("web")
+      try await story.start("web")
       try await story.set("secrets", ["password": "b2xk"])
       try await story.start("web")
       try await expect(story, .healthy)
+    }
+  }
+
+  @Test func aServiceThatReturnsWithAnAddressThatThePodHasNotKnownIsNotUndone() async throws {
+    try await Story.run { story in
+      func replace(_ address: JSONValue) async throws -> Revision {
+        let deletion = try await story.write("services/a/db", nil)
+        try await story.write(
+          "services/a/db",
+          ["spec": ["selector": ["app": "db"], "ports": [["port": 80]], "clusterIP": address]])
+        return deletion
+      }
+      _ = try await shop(story)
+      for address: JSONValue in ["10.0.0.1", "10.0.0.2"] { _ = try await replace(address) }
+      let pod = try await story.start("web")
+      let guilty = try await replace("10.0.0.1")
+      try await story.report(pod, .unready)
+      try await expect(story, .likely, guilty)
     }
   }
 

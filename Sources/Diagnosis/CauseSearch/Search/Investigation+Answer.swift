@@ -159,10 +159,10 @@ extension Investigation {
       // The history of the checks may have Secret values.
       let shown = try await source.lastChange(of: write.key, notAfter: last.event.revision)
     else { return nil }
+    let rest = Change(event: last.event, previous: first.previous)
+    let isUpdate = first.previous != nil && !write.isDeletion
     return (
-      shown,
-      !last.event.isRedacted
-        && !Change(event: last.event, previous: first.previous).overwrites(first)
+      shown, !last.event.isRedacted && (isUpdate ? !rest.overwrites(first) : rest.edits.isEmpty)
     )
   }
 

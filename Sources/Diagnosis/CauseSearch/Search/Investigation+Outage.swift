@@ -114,7 +114,7 @@ extension Investigation {
     return lost
       + inBracket.compactMap { edit in
         let subject = edit.event.subject
-        guard comparison.outage.baseline != nil, !isUndone(edit),
+        guard let baseline = comparison.outage.baseline, !isUndone(edit, since: baseline.creation),
           let (score, relation) = Self.relation(
             of: edit, to: needed, pods: pods, absent: graph.absent)
         else { return nil }
@@ -126,10 +126,11 @@ extension Investigation {
   }
 
   /// Whether later edits have brought the object back to its state before this one, or this one did.
-  private func isUndone(_ edit: Change) -> Bool {
-    let all = edits.filter { $0.event.key == edit.event.key }
+  /// A state from before `start` does not count, because the pod has never known it.
+  private func isUndone(_ edit: Change, since start: Revision) -> Bool {
+    let all = edits.filter { $0.event.key == edit.event.key && $0.event.revision > start }
     guard let last = all.first else { return false }
-    if last.event.isDeletion, last.event.subject.isOne(of: .services) { return edit != last }
+    if last.event.isDeletion, last.event.subject.isOne(of: .services) { return false }
     return all.contains {
       $0 != last && $0.event.revision <= edit.event.revision
         && Change(event: last.event, previous: $0.previous).edits.isEmpty

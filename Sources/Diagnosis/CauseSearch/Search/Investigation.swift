@@ -256,9 +256,11 @@ final class Investigation {
         }
     }
     // Two states do not show that a pod started before both, and so with a third value of a Secret.
-    for (loss, edit) in losses
-    where loss.kind == .connectionBroken && edit.event.subject.isOne(of: .secrets) {
+    for (loss, _) in losses where loss.kind == .connectionBroken {
       guard
+        let edit = edits.first(where: {
+          $0.event.subject.isOne(of: .secrets) && loss.reads.contains($0.event.subject)
+        }),
         let earlier = edits.first(where: {
           $0.previous != nil && $0.event.instant < edit.event.instant && edit.overwrites($0)
         })

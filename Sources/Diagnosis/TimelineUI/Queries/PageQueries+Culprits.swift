@@ -71,10 +71,12 @@ extension PageQueries {
         [.max, start].contains(revision) || answer.change?.event.revision ?? .max <= start
       else { continue }
       let finding = answer.subject.key == workload ? failure : "\(answer.subject): \(failure)"
+      // A pod that is only assumed to fail is too little evidence for an undo.
+      let isGuess = question.isKnownToFail && answer.verdict == .likely
       return IncidentCause(
         change: answer.change, finding: answer.verdict == .proven ? finding : nil,
-        revertCommand: answer.lastingCommand, owner: answer.origin?.text,
-        undoNotes: answer.undoNotes, limits: answer.limits)
+        revertCommand: isGuess ? nil : answer.lastingCommand, owner: answer.origin?.text,
+        undoNotes: isGuess ? [] : answer.undoNotes, limits: answer.limits)
     }
     return IncidentCause()
   }
