@@ -10,6 +10,10 @@ protocol Owner: Sendable {
   func revision(of owner: OwnerName, at write: Change, in history: OwnerHistory) async throws
     -> OwnerRevision?
 
+  /// Identifies the last revision with which the objects were in sync; nil if that is unknown.
+  func lastAgreement(of owner: OwnerName, at revision: Revision, in history: OwnerHistory)
+    async throws -> String?
+
   /// Returns the way in which the owner would repeat a reverted write; nil if it would not.
   ///
   /// - Parameter restored: The objects that the same revert restores.
@@ -28,6 +32,10 @@ protocol Owner: Sendable {
 }
 
 extension Owner {
+  func lastAgreement(of owner: OwnerName, at revision: Revision, in history: OwnerHistory)
+    async throws -> String?
+  { nil }
+
   func runs(among writes: [Change]) -> [OwnerRun] { [] }
 }
 

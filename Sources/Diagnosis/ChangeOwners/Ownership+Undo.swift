@@ -77,6 +77,15 @@ extension Ownership {
     return found.sorted { $0.owner.description < $1.owner.description }
   }
 
+  /// Whether the owner's source has come to agree with a repair, which takes no write.
+  private func isAdopted(_ repair: Change, before write: Change) async throws -> Bool {
+    guard let name = try await origin(of: write)?.nearest.owner, let owner = write.claim?.owner,
+      let later = try await owner.lastAgreement(of: name, at: write.event.revision, in: history),
+      let earlier = try await owner.lastAgreement(of: name, at: repair.event.revision, in: history)
+    else { return false }
+    return later != earlier
+  }
+
   /// An owner that puts a value back did not introduce it. Returns the edit that it overwrote, and
   /// the write that this edit had undone, if it undid one.
   private func overwrittenRepair(by change: Change, field: String?) async throws
@@ -99,7 +108,8 @@ extension Ownership {
     var earlier = edits.dropFirst().filter { $0.edits.contains(where: fault.overlaps) }[...]
     var found: (repair: Change, first: Change?)?
     while let repair = earlier.popFirst(), isStep(repair, from: fault.new, to: fault.old),
-      try await origin(of: repair)?.author != .owner
+      try await origin(of: repair)?.author != .owner,
+      try await !isAdopted(repair, before: found?.first ?? change)
     {
       let first = earlier.popFirst().flatMap {
         isStep($0, from: fault.old, to: fault.new) ? $0 : nil

@@ -169,6 +169,27 @@ struct OwnerTests {
     }
   }
 
+  @Test func aFaultThatReturnsAfterGitHasAgreedWithItsRepairIsANewCommit() async throws {
+    try await TestHistory.run { history in
+      let log = Log(history)
+      for (from, to, value) in [("0", "1", "good"), ("1", "2", "bad")] {
+        try await log.begin("cart", from: from, to: to)
+        try await log.set("one", of: "cart", value)
+      }
+      for commit in ["2", "3"] {
+        if commit == "3" { try await log.set("one", of: "cart", "good", by: "kubectl") }
+        try await log.write(
+          "applications.argoproj.io/argocd/cart",
+          ["status": ["sync": ["status": "Synced", "revision": .string(Self.commit(commit))]]],
+          by: "argocd")
+      }
+      try await log.begin("cart", from: "3", to: "4")
+      let write = try await log.set("one", of: "cart", "bad")
+      #expect(
+        try await log.ownership.lastingUndo(of: write).byOwner?.command?.contains("33..44") == true)
+    }
+  }
+
   @Test func aRestoredRecordBeginsNoRun() async throws {
     try await TestHistory.run { history in
       let log = Log(history)

@@ -85,6 +85,13 @@ struct ArgoCD: Owner {
     return revision
   }
 
+  func lastAgreement(of owner: OwnerName, at revision: Revision, in history: OwnerHistory)
+    async throws -> String?
+  {
+    try await history.neighbours(of: owner.key, at: revision, areLater: false).map(Application.init)
+      .first(where: \.isSynced)?.comparison.revisions.joined()
+  }
+
   func healing(
     of write: Change, by revision: OwnerRevision, restored: Set<Key>, in history: OwnerHistory
   ) async throws -> Healing? {
@@ -168,12 +175,12 @@ struct ArgoCD: Owner {
     let name = ShellWord.quoted("\(owner.namespace)/\(owner.name)")
     if present.isSyncing {
       undo.notes.append(
-        "A sync is running, and blocks the next one. If it waits for the broken objects, end it: argocd app terminate-op \(name)"
+        "A sync is running, and blocks the next one. If it waits for the broken objects, end it with `argocd app terminate-op \(name)`."
       )
     }
     if present.isPaused { undo.notes.append("Then resume \(owner), which is paused.") }
     if !present.isAutomated {
-      undo.notes.append("Automated sync is off, so then run: argocd app sync \(name)")
+      undo.notes.append("Automated sync is off, so then run `argocd app sync \(name)`.")
     }
     undo.notePruning(present.prunes)
     return undo

@@ -66,6 +66,12 @@ struct Flux: Owner {
     return revision
   }
 
+  func lastAgreement(of owner: OwnerName, at revision: Revision, in history: OwnerHistory)
+    async throws -> String?
+  {
+    try await history.object(owner.key, at: revision).map(Reconciled.init)?.progress
+  }
+
   func healing(
     of write: Change, by revision: OwnerRevision, restored: Set<Key>, in history: OwnerHistory
   ) async throws -> Healing? {

@@ -51,6 +51,14 @@ struct Helm: Owner {
     return revision
   }
 
+  func lastAgreement(of owner: OwnerName, at revision: Revision, in history: OwnerHistory)
+    async throws -> String?
+  {
+    try await records(of: owner, at: revision, in: history).last { $0.status == "deployed" }.map {
+      String($0.version)
+    }
+  }
+
   func healing(
     of write: Change, by revision: OwnerRevision, restored: Set<Key>, in history: OwnerHistory
   ) async throws -> Healing? {
