@@ -613,7 +613,8 @@ let testTargets: [Target] = [
   tests(
     "Node/ServiceProxyTests",
     [
-      "ChildProcesses", "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "PeerViews", "PodNetwork",
+      "ChildProcesses", "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies",
+      "PeerViews", "PodNetwork",
       "ServiceProxy", "TestSupport", logging,
     ]),
 
@@ -632,8 +633,9 @@ let testTargets: [Target] = [
   tests(
     "Launch/SupervisionTests",
     [
-      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "KubernetesCore", "PodNetwork",
-      "Supervision", "TestSupport", nio, nioHTTP1, nioLocks, nioPosix, nioSSL,
+      "ChildProcesses", "ClusterConfiguration", "ContainerRuntime", "JSONDocument",
+      "KubernetesCore", "PodNetwork", "Supervision", "TestSupport", nio, nioHTTP1, nioLocks,
+      nioPosix, nioSSL,
     ]),
   tests(
     "Launch/ClusterToolsTests",
