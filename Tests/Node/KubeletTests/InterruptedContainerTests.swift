@@ -56,6 +56,13 @@ struct InterruptedContainerTests {
     #expect(status?.state.running.isPresent == isRunning)
   }
 
+  @Test(arguments: [0, 1]) func aRestartDoesNotMakeAPodPendingAgain(attempt: Int) {
+    var instance = Sample.running("main")
+    (instance.state, instance.attempt) = (.created, attempt)
+    let phase = PodPhase.of(pod: pod("Always"), observed: Sample.observed(instance))
+    #expect(phase == (attempt == 0 ? .pending : .running))
+  }
+
   @Test func aDeletionDoesNotTurnAnEvictionIntoSuccess() {
     let deleted = pod("Never", deletedAt: "1970-01-01T00:01:00Z")
     let observed = Sample.observed(Sample.exited("main", 0))

@@ -69,7 +69,7 @@ enum PodPhase: String, Sendable {
       }
       switch last.state {
       case .running, .unknown: started += 1
-      case .created: break
+      case .created: if last.attempt > 0 { started += 1 }
       case .exited:
         started += 1
         if runsAgain(last, container) { continue }
