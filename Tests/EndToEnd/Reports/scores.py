@@ -8,7 +8,7 @@ THRESHOLDS = {
         "first": (26, 25),
         "across": (9, 8),
         "delayed": (8, 8),
-        "innocent": (0, 0),
+        "innocent": (1, 1),
         "healthy": (0, 0),
         "plan": (9,),
         "safe": (0,),
