@@ -79,6 +79,8 @@ extension LogSource {
       let set = try await ownership.sets(of: context, containing: [revision]).first
       guard let set else { return [change] }
       if set.lastRevision - set.firstRevision <= reach / 2 { return set.changes }
+      // No caller examines more creations, so reading on would only add the cost of other writes.
+      if set.changes.count(where: { $0.event.previousRevision == 0 }) > 100 { return nil }
     }
     return nil
   }
