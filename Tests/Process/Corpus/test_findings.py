@@ -68,7 +68,7 @@ CHECKS = {
     ],
     "nodeDegraded": [make("Node", "lost", status=NODE)],
     "serverDegraded": [
-        "-n kube-system create configmap taffrail-health --from-literal "
+        "-n kube-system create configmap taffrail-health -o jsonpath={.metadata.resourceVersion} --from-literal "
         + shlex.quote(
             "server-9=" + json.dumps([{"component": "OIDC", "cause": "no issuer", "since": "2020-01-01T00:00:00Z"}])
         )
@@ -125,8 +125,12 @@ class FindingTests(unittest.TestCase):
         for kind, steps in CHECKS.items():
             print(kind, flush=True)
             self.assertNotIn(kind, self.types("check -A -o json"))
-            Namespace(self.cluster, kind.lower()).do(*steps)
-            until(kind, lambda: kind in self.types("check -A -o json"))
+            output = Namespace(self.cluster, kind.lower()).do(*steps)
+            if kind == "serverDegraded":
+                # The leader soon removes the entry of a server that is no member.
+                self.assertIn(kind, self.types(f"check -A -o json --at {output}"))
+            else:
+                until(kind, lambda: kind in self.types("check -A -o json"))
 
     def test_an_annotation_or_a_file_accepts_a_finding(self):
         ns = Namespace(self.cluster, "accepted")
