@@ -1,5 +1,6 @@
 """Argo CD's application controller and repository server from PATH, with Redis."""
 
+import contextlib
 import os
 import shutil
 
@@ -32,7 +33,7 @@ class ArgoCD:
             "TMPDIR": cluster.directory,
         }
         self._start("repo-server", "--address=127.0.0.1", f"--port={server}", "--disable-tls").printed("is starting")
-        self.controller = self._start(
+        self._controller_command = (
             "application-controller",
             "--namespace=argocd",
             f"--repo-server=127.0.0.1:{server}",
@@ -40,6 +41,14 @@ class ArgoCD:
             "--app-resync=86400",
             "--self-heal-timeout-seconds=1",
         )
+        self._start(*self._controller_command)
+
+    @contextlib.contextmanager
+    def without_controller(self):
+        """Stops the controller for a while, so that it forgets its timers and its cache."""
+        self.processes.pop().stop()
+        yield
+        self._start(*self._controller_command)
 
     def stop(self):
         for process in reversed(self.processes):
@@ -106,7 +115,8 @@ class ArgoCD:
     def _start(self, component, *flags):
         # As in Argo CD's image, the name of a link selects the component. It is also the user agent.
         link = f"{self.cluster.directory}/argocd-{component}"
-        os.symlink(shutil.which("argocd"), link)
+        if not os.path.exists(link):
+            os.symlink(shutil.which("argocd"), link)
         process = self.cluster.start(link, f"--metrics-port={allocate_port()}", *flags, variables=self._variables)
         self.processes.append(process)
         return process

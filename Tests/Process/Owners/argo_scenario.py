@@ -1,7 +1,5 @@
 """A bad commit among good ones, for two applications of the real Argo CD."""
 
-import signal
-
 from argo_cd import ArgoCD
 from Harness.wait import until
 from manifests import web, with_metadata
@@ -109,11 +107,10 @@ class ArgoScenario(Scenario):
         self.warning(self.shell(answer["revert"] + " --dry-run"))
         self.assertEqual(self.selector(self.cart), "www")
         # Otherwise self-healing races with the comparison at the end of `revert`.
-        self.argo.controller.send_signal(signal.SIGSTOP)
-        output = self.shell(answer["revert"] + " --yes")
-        self.assertEqual((self.selector(self.cart), self._billing_version()), ("web", "4"))
-        self.assert_healthy(self.cart)
-        self.argo.controller.send_signal(signal.SIGCONT)
+        with self.argo.without_controller():
+            output = self.shell(answer["revert"] + " --yes")
+            self.assertEqual((self.selector(self.cart), self._billing_version()), ("web", "4"))
+            self.assert_healthy(self.cart)
         with self.subTest("the warning"):
             self.warning(output)
             self.assertRegex(output.splitlines()[-1], "^The objects are restored, but")
@@ -122,9 +119,11 @@ class ArgoScenario(Scenario):
             self.assertEqual(self.why(self.cart)["undo"], answer["undo"])
 
     def _revert_with_a_pause(self):
-        revert = self.why(self.cart)["revert"]
-        pause, resume = self.warning(self.shell(revert + " --dry-run"))
-        self.shell(pause)
+        # A pause does not cancel the timer that the last self-healing may have set.
+        with self.argo.without_controller():
+            revert = self.why(self.cart)["revert"]
+            pause, resume = self.warning(self.shell(revert + " --dry-run"))
+            self.shell(pause)
         self.shell(revert + " --yes")
         # The controller heals a later edit of the other application, so it has seen the revert.
         self._edit_billing_by_hand()

@@ -110,7 +110,9 @@ struct ArgoCD: Owner {
     healing.resume = owner.kubectl(
       "annotate", "--overwrite", Self.pauseAnnotation + "-", "argocd.argoproj.io/refresh=normal")
     guard !isPaused else {
-      healing.effect = "is paused, and puts it back once it syncs again"
+      // The controller reads the annotation when it queues work, and not when it does that work.
+      healing.effect =
+        "is paused, and puts it back once it is resumed, or with a sync that was already due"
       return healing
     }
     healing.effect =
