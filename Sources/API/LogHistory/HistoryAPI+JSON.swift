@@ -115,6 +115,11 @@ extension Change {
       json["helm"].map(HelmMarker.init(json:))
       ?? HelmMarker(key: event.key, object: json["value"] ?? json.at("previous", "value"))
     marks = json.list("marks").map(ObjectMarks.init(json:))
+    if marks.isEmpty, event.isExternal {
+      marks = [json["value"], json.at("previous", "value")].compactMap {
+        $0.map(ObjectMarks.init(of:))
+      }
+    }
     isRoutine = json["routine"] == true
   }
 }

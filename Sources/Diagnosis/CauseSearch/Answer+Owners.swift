@@ -16,10 +16,8 @@ extension Answer {
     guard origin?.author == .owner, undo != nil else { return }
     let lasting = try await ownership.lastingUndo(of: change, field: field)
     (ownerUndo, undoNotes) = (lasting.byOwner, lasting.byOwner?.notes ?? lasting.notes)
-    var writes = [change]
     if lasting.write.event.key != change.event.key {
       ownerEdit = lasting.write
-      writes.append(lasting.write)
       // Without its custom resource, everything that an owner has made is deleted.
       undo =
         lasting.write.event.previousRevision == 0
@@ -29,10 +27,6 @@ extension Answer {
         : try await UndoAdvice(undoing: lasting.write, isSuspect: verdict == .likely, in: source)
     }
     guard lastingCommand != nil, ownerUndo != nil || ownerEdit != nil else { return }
-    for write in writes {
-      undoNotes += try await UndoAdvice.harms(ofRunOf: write, in: source, ownership).map {
-        "Check first: the undo may \($0)."
-      }
-    }
+    undoNotes += try await UndoAdvice.warnings(undoingRunsOf: lasting.undone, in: source, ownership)
   }
 }

@@ -72,8 +72,19 @@ public enum UndoAdvice: Sendable, Hashable {
     return request.revision - 1
   }
 
+  /// Returns a sentence for each loss that an owner's undo of some runs may cause.
+  package static func warnings(
+    undoingRunsOf writes: [Change], in source: any LogSource, _ ownership: Ownership
+  ) async throws -> [String] {
+    var found: [String] = []
+    for write in writes { found += try await harms(ofRunOf: write, in: source, ownership) }
+    return found.map { "Check first: the undo may \($0)." }
+  }
+
   /// Returns the harm of undoing each object that a write's run has created.
-  static func harms(ofRunOf change: Change, in source: any LogSource, _ ownership: Ownership)
+  private static func harms(
+    ofRunOf change: Change, in source: any LogSource, _ ownership: Ownership
+  )
     async throws -> [String]
   {
     guard let run = try await source.run(containing: change, ownership) else {

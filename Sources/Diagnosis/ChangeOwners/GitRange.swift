@@ -26,7 +26,8 @@ struct GitRange: Sendable {
     guard parts.count == 2, let rest = parts[1].split(separator: "@").last else {
       return url.isEmpty ? nil : Disclosure.masking(String(url.prefix(2_048)))
     }
-    return "\(parts[0])://\(rest.prefix { $0 != "?" })"
+    let path = rest.prefix { $0 != "?" }.split(separator: "/", omittingEmptySubsequences: false)
+    return "\(parts[0])://" + path.map { Disclosure.masking(String($0)) }.joined(separator: "/")
   }
 
   /// The log has only the ends of the range, so Git selects the commits of one application.

@@ -70,4 +70,6 @@ public struct Healing: Sendable, Hashable {
   public var pause: String?
   public var resume: String?
   public var undo: OwnerUndo?
+  /// One write of each run that `undo` takes back.
+  public var undone: [Change] = []
 }

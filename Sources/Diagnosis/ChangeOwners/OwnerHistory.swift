@@ -54,6 +54,15 @@ final class OwnerHistory {
     return found
   }
 
+  /// - Parameter namespace: Nil for all namespaces.
+  func canList(_ resource: String, in namespace: String?) async throws -> Bool {
+    guard namespace != nil || source.restrictedNamespace == nil else { return false }
+    var query = ObjectQuery(revision: .max, resource: resource, namespace: namespace)
+    (query.limit, query.fields) = (1, ["kind"])
+    return try await visible { try await source.objects(query) }?.withheldResources
+      .contains(resource) == false
+  }
+
   /// Returns the versions next to a revision, the nearest first.
   func neighbours(of key: Key, at revision: Revision, areLater: Bool) async throws -> [JSONValue] {
     let query =

@@ -10,6 +10,8 @@ public struct LastingUndo: Sendable {
   public var byOwner: OwnerUndo?
   /// Sentences that belong to the revert; those of `byOwner` are its own.
   public var notes: [String] = []
+  /// One write of each run that the undo takes back; none if that is only the run of `write`.
+  public var undone: [Change] = []
 }
 
 extension Ownership {
@@ -33,12 +35,14 @@ extension Ownership {
     }
     notes += origin.chain.compactMap(\.rival)
     let last = origin.further.last ?? origin.nearest
-    write = origin.chain.compactMap(\.edit).last ?? write
+    let undone = [write] + origin.chain.compactMap(\.edit)
+    write = undone.last ?? write
     guard last.edit == nil,
       var undo = try await write.claim?.owner.undo(last, at: write, in: history)
-    else { return LastingUndo(write: write, notes: notes) }
+    else { return LastingUndo(write: write, notes: notes, undone: undone) }
     undo.notes += notes
-    return LastingUndo(write: origin.further.isEmpty ? change : write, byOwner: undo)
+    return LastingUndo(
+      write: origin.further.isEmpty ? change : write, byOwner: undo, undone: undone)
   }
 
   /// Returns the owners that would repeat some of the writes that a revert undoes.
@@ -63,7 +67,7 @@ extension Ownership {
         if steps.count == 1 {
           let undo = try await lastingUndo(of: write)
           let edit = undo.write.event
-          healing.undo = undo.byOwner
+          (healing.undo, healing.undone) = (undo.byOwner, undo.undone)
           if undo.byOwner == nil, edit.key != write.event.key {
             healing.undo = OwnerUndo(notes: [
               "Revert change \(edit.revision), the edit of \(edit.objectName), instead."

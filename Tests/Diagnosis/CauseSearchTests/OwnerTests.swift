@@ -1,3 +1,4 @@
+import CauseSearch
 import JSONDocument
 import Keyspace
 import KubernetesCore
@@ -107,6 +108,10 @@ struct OwnerTests {
         try await log.begin("cart", from: from, to: to)
         try await log.set("one", of: "cart", value)
       }
+      var claim: JSONValue = ["status": ["phase": "Bound"]]
+      claim.meta.annotations["argocd.argoproj.io/tracking-id"] =
+        "cart:/PersistentVolumeClaim:a/data"
+      try await log.write("persistentvolumeclaims/a/data", claim, by: "argocd-controller")
       for (from, to) in [("2", "2"), ("2", "3")] {
         let drift = try await log.set("one", of: "cart", repair, by: "kubectl")
         #expect(try await log.ownership.origin(of: drift)?.author == .drift)
@@ -117,6 +122,15 @@ struct OwnerTests {
         let revert =
           "git revert --no-edit $(git rev-list --no-merges 111111111111..222222222222 -- cart)"
         #expect(undo.command == (repair == "good" ? revert : nil))
+        guard repair == "good" else { continue }
+        let healing = try #require(
+          try await log.ownership.healings(of: [again], restored: []).first)
+        #expect(
+          try await UndoAdvice.warnings(
+            undoingRunsOf: healing.undone, in: history.source(), log.ownership)
+            == [
+              "Check first: the undo may delete persistentvolumeclaims/a/data, which has been healthy."
+            ])
       }
     }
   }
@@ -143,12 +157,12 @@ struct OwnerTests {
         try await log.ownership.healings(of: [write], restored: [record]).first?.undo?.notes.first?
           .contains("up to 4") == true)
       try await log.write(
-        "persistentvolumeclaims/a/data", ["metadata": ["annotations": marks]], by: "Helm")
+        "persistentvolumeclaims/b/data", ["metadata": ["annotations": marks]], by: "Helm")
       let undo = try await log.ownership.lastingUndo(of: write).byOwner
       #expect(
         undo?.command == nil
-          && undo?.notes.first?.contains("delete persistentvolumeclaims/a/data") == true)
-      try await log.write("persistentvolumeclaims/a/data", nil, by: "Helm")
+          && undo?.notes.first?.contains("delete persistentvolumeclaims/b/data") == true)
+      try await log.write("persistentvolumeclaims/b/data", nil, by: "Helm")
       try await log.write("secrets/a/sh.helm.release.v1.web.v1", nil, by: "Helm")
       #expect(try await log.ownership.lastingUndo(of: write).byOwner?.command == nil)
     }
@@ -190,6 +204,15 @@ struct OwnerTests {
     }
   }
 
+  @Test func aChangeFromAnEarlierServerTakesItsMarksFromItsValue() async throws {
+    try await TestHistory.run { history in
+      let write = try await Log(history).set("one", of: "cart", "a")
+      var json = write.json
+      json["marks"] = nil
+      #expect(!write.marks.isEmpty && Change(json: json).marks == write.marks)
+    }
+  }
+
   @Test func aRestoredRecordBeginsNoRun() async throws {
     try await TestHistory.run { history in
       let log = Log(history)
@@ -206,6 +229,8 @@ struct OwnerTests {
       in: nil, paths: ["a b);id"])
     #expect(undo?.command?.hasSuffix(" -- 'a b);id')") == true)
     #expect(GitRange.disclosed(url: "https://u:p@ss@git.test/a?token=x") == "https://git.test/a")
+    let token = "ghp_" + String(repeating: "aB3", count: 12)
+    #expect(GitRange.disclosed(url: "https://git.test/\(token)/a")?.contains(token) == false)
     #expect(GitRange.disclosed(url: "git@git.test:a/b.git") == "git@git.test:a/b.git")
   }
 

@@ -104,18 +104,18 @@ struct Helm: Owner {
       )
     }
     let since = records.first { $0.version > target }?.write.createRevision ?? 0
-    let claims = try await history.objects(
-      below: Key("persistentvolumeclaims/\(owner.namespace)/"), in: owner.namespace, at: .max
-    )
-    .filter {
-      $0.write.createRevision > since
-        && HelmMarker(key: $0.write.key, object: $0.value)?.release == owner.name
+    let upgrade = "Upgrade \(owner) with the old value. A rollback to revision \(target)"
+    guard try await history.canList("persistentvolumeclaims", in: owner.namespace) else {
+      return OwnerUndo(notes: ["\(upgrade) may delete claims, which you may not list."])
     }
-    if !claims.isEmpty {
-      let names = claims.map(\.write.objectName).joined(separator: ", ")
-      return OwnerUndo(notes: [
-        "Upgrade \(owner) with the old value. A rollback to revision \(target) would delete \(names)."
-      ])
+    let stores = try await dataStores(of: owner, createdAfter: since, in: history)
+    guard stores.isEmpty else {
+      return OwnerUndo(notes: ["\(upgrade) would delete \(stores.joined(separator: ", "))."])
+    }
+    if try await !history.canList("persistentvolumeclaims", in: nil) {
+      undo.notes.append(
+        "Check first: it deletes any claims that the chart has added to namespaces which you may not list."
+      )
     }
     // A recording shows server-side apply as a patch.
     if write.event.provenance.verb == (write.event.evidence == nil ? "apply" : "patch") {
@@ -134,6 +134,23 @@ struct Helm: Owner {
       runs.add(write)
     }
     return runs.all
+  }
+
+  /// Names the objects of a release, in any namespace, whose deletion loses data.
+  private func dataStores(
+    of owner: OwnerName, createdAfter since: Revision, in history: OwnerHistory
+  ) async throws -> [String] {
+    var objects = try await history.objects(
+      below: Key("persistentvolumeclaims/\(owner.namespace)/"), in: owner.namespace, at: .max)
+    for resource in ["persistentvolumeclaims", "persistentvolumes", "namespaces"] {
+      objects += try await history.objects(below: Key(resource + "/"), in: nil, at: .max)
+    }
+    let added = objects.filter { write, value in
+      let marker = HelmMarker(key: write.key, object: value)
+      return write.createRevision > since && marker?.release == owner.name
+        && marker?.namespace == owner.namespace
+    }
+    return Set(added.map(\.write.objectName)).sorted()
   }
 
   /// Returns the records in the order of their versions.
