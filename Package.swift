@@ -381,8 +381,9 @@ let modules: [Target] = [
   module(
     "Diagnosis/RecordedLog",
     [
-      "ClusterReader", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient",
-      "KubernetesCore", "LogHistory", "StoreHistory", "TimeExpressions", "UserText",
+      "ClusterReader", "EventStore", "HTTPServing", "JSONDocument", "Keyspace", "KubernetesClient",
+      "KubernetesCore", "LogHistory", "MetricFamilies", "StoreHistory", "TimeExpressions",
+      "UserText", nio, nioHTTP1, nioPosix,
     ]),
   module(
     "Diagnosis/PastCluster",
