@@ -425,14 +425,15 @@ let modules: [Target] = [
   module(
     "Diagnosis/FindingAlerts",
     [
-      "APIServer", "CauseSearch", "ChangeOwners", "ClusterChecks", "JSONDocument", "Keyspace",
-      "KubernetesCore", "LogTools", "PastCluster", "RecordedLog", "UserText",
+      "APIServer", "CauseSearch", "ChangeOwners", "ChildProcesses", "ClusterChecks", "JSONDocument",
+      "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "MetricFamilies", "PastCluster",
+      "RecordedLog", "UserText",
     ]),
   module(
     "Diagnosis/TimelineUI",
     [
       "CTimelinePage", "CauseSearch", "ChangeOwners", "ClusterChecks", "ClusterConfiguration",
-      "ClusterMessages", "ClusterTools", "HTTPServing", "JSONDocument", "Keyspace",
+      "ClusterMessages", "ClusterTools", "FindingAlerts", "HTTPServing", "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
       "LogTools", "PastCluster", "RecordedLog", nio, nioHTTP1, nioPosix,
     ]),
@@ -660,8 +661,8 @@ let testTargets: [Target] = [
   tests(
     "Diagnosis/ClusterChecksTests",
     [
-      "ClusterChecks", "JSONDocument", "KubernetesCore", "TestSupport", "YAMLDocument", crypto,
-      x509,
+      "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "Raft", "TestSupport",
+      "YAMLDocument", crypto, x509,
     ]),
   tests(
     "Diagnosis/ClusterForkTests",

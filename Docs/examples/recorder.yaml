@@ -1,4 +1,4 @@
-# Records the cluster that it runs in, and serves the timeline page on the pod's loopback address.
+# Records the cluster that it runs in, posts its incidents, and serves the timeline page on the pod's loopback address.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -47,7 +47,19 @@ spec:
       containers:
       - name: record
         image: taffrail/taffrail:0.6.0
-        args: [record, --data, /data/log]
+        args: [record, --data, /data/log, --metrics-listen, "0.0.0.0:9090"]
+        ports:
+        - {name: record, containerPort: 9090}
+        startupProbe:
+          httpGet: {path: /livez, port: record}
+          periodSeconds: 2
+          failureThreshold: 300
+        livenessProbe:
+          httpGet: {path: /livez, port: record}
+          timeoutSeconds: 10
+        readinessProbe:
+          httpGet: {path: /readyz, port: record}
+          timeoutSeconds: 10
         resources:
           requests: {cpu: 50m, memory: 300Mi}
         securityContext: &unprivileged
@@ -57,6 +69,28 @@ spec:
         volumeMounts: &mounts
         - {name: data, mountPath: /data}
         - {name: tmp, mountPath: /tmp}
+      - name: alerts
+        image: taffrail/taffrail:0.6.0
+        args: [check, -A, --follow, --data, /data/log, --state, /data/log/incidents.json, --metrics-listen, "0.0.0.0:9091"]
+        # TAFFRAIL_WEBHOOK, TAFFRAIL_CLUSTER_NAME and TAFFRAIL_PAGE_URL. Without them, alerts go only to the log.
+        envFrom:
+        - secretRef: {name: alerts, optional: true}
+        ports:
+        - {name: alerts, containerPort: 9091}
+        startupProbe:
+          httpGet: {path: /livez, port: alerts}
+          periodSeconds: 2
+          failureThreshold: 300
+        livenessProbe:
+          httpGet: {path: /livez, port: alerts}
+          timeoutSeconds: 10
+        readinessProbe:
+          httpGet: {path: /readyz, port: alerts}
+          timeoutSeconds: 10
+        resources:
+          requests: {cpu: 20m, memory: 200Mi}
+        securityContext: *unprivileged
+        volumeMounts: *mounts
       - name: ui
         image: taffrail/taffrail:0.6.0
         args: [ui, --data, /data/log, --port, "8080", --token-file, /data/ui-token]

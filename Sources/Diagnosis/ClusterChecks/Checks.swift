@@ -83,6 +83,7 @@ public enum Checks {
     if let subject = check.subject { map[subject, default: []].append(check) }
   }
 
+  static let costly: [any Check.Type] = [AdmissionCheck.self, SchedulingCheck.self]
   private static let builtIn: Set<String> = Set(BuiltInResources.all.map(\.storageGVR.description))
 
   /// The resources without which a report would say little.
@@ -97,7 +98,12 @@ public enum Checks {
   public static func findings(in state: ClusterState, namespace: String? = nil) -> [Finding] {
     let reader = StateReader(state)
     let faults = findings(in: reader, namespace: namespace)
-    let gaps = reader.unreadable.filter { resource in
+    return (faults + gaps(in: reader, namespace: namespace)).sorted(by: Finding.isOrdered)
+  }
+
+  static func gaps(in reader: StateReader, namespace: String?) -> [Finding] {
+    let state = reader.state
+    return reader.unreadable.filter { resource in
       !state.coverage.includes(Subject(resource: resource, namespace: namespace ?? "", name: ""))
     }.map { resource in
       let hasFailed = state.failedLists.contains(resource)
@@ -107,7 +113,6 @@ public enum Checks {
         (hasFailed ? "their list failed" : "you may not list them")
           + ", so what depends on them was not checked")
     }
-    return (faults + gaps).sorted(by: Finding.isOrdered)
   }
 
   /// Returns the faults that `after` has and `before` did not, and what was lost in between.
@@ -139,7 +144,6 @@ public enum Checks {
   ) -> (findings: [Finding], reads: [Subject]) {
     let earlier = before.map { StateReader($0) }
     let reader = StateReader(state, earlier: earlier)
-    let costly: [any Check.Type] = [AdmissionCheck.self, SchedulingCheck.self]
     var reads: [Subject] = []
     func recording(in reader: StateReader?, _ body: () -> [Finding]) -> [Finding] {
       guard let result = reader?.recording(body) else { return body() }
@@ -158,6 +162,22 @@ public enum Checks {
   }
 
   private static func findings(in state: StateReader, namespace: String?) -> [Finding] {
+    subjects(in: state, namespace: namespace).flatMap { findings(of: $0, in: state) }
+  }
+
+  /// Whether an object is among the `subjects` of a single state.
+  static func examines(_ subject: Subject, in state: StateReader, namespace: String?) -> Bool {
+    guard subject.namespace == namespace ?? subject.namespace else { return false }
+    if bySubject[subject] != nil { return !state.lacksOptional(subject) }
+    let keyspace = state.state.keyspace
+    guard let entry = keyspace.get(subject.key),
+      byResource[subject.resource] != nil
+        || keyspace.get(Subject(.definitions, name: subject.resource).key) != nil
+    else { return false }
+    return !state.candidates(among: [entry], of: subject.collection).isEmpty
+  }
+
+  static func subjects(in state: StateReader, namespace: String?) -> [Subject] {
     func collection(_ resource: String) -> Subject {
       Subject(resource: resource, namespace: namespace ?? "", name: "")
     }
@@ -172,10 +192,10 @@ public enum Checks {
     let deleted = (state.earlier?.candidates(collection("services")) ?? []).filter {
       state.state.keyspace.get($0.key) == nil
     }
-    return (listed + named + deleted).flatMap { findings(of: $0, in: state) }
+    return listed + named + deleted
   }
 
-  private static func findings(
+  static func findings(
     of subject: Subject, in state: StateReader, check name: String? = nil,
     skipping skipped: [any Check.Type] = []
   )
@@ -202,6 +222,7 @@ public enum Checks {
         guard state.earlier?.object(subject)?.meta.isBeingDeleted == false else { return [] }
         return check.findings(ofDeleted: subject, in: state)
       }
+      reads.isEvidence = found.contains { [.harm, .unknown].contains($0.severity) }
       let unknown = (state.reportsAssumptions ? reads.assumptions : []).map {
         Finding(
           .unknown, .unreadable, subject, aspect: "\($0.object) \($0.predicate)",
@@ -217,7 +238,7 @@ public enum Checks {
   }
 
   /// Drops the findings that the earlier state has too. Only their subjects are checked there.
-  private static func new(_ found: [Finding], in state: StateReader) -> [Finding] {
+  static func new(_ found: [Finding], in state: StateReader) -> [Finding] {
     guard let earlier = state.earlier else { return found }
     return found.filter { finding in
       !earlier.shared(finding.check, for: finding.subject) {

@@ -34,6 +34,13 @@ public struct Finding: Sendable, Hashable {
     package var key: String?
   }
 
+  /// The members that stay the same while a fault lasts.
+  package struct Identity: Sendable, Hashable {
+    var kind: Kind
+    var subject: Subject
+    var aspect: String
+  }
+
   /// The annotation with the types of findings that are intended for an object, between commas.
   public static let acceptAnnotation: String = "taffrail.dev/accept"
 
@@ -44,7 +51,7 @@ public struct Finding: Sendable, Hashable {
   public var count: Int
   public var message: String
   /// The objects and collections that the check read, sorted. Empty unless a check reported it.
-  public internal(set) var reads: [Subject] = []
+  public package(set) var reads: [Subject] = []
   /// Whether the subject's annotation accepts it.
   public private(set) var isAccepted: Bool = false
   /// The objects whose own findings may explain this one, such as the workloads of a Service.
@@ -54,7 +61,7 @@ public struct Finding: Sendable, Hashable {
   package internal(set) var check: String = ""
   /// Tells apart the findings of one kind about one subject, such as those of two ports. Unlike
   /// the message, it stays the same while the fault lasts.
-  var aspect: String = ""
+  package var aspect: String = ""
   /// The message without the text that it quotes; nil if it quotes none.
   private var ownWords: String?
 
@@ -89,10 +96,10 @@ public struct Finding: Sendable, Hashable {
     return finding
   }
 
+  package var identity: Identity { Identity(kind: kind, subject: subject, aspect: aspect) }
+
   /// Whether both report one fault, possibly in different states.
-  package func isSameFault(as other: Finding) -> Bool {
-    kind == other.kind && subject == other.subject && aspect == other.aspect
-  }
+  package func isSameFault(as other: Finding) -> Bool { identity == other.identity }
 
   /// Accepts the finding if a version of its subject has the annotation for it.
   package mutating func accept(byAnnotationOf object: JSONValue?) {

@@ -11,20 +11,27 @@ struct FindingAlertTests {
     .harm, .serviceWithoutEndpoints, Subject(.services, namespace: "a", name: "web"),
     "<!channel> & \u{1B}[2J")
 
-  /// One character per minute: `x` has the fault, `s` has it while pods start, `?` is unreadable.
-  @Test(arguments: [
-    ("x.x.x", "     "), ("xxx..", " +  -"), ("xx.xx", " +   "), ("sss..", "     "),
-    ("ssssss", "     +"), ("xx???", " +   "),
-  ])
-  func onlyLastingChangesAreReported(rounds: String, expected: String) {
-    var tracker = FindingTracker(patience: .seconds(60))
-    let marks = rounds.enumerated().map { minute, round -> String in
-      let transitions = tracker.update(
-        "xs".contains(round) ? [fault] : [], at: .seconds(60 * minute),
-        awaitsPods: { _ in round == "s" }, isChecked: { _ in round != "?" })
-      return transitions.isEmpty ? " " : transitions == [.appeared(fault)] ? "+" : "-"
-    }
-    #expect(marks.joined() == expected)
+  @Test(
+    arguments: [
+      ("https://hooks.slack.com/services/a", "text"),
+      ("https://discord.com/api/webhooks/1/a", "content"),
+      ("https://discord.com/api/webhooks/1/a/slack", "text"),
+      ("https://chat.googleapis.com/v1/a", "text"),
+    ], [1, 1_000])
+  func aMessageFitsItsReceiverAndHasNoUndoWithoutItsWarnings(
+    receiver: (String, String), warnings: Int
+  ) throws {
+    var alert = Alert(state: .appeared, cluster: "prod", finding: fault, undoCommand: "git revert")
+    alert.finding?.message = String(repeating: "@everyone 🔥&&", count: 40_000)
+    alert.undoNotes = Array(repeating: "Check first: it may delete a claim.", count: warnings)
+    let body = try AlertWebhook(url: receiver.0).body(of: alert)
+    let json = try JSONValue(parsing: Array(body.utf8))
+    let text = try #require(json[receiver.1]?.stringValue)
+    #expect(body.utf8.count <= 28_000 && text.utf16.count <= 2_000)
+    #expect(text.contains("Cluster: prod") && !text.contains("@everyone"))
+    #expect(
+      body.contains("git revert") == (warnings == 1) && text.contains("a claim") == (warnings == 1))
+    #expect((json.objectValue?.count == 1) == receiver.0.contains("google"))
   }
 
   @Test(arguments: ["ContainerCreating", "ImagePullBackOff"])
@@ -37,9 +44,10 @@ struct FindingAlertTests {
       ],
     ]
     var services = StartingServices(
-      entries: objects.map {
-        Entry(key: Key($0), value: $1.serialized(), createRevision: 1, modRevision: 1)
-      })
+      ClusterState(
+        entries: objects.map {
+          Entry(key: Key($0), value: $1.serialized(), createRevision: 1, modRevision: 1)
+        }, coverage: Coverage(), time: .now))
     let isStarting = services.explain(fault)
     #expect(isStarting == (reason == "ContainerCreating"))
   }

@@ -25,6 +25,8 @@ class HelmScenario(Scenario):
             self.assertIn("1.1.0", answer["owner"]["chain"][0]["fromChart"])
             self.assertIn("1.2.0", answer["owner"]["chain"][0]["toChart"])
         self.assertEqual(answer["undo"], "helm rollback store 2 --namespace shop")
+        if not self.recording:
+            self._check_the_advice_without_access_to_claims(ns)
         self.shell(answer["undo"])
         self.assert_healthy(ns)
         helm("upgrade", "1.3.0", "--reuse-values")
@@ -32,6 +34,13 @@ class HelmScenario(Scenario):
         self.assertEqual(ns.get("configmaps/settings")["data"]["version"], "2")
         if self.recording:
             self._check_that_no_secret_value_is_stored(ns)
+
+    def _check_the_advice_without_access_to_claims(self, ns):
+        resources = "pods,services,endpoints,endpointslices,deployments,replicasets,secrets,configmaps"
+        ns.do(f"create clusterrole no-claims --verb get,list,watch --resource {resources}")
+        text = ns.taffrail(f"why services/shop/web --kubeconfig {ns.tenant('taffrail:history-reader', 'no-claims')}")
+        self.assertIn("may delete claims, which you may not list", " ".join(text.split()))
+        self.assertNotIn("helm rollback", text)
 
     def _check_that_no_secret_value_is_stored(self, ns):
         # The files are compressed in part, so the recording is also read through a command.

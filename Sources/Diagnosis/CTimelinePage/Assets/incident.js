@@ -1,12 +1,13 @@
-// The banner above the lanes: when a workload broke, and the change before it.
+// The incidents above the lanes, and the banner with the change behind one of them.
 
 import * as dom from "./dom.js";
 import { openWrite, summary, when } from "./lanes.js";
-import { cluster, view } from "./state.js";
+import { cluster, update, view } from "./state.js";
 import { rewind, zoom } from "./timeline.js";
 
 const { byID, element } = dom;
 let drawn = "";
+let listed = "";
 
 const shellWord = (text) =>
   /^[\w/.:@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
@@ -42,10 +43,42 @@ function cause({ key, incident: { start, reason, suspect, isExamined, finding, r
     revert && " · Undo: ", revert && element("code", revert));
 }
 
-/** Shows the incident of the open workload, or else the first one among `rows`. */
-export function renderIncident(rows) {
+function incidentRow({ key, object, message, others, isOutage, start, end, revision }, isOpen) {
+  const show = () => update({ object: key, write: 0, at: end ? revision : 0 }, { isStep: true });
+  const period = isOpen
+    ? `${end ? "recovering, " : ""}since ${when(start)}`
+    : `${when(start)} for ${dom.duration(end - start)}`;
+  const text = message + (others && `; with ${others}`);
+  const node = dom.button(isOutage ? "button.outage" : "button", show,
+    element("strong", object), element("span.message", text), element("span.muted", period));
+  node.dataset.id = `${key} ${revision}`;
+  node.ariaCurrent = key === view.object && (isOpen || revision === view.at);
+  return dom.titled(node, text);
+}
+
+export function renderIncidents({ rows, incidents }) {
+  renderBanner(rows, incidents?.open.rows[0]?.key);
+  byID("incidents").hidden = !incidents?.open.total && !incidents?.past.total;
+  const id = JSON.stringify([incidents, view.object, view.at, dom.day(cluster.range.now)]);
+  if (!incidents || id === listed) return;
+  listed = id;
+  for (const name of ["open", "past"]) {
+    const { total, rows } = incidents[name];
+    const section = byID(`${name}-incidents`);
+    const [title, list] = section.children;
+    section.hidden = !total;
+    dom.setText(title, (rows.length < total ? `First ${rows.length} of ` : "") +
+      dom.count(total, `${name} incident`) +
+      (name === "past" ? `, complete since ${when(incidents.since)}` : ""));
+    dom.replaceKeepingFocus(list, rows.map((row) => incidentRow(row, name === "open")));
+  }
+}
+
+/** Shows the incident of the open object, or of the `worst` one, or the first among `rows`. */
+function renderBanner(rows, worst) {
   const broken = rows.filter((row) => row.incident);
-  const row = broken.find(({ key }) => key === view.object) ?? broken[0];
+  const find = (wanted) => broken.find(({ key }) => key === wanted);
+  const row = find(view.object) ?? find(worst) ?? broken[0];
   const banner = byID("incident");
   banner.hidden = !row;
   const id = JSON.stringify([row?.key, row?.incident, dom.day(cluster.range.now)]);

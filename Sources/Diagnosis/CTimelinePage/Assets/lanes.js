@@ -26,7 +26,7 @@ export function summary(write, key) {
 }
 
 export async function fetchLanes(parameters, signal) {
-  const { lanes, marks, counts, total, knownSince, isPartial, notice } =
+  const { lanes, marks, counts, total, knownSince, isPartial, notice, incidents } =
     await get("lanes", parameters, signal);
   const area = { since: parameters.since, until: parameters.until, knownSince };
   const rows = lanes.map((lane) => ({ ...lane, ...parseKey(lane.key), area }));
@@ -39,7 +39,7 @@ export async function fetchLanes(parameters, signal) {
     countText: (hasMore ? `First ${lanes.length} of ` : "") + dom.count(total, noun) +
       (isPartial ? ` · read back to ${when(knownSince)}…` : ""),
     emptyText: isPartial ? "Reading the history…" : "No matching workloads in this period.",
-    hasMore, isPartial, notice,
+    hasMore, isPartial, notice, incidents,
   };
 }
 
@@ -63,10 +63,12 @@ function markNode(row, mark, index) {
   const node = element("div.mark");
   node.classList.toggle("suspect", mark.revision === row.incident?.suspect?.revision);
   node.classList.toggle("open", mark.revision === view.write);
+  node.classList.toggle("harmful", Boolean(mark.findings));
   node.style.left = percent(positionOf(row.area, mark.time));
   node.dataset.mark = index;
   const others = mark.others ? `\nand ${dom.count(mark.others, "other change")}; zoom in` : "";
-  return titled(node, `${when(mark.time)} ${mark.who}\n${summary(mark, row.key)}${others}`);
+  const lines = [`${when(mark.time)} ${mark.who}`, summary(mark, row.key), ...mark.findings ?? []];
+  return titled(node, lines.join("\n") + others);
 }
 
 function laneNode(row) {

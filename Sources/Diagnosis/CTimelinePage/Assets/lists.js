@@ -1,7 +1,7 @@
 // The list: health lanes, the objects at the revision on display, or the writes up to it.
 
 import * as dom from "./dom.js";
-import { renderIncident } from "./incident.js";
+import { renderIncidents } from "./incident.js";
 import { fetchLanes, laneKeys, openLane } from "./lanes.js";
 import { Loader, get, latestWrites } from "./query.js";
 import { cluster, nextChoice, notify, revision, update, view, writeFilters } from "./state.js";
@@ -172,7 +172,7 @@ export function renderLists() {
     const { since, until } = buckets();
     const subject = [tab, view.at, view.span, view.end, filters];
     loader.load(subject, `${until} ${last}`, async (signal) => {
-      const lanes = await fetchLanes({ ...filters, since, until, at }, signal);
+      const lanes = await fetchLanes({ ...filters, since, until, at, live: view.at ? 0 : 1 }, signal);
       offerNamespaces(lanes.rows);
       return { ...lanes, tab };
     });
@@ -202,7 +202,7 @@ export function renderLists() {
   else kindLoader.reset();
   for (const name of switches) byID(name).checked = view[name];
   setText(byID("older"), tab === "writes" ? "Load older writes" : "Load more");
-  renderIncident(tab === "health" && data.tab === tab ? data.rows : []);
+  renderIncidents(tab === "health" && data.tab === tab ? data : { rows: [] });
   draw();
 }
 

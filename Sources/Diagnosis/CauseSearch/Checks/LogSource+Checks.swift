@@ -24,11 +24,11 @@ extension LogSource {
   }
 
   /// Returns the findings of a revision that are harm, and that no annotation accepts.
-  public func faults(at revision: Revision, isPresent: Bool, namespace: String?) async throws
+  public func faults(at revision: Revision, namespace: String?) async throws
     -> (findings: [Finding], scope: CheckedScope)
   {
     var state = try await PastState(reading: self, at: revision, namespace: nil)
-    if !isPresent { state.time = try await moment(.revision(revision)).time }
+    state.time = try await moment(.revision(revision)).time
     let findings = Checks.findings(in: state.checked, namespace: namespace ?? state.namespace)
     return (findings.filter { $0.severity == .harm && !$0.isAccepted }, CheckedScope(state))
   }

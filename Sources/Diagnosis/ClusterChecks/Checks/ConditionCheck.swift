@@ -111,6 +111,6 @@ enum ConditionCheck: Check {
 extension StateReader {
   /// Whether a wait that began at `start` has lasted for too long.
   func hasWaited(since start: Timestamp?) -> Bool {
-    start.map { state.time.seconds - $0.seconds > ConditionCheck.patienceSeconds } ?? false
+    start.map { now.seconds - $0.seconds > ConditionCheck.patienceSeconds } ?? false
   }
 }

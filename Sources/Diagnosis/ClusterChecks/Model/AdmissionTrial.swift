@@ -32,6 +32,9 @@ package final class AdmissionTrial {
     "ServiceAccount": "serviceaccounts", "Priority": "priorityclasses.scheduling.k8s.io",
     "RuntimeClass": "runtimeclasses.node.k8s.io",
   ]
+  static let settings: Subject = Subject(
+    .configMaps, namespace: "kube-system", name: ClusterSettingsObject.name)
+  static let resultName: String = "trial"
   /// Admission is asynchronous only for the sake of a real store and network. The caller waits for
   /// it, so it must not need a thread of the shared pool.
   private static let executor: DedicatedExecutor = DedicatedExecutor(label: "taffrail.checks")
@@ -40,8 +43,7 @@ package final class AdmissionTrial {
   private let registry: Registry?
 
   init(_ state: StateReader) {
-    let map = state.object(
-      Subject(.configMaps, namespace: "kube-system", name: ClusterSettingsObject.name))
+    let map = state.object(Self.settings)
     let settings = CoreV1.ConfigMap(map ?? .null).data[ClusterSettingsObject.key].flatMap {
       try? ClusterSettings.parse(settings: $0, path: ClusterSettingsObject.name).settings
     }
@@ -196,8 +198,8 @@ private final class TrialStore: EventStore, KeyspaceReader, WebhookTransport {
 extension StateReader {
   /// Returns the result of creating a workload's next pod.
   func admission(of workload: PodSource) -> AdmissionTrial.Outcome {
-    shared("admission", for: workload.subject) {
-      shared("trial", for: Subject(.pods)) { AdmissionTrial(self) }
+    shared("admission", of: workload) { workload in
+      shared(AdmissionTrial.resultName, for: AdmissionTrial.settings) { AdmissionTrial(self) }
         .create(workload.nextPod, as: workload.creator, recordingIn: self)
     }
   }

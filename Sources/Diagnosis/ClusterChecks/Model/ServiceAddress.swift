@@ -97,7 +97,7 @@ struct Setting {
 extension StateReader {
   /// Returns a workload's expanded arguments, probe commands and variables, and ConfigMap files.
   func settings(of workload: PodSource) -> [Setting] {
-    shared("settings", for: workload.subject) {
+    shared("settings", of: workload) { workload in
       func data(_ name: String) -> [(key: String, value: String)] {
         let map = object(Subject(.configMaps, namespace: workload.subject.namespace, name: name))
         return CoreV1.ConfigMap(map ?? .null).data.dictionary.sorted { $0.key < $1.key }
@@ -138,7 +138,7 @@ extension StateReader {
 
   /// Returns the possible addresses in a workload's settings. `DB_PORT` completes `DB_HOST`.
   func addresses(in workload: PodSource) -> [ServiceAddress] {
-    shared("addresses", for: workload.subject) {
+    shared("addresses", of: workload) { workload in
       let settings = settings(of: workload)
       var seen: Set<ServiceAddress> = []
       return settings.flatMap { ServiceAddress.all(in: $0, namespace: workload.subject.namespace) }

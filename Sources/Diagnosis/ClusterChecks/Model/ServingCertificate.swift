@@ -44,7 +44,7 @@ enum ServingCertificate {
     guard let leaf = documents?.first(where: { $0.discriminator == "CERTIFICATE" }),
       let certificate = try? Certificate(pemDocument: leaf)
     else { return finding(.harm, "holds no valid certificate") }
-    if certificate.notValidAfter.timeIntervalSince1970 < Double(state.state.time.seconds) {
+    if certificate.notValidAfter.timeIntervalSince1970 < Double(state.now.seconds) {
       return finding(.harm, "holds an expired certificate")
     }
     let alternatives = (try? certificate.extensions.subjectAlternativeNames).map(Array.init) ?? []

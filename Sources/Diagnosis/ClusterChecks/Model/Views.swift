@@ -102,6 +102,7 @@ struct RoleBindingView: JSONView {
 
   init(_ json: JSONValue) { self.json = json }
 
+  var roleName: String { text("roleRef", "name") }
   var subjects: [ReferenceView] { list("subjects").map(ReferenceView.init) }
 }
 

@@ -4,10 +4,10 @@ import KubernetesCore
 
 /// The input of the checks: the objects of a cluster at one moment.
 public struct ClusterState: Sendable {
-  let keyspace: KeyspaceSnapshot
+  var keyspace: KeyspaceSnapshot
   let coverage: Coverage
-  /// The moment against which expiry dates are compared.
-  let time: Timestamp
+  /// The moment against which expiry dates are compared. Checks read `StateReader.now`.
+  var time: Timestamp
   /// Whether the cluster does not run Taffrail. Pods then serve its DNS, also if the state lacks them.
   package var isForeign: Bool = false
   /// The resources whose list failed, although the caller may list them.
@@ -54,6 +54,21 @@ public struct ClusterState: Sendable {
   package func services(selecting workload: Subject) -> [Subject] {
     let reader = StateReader(self)
     return reader.services(selecting: reader.workload(of: workload))
+  }
+
+  package func objects(in collection: Subject) -> [JSONValue] {
+    StateReader(self).list(collection).map(\.value)
+  }
+
+  /// Whether a container of a workload has restarted within the ten minutes after which the kubelet
+  /// forgives a crash.
+  package func mayCrashAgain(_ workload: Subject) -> Bool {
+    let reader = StateReader(self)
+    let pods = reader.podSource(workload).map { Array(reader.pods(of: $0)) } ?? []
+    let statuses = pods.map(\.status).flatMap { $0.initContainerStatuses + $0.containerStatuses }
+    let restarts = statuses.filter { $0.restartCount ?? 0 > 0 }.compactMap(
+      \.state.running.startedAt)
+    return restarts.contains { time.seconds - $0.seconds < 600 }
   }
 
   /// Counts the ready endpoints of each Service.

@@ -29,7 +29,7 @@ struct Connection {
 extension StateReader {
   /// Returns the edges to the existing Services that a workload names.
   func connections(from workload: PodSource) -> [Connection] {
-    shared("connections", for: workload.subject) {
+    shared("connections", of: workload) { workload in
       let candidates = addresses(in: workload)
       guard !candidates.isEmpty else { return [] }
       let services = shared("names", for: Subject(.services)) {

@@ -17,19 +17,23 @@ extension StateReader {
         record(collection)
         return state.keyspace.entries(prefix: collection.key).compactMap { Subject($0.key) }
       }
-      var last: (owners: ArraySlice<UInt8>, isPart: Bool) = ([], false)
-      return entries(collection).compactMap { entry in
-        guard let range = JSONScan.range(of: Self.ownersPath, in: entry.value) else {
-          return Subject(entry.key)
-        }
-        if entry.value[range] != last.owners {
-          let owners = (try? JSONValue(parsing: entry.value[range]))?.arrayValue ?? []
-          let controller = owners.map(OwnerReference.init).first(where: \.isController)
-          let isWorkload = PodSource.resources.contains { collection.isOne(of: $0) }
-          last = (entry.value[range], isWorkload && PodSource.isPart(of: controller))
-        }
-        return last.isPart ? nil : Subject(entry.key)
+      return candidates(among: entries(collection), of: collection)
+    }
+  }
+
+  func candidates(among entries: [Entry], of collection: Subject) -> [Subject] {
+    var last: (owners: ArraySlice<UInt8>, isPart: Bool) = ([], false)
+    return entries.compactMap { entry in
+      guard let range = JSONScan.range(of: Self.ownersPath, in: entry.value) else {
+        return Subject(entry.key)
       }
+      if entry.value[range] != last.owners {
+        let owners = (try? JSONValue(parsing: entry.value[range]))?.arrayValue ?? []
+        let controller = owners.map(OwnerReference.init).first(where: \.isController)
+        let isWorkload = PodSource.resources.contains { collection.isOne(of: $0) }
+        last = (entry.value[range], isWorkload && PodSource.isPart(of: controller))
+      }
+      return last.isPart ? nil : Subject(entry.key)
     }
   }
 
@@ -74,7 +78,7 @@ extension StateReader {
 
   /// Returns one pod of a workload that has started on a node.
   func runningPod(of workload: PodSource) -> CoreV1.Pod? {
-    shared("runningPod", for: workload.subject) {
+    shared("runningPod", of: workload) { workload in
       pods(of: workload).first { $0.status.phase == "Running" }
     }
   }

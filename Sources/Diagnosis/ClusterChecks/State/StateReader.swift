@@ -10,6 +10,30 @@ final class StateReader {
     fileprivate var shared: [Reads] = []
     /// The computation's assumptions about objects that were not listed.
     fileprivate(set) var assumptions: Set<Assumption> = []
+    /// Collections of which only the names with a prefix were read, and the clock.
+    fileprivate var partial: [ReadGraph.Input] = []
+    /// Set for a shared result.
+    fileprivate var result: ReadGraph.Result?
+    /// Whether the computation is a check that has found a fault.
+    var isEvidence: Bool = false
+
+    /// The computation's own inputs, without those of shared results.
+    var inputs: Set<ReadGraph.Input> {
+      var (found, pending): (Set<ReadGraph.Input>, [Reads]) = ([], [self])
+      while let next = pending.popLast() {
+        found.formUnion(next.subjects.map(ReadGraph.Input.subject) + next.partial)
+        for part in next.shared {
+          if let result = part.result {
+            found.insert(.result(result))
+          } else {
+            pending.append(part)
+          }
+        }
+      }
+      return found
+    }
+
+    var evidence: Set<ReadGraph.Input> { Set(shared.filter(\.isEvidence).flatMap(\.inputs)) }
 
     /// Sorted, and without the members of collections that were read as a whole.
     var all: [Subject] {
@@ -18,6 +42,7 @@ final class StateReader {
       while let next = pending.popLast() {
         guard seen.insert(ObjectIdentifier(next)).inserted else { continue }
         found.formUnion(next.subjects)
+        for case .prefix(let subject) in next.partial { found.insert(subject.collection) }
         pending += next.shared
       }
       return found.filter { !$0.enclosing.contains(where: found.contains) }.sorted()
@@ -39,7 +64,9 @@ final class StateReader {
 
   typealias Object = (subject: Subject, value: JSONValue)
 
-  let state: ClusterState
+  private(set) var state: ClusterState
+  /// The inputs of the shared results, if the reader follows a state that changes.
+  var graph: ReadGraph?
   /// The state before a change; nil if a single state is checked.
   let earlier: StateReader?
   /// The writes that led here from `earlier`, if they are known.
@@ -115,7 +142,13 @@ final class StateReader {
 
   /// Returns stored objects unparsed, for a check that needs few of many.
   func entries(_ collection: Subject, namePrefix: String = "") -> [Entry] {
-    record(collection)
+    if namePrefix.isEmpty {
+      record(collection)
+    } else {
+      var prefix = collection
+      prefix.name = namePrefix
+      reads.partial.append(.prefix(prefix))
+    }
     _ = canList(collection)
     return state.keyspace.entries(prefix: Key(bytes: collection.key.bytes + namePrefix.utf8))
   }
@@ -141,7 +174,21 @@ final class StateReader {
     }
     let result = recording(compute)
     results[subject, default: [:]][name] = (Box(result.value), result.reads)
+    guard graph != nil else { return result.value }
+    let id = ReadGraph.Result(name: name, subject: subject)
+    result.reads.result = id
+    // The computation may have been given the object instead of reading it.
+    graph?.add(id, reading: result.reads.inputs.union(id.isSummary ? [] : [.subject(subject)]))
     return result.value
+  }
+
+  /// Computes a value once for each workload. One from a stale summary is read again.
+  func shared<Value>(_ name: String, of workload: PodSource, _ compute: (PodSource) -> Value)
+    -> Value
+  {
+    shared(name, for: workload.subject) {
+      compute(graph == nil ? workload : podSource(workload.subject) ?? workload)
+    }
   }
 
   /// Returns the reads of a computation, which also count for the one that encloses it.
@@ -157,4 +204,37 @@ final class StateReader {
   }
 
   func record(_ subject: Subject) { reads.subjects.append(subject) }
+
+  /// The state's time. A result that reads it can change without a write.
+  var now: Timestamp {
+    reads.partial.append(.clock)
+    return state.time
+  }
+}
+
+extension StateReader {
+  func startFollowing() { (graph, results) = (ReadGraph(), [:]) }
+
+  func advance(to keyspace: KeyspaceSnapshot, time: Timestamp?) {
+    (state.keyspace, state.time) = (keyspace, time ?? state.time)
+    releaseObjects()
+  }
+
+  /// Drops everything that holds one version of the state.
+  func releaseObjects() {
+    (objects, reads) = ([:], Reads())
+    results[AdmissionTrial.settings]?[AdmissionTrial.resultName] = nil
+  }
+
+  /// Drops the shared results that `remove` takes from the graph, and returns them.
+  func forget(_ remove: (inout ReadGraph) -> [ReadGraph.Result]) -> [ReadGraph.Result] {
+    guard var taken = graph.take() else { return [] }
+    let removed = remove(&taken)
+    graph = taken
+    for result in removed {
+      results[result.subject]?[result.name] = nil
+      if results[result.subject]?.isEmpty == true { results[result.subject] = nil }
+    }
+    return removed
+  }
 }

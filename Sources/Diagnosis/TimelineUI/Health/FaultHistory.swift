@@ -15,7 +15,10 @@ struct FaultHistory: Sendable {
     var start: Lane.Segment?
     /// A later revision without the fault, and the write that ended it once that is known.
     var gone: Revision?
+    /// Its health is `absent` if the subject was deleted.
     var end: Lane.Segment?
+    /// The write that created the subject, if it is retained.
+    var creation: Lane.Segment?
 
     var isSearched: Bool { start != nil && (gone == nil || end != nil) }
     fileprivate var revisions: Range<Revision> {
@@ -48,6 +51,15 @@ struct FaultHistory: Sendable {
       Period(finding: $0, first: revision, seen: revision)
     }
     periods.removeFirst(max(0, periods.count - Self.maximumPeriods))
+  }
+
+  /// Returns the lane of an object that is no workload, which is healthy only while it exists.
+  static func lifetime(_ periods: [Period], of key: Key) -> Lane {
+    let edges = periods.flatMap { [$0.creation, $0.end].compactMap(\.self) }
+    let isOld = periods.contains { $0.start != nil && $0.creation?.time ?? 0 == 0 }
+    return Lane(
+      [Lane.Segment(health: Health(isOld ? .healthy : .absent), key: key)]
+        + edges.filter { $0.time > 0 }.sorted { $0.revision < $1.revision })
   }
 
   /// Returns `lane` with each period as a failure, except where it shows one already.

@@ -68,6 +68,20 @@ struct Lane: Sendable, Equatable {
       }
   }
 
+  /// Returns the incident at a revision, or else the latest one that overlaps `window`.
+  func incident(in window: Range<UInt64>, around revision: Revision, changes: [Change]) -> Incident?
+  {
+    var found = incident(in: window, changes: changes)
+    guard segment(at: revision).health.state.isBroken else { return found }
+    while let start = found?.start, start.revision > revision, start.time > window.lowerBound,
+      let earlier = incident(in: window.lowerBound..<start.time, changes: changes),
+      earlier.start.revision < start.revision
+    {
+      found = earlier
+    }
+    return found
+  }
+
   /// Returns the latest incident that overlaps `window`.
   ///
   /// - Parameter changes: People's changes. One that follows a recovery makes a relapse a new

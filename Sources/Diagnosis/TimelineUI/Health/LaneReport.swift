@@ -32,6 +32,8 @@ struct LaneReport: Sendable {
   var labels: LabelSelector?
   var state: Health.State?
   var limit: Int = 200
+  /// The findings that each edit has brought.
+  var findings: [KeyVersion: [Finding]] = [:]
 
   /// An object that is no workload has a lane if it has had a fault.
   func lanes(in health: HealthHistory, faults: FaultHistory = FaultHistory()) -> Lanes {
@@ -50,7 +52,7 @@ struct LaneReport: Sendable {
       }
       let isWorkload = health.workloads[key] != nil
       var lane =
-        isWorkload ? health.lane(of: key) : Lane([Lane.Segment(health: Health(.healthy), key: key)])
+        isWorkload ? health.lane(of: key) : FaultHistory.lifetime(periods[key] ?? [], of: key)
       if let own = periods[key] { lane = FaultHistory.overlay(own, on: lane, of: key) }
       guard isWorkload || lane.segments(in: window).contains(where: \.health.state.isBroken) else {
         continue
@@ -73,8 +75,10 @@ struct LaneReport: Sendable {
     -> [(workload: Key, incident: Lane.Incident)]
   {
     lanes.entries.prefix(limit).compactMap { entry in
-      entry.lane.incident(in: window, changes: changes.changes(of: entry.workload.related))
-        .map { (entry.key, $0) }
+      entry.lane.incident(
+        in: window, around: revision, changes: changes.changes(of: entry.workload.related)
+      )
+      .map { (entry.key, $0) }
     }
   }
 
@@ -119,7 +123,7 @@ struct LaneReport: Sendable {
     func isSuspect(_ change: Change) -> Bool {
       change.event.revision == suspect?.event.revision && change.event.key == suspect?.event.key
     }
-    if let incident = entry.lane.incident(in: window, changes: changes) {
+    if let incident = entry.lane.incident(in: window, around: revision, changes: changes) {
       row["incident"] = [
         "start": incident.start.json, "end": incident.end?.json ?? .null,
         "state": .string(incident.worst.state.rawValue), "reason": .string(incident.worst.reason),
@@ -137,11 +141,21 @@ struct LaneReport: Sendable {
     let parts = window.partition(changes, slots: Self.markSlots, time: \.event.timeMilliseconds)
     row["marks"] = .array(
       parts.map { part in
-        var mark = (part.first(where: isSuspect) ?? part[part.count - 1]).row
+        let change =
+          part.first(where: isSuspect) ?? part.last { harm(of: [$0]) != nil }
+          ?? part[part.count - 1]
+        var mark = change.row
+        mark["findings"] = harm(of: [change])
         mark["others"] = JSONValue(part.count - 1)
         return .object(mark)
       })
     return .object(row)
+  }
+
+  private func harm(of changes: [Change]) -> JSONValue? {
+    let found = findings.isEmpty ? [] : changes.flatMap { findings[$0.event.version] ?? [] }
+    return found.isEmpty
+      ? nil : .array(found.prefix(5).map { .string("\($0.subject): \($0.message.prefix(300))") })
   }
 
   /// One mark for each run of kubectl, Helm or another tool. It opens the run's first write.
@@ -149,7 +163,10 @@ struct LaneReport: Sendable {
     let parts = window.partition(sets, slots: Self.markSlots, time: \.timeMilliseconds)
     return .array(
       parts.compactMap { part in
-        guard let set = part.last, var mark = set.changes.first?.row else { return nil }
+        guard let set = part.last(where: { harm(of: $0.changes) != nil }) ?? part.last,
+          var mark = set.changes.first?.row
+        else { return nil }
+        mark["findings"] = harm(of: set.changes)
         if set.changes.count > 1 { mark["summary"] = .string(set.summary) }
         if let origin = set.origin { mark["summary"] = .string("[\(origin.text)] \(set.summary)") }
         mark["others"] = JSONValue(part.count - 1)

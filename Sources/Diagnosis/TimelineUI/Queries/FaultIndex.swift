@@ -11,58 +11,51 @@ struct FaultIndex: Sendable {
   private static let searchBudget: Duration = .milliseconds(400)
   /// Only the newest periods get a start and an end, because each search reads the history.
   private static let maximumSearches: Int = 50
-  /// A wait becomes a fault without a write.
-  private static let lifetime: Duration = .seconds(30)
-  /// The checks read every object. If that is slow, they rest this many times their duration.
-  private static let restFactor: Int = 5
-
-  private typealias Outcome = (findings: [Finding], scope: CheckedScope)
 
   private(set) var faults: FaultHistory = FaultHistory()
-  private var newest: (revision: Revision, outcome: Outcome, time: ContinuousClock.Instant)?
-  private var rest: Duration = .zero
+  /// The follower's last report on the present.
+  private(set) var newest: PageFollower.Report?
+  private let follower: PageFollower = PageFollower()
   private var displayed: Revision?
 
   /// The resources whose list fails at the newest revision.
-  var failedLists: Set<String> { newest?.outcome.scope.failedLists ?? [] }
+  var failedLists: Set<String> { newest?.scope.failedLists ?? [] }
 
   /// Returns whether the faults are those of both revisions, each with its start and end.
+  ///
+  /// - Parameter revision: Nil while the page follows the present.
   mutating func update(
-    namespace: String?, displayed revision: Revision, retained: ClosedRange<Revision>,
+    namespace: String?, displayed revision: Revision?, retained: ClosedRange<Revision>,
     health: HealthHistory, from history: some LogSource
   ) async throws -> Bool {
-    func findings(at revision: Revision) async throws -> Outcome {
-      let (all, scope) = try await history.faults(
-        at: revision, isPresent: revision == retained.upperBound, namespace: namespace)
+    func shown(_ all: [Finding], at revision: Revision) -> [Finding] {
       let subjects = Set(all.map(\.subject))
       func state(_ subject: Subject) -> Health.State {
         health.lane(of: subject.key).segment(at: revision).health.state
       }
       // One cause gets one lane.
-      let shown = all.filter { finding in
+      return all.filter { finding in
         let isExplained = finding.dependencies.contains {
           subjects.contains($0) || ![.healthy, .absent].contains(state($0))
         }
         return !isExplained && !state(finding.subject).isBroken
           && !(finding.isSymptom && finding.subject.isOne(of: .pods))
       }
-      return (shown, scope)
     }
-    let age = newest.map { .now - $0.time } ?? max(rest, Self.lifetime)
-    if age >= rest, newest?.revision != retained.upperBound || age >= Self.lifetime {
-      let start = ContinuousClock.now
-      newest = (retained.upperBound, try await findings(at: retained.upperBound), .now)
-      let duration = ContinuousClock.now - start
-      rest = duration < Self.searchBudget ? .zero : duration * Self.restFactor
-    }
-    guard let newest else { return false }
-    if revision < newest.revision, retained.contains(revision), revision != displayed {
-      let past = try await findings(at: revision)
-      faults.record(past.findings, at: revision, isChecked: past.scope.covers)
+    guard
+      let newest = try await follower.report(
+        namespace: namespace, from: history, budget: Self.searchBudget)
+    else { return false }
+    self.newest = newest
+    if let revision, revision < newest.revision, retained.contains(revision), revision != displayed
+    {
+      let past = try await history.faults(at: revision, namespace: namespace)
+      faults.record(shown(past.findings, at: revision), at: revision, isChecked: past.scope.covers)
       displayed = revision
     }
     faults.record(
-      newest.outcome.findings, at: newest.revision, isChecked: newest.outcome.scope.covers)
+      shown(newest.findings, at: newest.revision), at: newest.revision,
+      isChecked: newest.scope.covers)
     return try await search(in: history)
   }
 
@@ -82,12 +75,18 @@ struct FaultIndex: Sendable {
       }
       do {
         if period.start == nil {
+          let created = try await history.lastChange(of: key, notAfter: period.seen)?.event
+            .createRevision
+          faults.periods[index].creation = try? await segment(at: created)
           faults.periods[index].start = try await segment(
             at: history.onset(of: period.finding, at: period.seen))
         }
         if let gone = period.gone {
           faults.periods[index].end = try await segment(
             at: history.end(of: period.finding, in: period.seen...gone) ?? gone)
+          if try await history.lastChange(of: key, notAfter: gone)?.event.kind == .delete {
+            faults.periods[index].end?.health = Health(.absent)
+          }
         }
       } catch let error as LogToolError where error.kind == .compacted {
         faults.periods[index].start = try await segment(at: nil)

@@ -13,7 +13,7 @@ extension PageQueries {
     let (filter, since) = (try parameters.filter(), try parameters.number("since"))
     let until = try parameters.number("until")
     guard since < until else { throw PageError(400, "until must be later than since") }
-    let report = LaneReport(
+    var report = LaneReport(
       window: since..<until, revision: try parameters.number("at"),
       search: SearchTerms(parameters["search"] ?? ""), labels: filter.labels,
       state: parameters["status"].flatMap { Health.State(rawValue: $0.lowercased()) },
@@ -37,7 +37,8 @@ extension PageQueries {
     var isChecked = false
     if isComplete {
       isChecked = try await index.checks.update(
-        namespace: scope, displayed: report.revision, retained: retained, health: health,
+        namespace: scope, displayed: parameters["live"] == "1" ? nil : report.revision,
+        retained: retained, health: health,
         from: history)
     }
     let ownership = Ownership(in: history, known: index.origins, deadline: .now + Self.searchBudget)
@@ -46,11 +47,13 @@ extension PageQueries {
     index.origins = ownership.known
     indexes.store(index, for: scope)
 
+    report.findings = index.checks.newest?.marks ?? [:]
     let lanes = report.lanes(in: health, faults: index.checks.faults)
     let found = try await causes(of: report.incidents(in: lanes, changes: index.changes), history)
     var response = report.json(lanes, changes: index.changes, sets: sets, causes: found.causes)
     let known = try await history.moment(
       .revision(min(max(index.knownSince, retained.lowerBound), retained.upperBound)))
+    response["incidents"] = index.checks.newest.map(report.incidents(of:))
     response["knownSince"] = .unsigned(known.timeMilliseconds ?? known.oldestMilliseconds ?? 0)
     response["isPartial"] = .bool(!isChecked || !found.isComplete || !ownership.isComplete)
     let withheld = index.checks.failedLists.union(

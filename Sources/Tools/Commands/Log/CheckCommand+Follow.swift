@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterChecks
+import ClusterConfiguration
 import FindingAlerts
 import Foundation
 import LogTools
@@ -8,30 +9,77 @@ import RecordedLog
 
 /// The flags of `check --follow`.
 struct FollowOptions: ParsableArguments {
-  @Flag(name: .shortAndLong, help: "Keep running, and print each fault as it appears and clears.")
+  @Flag(name: .shortAndLong, help: "Keep running, and print each incident as it opens and clears.")
   var follow: Bool = false
   @Option(
     name: .customLong("for"),
     help: ArgumentHelp(
-      "With --follow, how long a fault must last or stay away (default: 10s).",
+      "How long a fault must last (default: 10s) or stay away (default: 1m).",
       valueName: "duration"))
   var duration: String?
   @Option(
-    help: ArgumentHelp("With --follow, also post each message as Slack's JSON.", valueName: "url"))
+    help: ArgumentHelp(
+      "Also post each message there (default: $TAFFRAIL_WEBHOOK).", valueName: "url"))
   var webhook: String?
+  @Option(
+    help: ArgumentHelp(
+      "The name in alerts (default: $TAFFRAIL_CLUSTER_NAME, or the server).", valueName: "name"))
+  var clusterName: String?
+  @Option(
+    help: ArgumentHelp(
+      "Link to incidents on this page of `taffrail ui` (default: $TAFFRAIL_PAGE_URL).",
+      valueName: "url"))
+  var pageURL: String?
+  @Option(
+    help: ArgumentHelp(
+      "Keep incidents and unsent messages in this file across restarts.", valueName: "file"))
+  var state: String?
+  @Option(
+    help: ArgumentHelp("Serve /livez, /readyz and /metrics over HTTP.", valueName: "address:port"))
+  var metricsListen: String?
 
   func validate() throws {
     guard follow || duration == nil && webhook == nil else {
       throw ValidationError("--for and --webhook need --follow")
     }
+    guard follow || [clusterName, pageURL, state, metricsListen].allSatisfy({ $0 == nil }) else {
+      throw ValidationError(
+        "--cluster-name, --page-url, --state and --metrics-listen need --follow")
+    }
+    guard state != "" else { throw ValidationError("--state is empty; name a file") }
+    if let metricsListen, HostPort(metricsListen) == nil {
+      throw ValidationError("--metrics-listen needs ADDRESS:PORT, such as 0.0.0.0:9091")
+    }
     _ = try patience()
   }
 
-  func patience() throws -> Duration {
-    guard let milliseconds = TimeExpression.durationMilliseconds(duration ?? "10s") else {
+  func patience() throws -> Patience {
+    guard let duration else { return Patience() }
+    guard let milliseconds = TimeExpression.durationMilliseconds(duration) else {
       throw ValidationError("--for needs a duration, such as 30s or 5m")
     }
-    return .milliseconds(milliseconds)
+    return Patience(milliseconds: Int64(clamping: milliseconds))
+  }
+
+  func settings() throws -> AlertService.Settings {
+    var settings = AlertService.Settings()
+    settings.cluster = clusterName ?? Self.variable("TAFFRAIL_CLUSTER_NAME") ?? ""
+    settings.webhook = try (webhook ?? Self.variable("TAFFRAIL_WEBHOOK")).map(AlertWebhook.init)
+    (settings.page, settings.statePath) = (pageURL ?? Self.variable("TAFFRAIL_PAGE_URL"), state)
+    guard settings.cluster.utf8.count <= 253 else {
+      throw LogToolError("--cluster-name is longer than 253 bytes")
+    }
+    if let page = settings.page, page.wholeMatch(of: /https?:\/\/[!$-~]{1,500}/) == nil {
+      throw LogToolError("--page-url needs the URL that `taffrail ui` prints, without a fragment")
+    }
+    return settings
+  }
+
+  /// A value from a Secret often ends with a line break.
+  private static func variable(_ name: String) -> String? {
+    let value = ProcessInfo.processInfo.environment[name]?.trimmingCharacters(
+      in: .whitespacesAndNewlines)
+    return value == "" ? nil : value
   }
 }
 
@@ -40,24 +88,39 @@ extension CheckCommand {
 
   func follow(gate: FindingGate) async throws {
     let note: @Sendable (String) -> Void = { LogOutput.note(TerminalText.escaped($0)) }
-    let webhook = try following.webhook.map { try AlertWebhook(url: $0, note: note) }
-    let posting = Task { try await webhook?.run() }
-    defer { posting.cancel() }
-    let (cluster, namespace, open) = try await connect()
-    var follower = FindingFollower(
-      cluster: cluster, namespace: namespace, gate: gate, patience: try following.patience())
-    note(
-      "Checking \(namespace.map { "namespace \($0) of " } ?? "")\(cluster). Press Ctrl-C to stop.")
-    try await follower.run(open: open, note: note) { alert in
-      print(output == .json ? TerminalText.escaped(alert.json.text) : alert.text)
-      // Without a reader or a webhook, nobody would learn of a fault.
-      if fflush(nil) != 0, webhook == nil { Self.exit(withError: ExitCode.failure) }
-      webhook?.enqueue(alert)
+    var settings = try following.settings()
+    let (server, namespace, open) = try await connect()
+    if settings.cluster.isEmpty { settings.cluster = server }
+    let options = FindingFollower.Options(
+      namespace: namespace, gate: gate, patience: try following.patience())
+    let service = try AlertService(settings, options, note: note)
+    func run() async throws {
+      try await service.run(open: open) {
+        note(
+          "Checking \(namespace.map { "namespace \($0) of " } ?? "")\(server). Press Ctrl-C to stop."
+        )
+      } emit: { alert in
+        print(output == .json ? TerminalText.escaped(alert.json.text) : alert.text)
+        // Without a reader or a webhook, nobody would learn of a fault.
+        if fflush(nil) != 0, settings.webhook == nil { Self.exit(withError: ExitCode.failure) }
+      }
     }
+    guard let address = following.metricsListen.flatMap({ HostPort($0) }) else {
+      return try await run()
+    }
+    try await MonitoringServer(
+      host: address.host, port: address.port,
+      unreadiness: { service.isChecking ? nil : "the checks cannot see the cluster's present" },
+      metrics: { service.metrics }
+    ).serve(during: run)
   }
 
   /// Keeps no view of a directory, which would keep its write-ahead log growing.
   private func connect() async throws -> (cluster: String, namespace: String?, open: Opener) {
+    // In a pod, the recorder starts at the same time.
+    for _ in 0..<30 where source.log.data.map({ RecordingFiles(directory: $0).exists }) == false {
+      try await Task.sleep(for: .milliseconds(100))
+    }
     let opened = try await source.log.open(showsSecrets: true, namespace: scope.namespace)
     let namespace = namespace(inContext: opened.contextNamespace)
     if let namespace {

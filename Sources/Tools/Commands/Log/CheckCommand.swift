@@ -26,7 +26,7 @@ struct CheckCommand: AsyncParsableCommand {
   @OptionGroup var source: StateOptions
   @OptionGroup var scope: NamespaceOptions
   @OptionGroup var accepted: AcceptOptions
-  @OptionGroup var following: FollowOptions
+  @OptionGroup(title: "Alerts") var following: FollowOptions
 
   @Option(name: [.customShort("o"), .long], help: "Output format.")
   var output: Format = .text

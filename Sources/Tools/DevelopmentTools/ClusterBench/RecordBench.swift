@@ -7,10 +7,12 @@ import Keyspace
 import KubernetesClient
 import KubernetesCore
 
-/// Measures `taffrail record` beside the kube-apiserver that it follows.
+/// Measures `taffrail record` and `check --follow` beside the kube-apiserver that they follow.
 public struct RecordBench: Sendable {
   /// Leaves space for the surge of a rolling update.
   private static let podsPerNode: Int = 50
+  /// The longest rest of the follower, and the time for its next round.
+  private static let followerLag: Duration = .seconds(6)
 
   private let binary: String
   private let directory: String
@@ -38,25 +40,71 @@ public struct RecordBench: Sendable {
     where EtcdCluster.program(name) == nil {
       throw HollowCluster.Failure(description: "\(name) is not in PATH; install it")
     }
-    return try await HollowCluster.run(
+    let tenth = BenchWorkload(
+      deployments: max(1, workload.deployments / 10), replicas: workload.replicas)
+    var report = BenchReport()
+    let small = try await withRecording(of: tenth) { driver, _ in try await writeCost(driver) }
+    let targets = try await withRecording(of: workload) { driver, firstList in
+      report.add("record", "first list", firstList / .seconds(1), "s")
+      report.add("record", "first list: disk", diskMegabytes(), "MB")
+      let recorder = processes("recorder", of: driver)
+      try await measureIdle(recorder, into: &report)
+      let large = try await writeCost(driver)
+      report.add("record", "CPU per write beside \(tenth.pods) pods", small, "ms")
+      report.add("record", "CPU per write beside \(workload.pods) pods", large, "ms")
+      return try await measureRollout(recorder, driver, into: &report) + [
+        BenchTarget(
+          name: "CPU per write / that in a tenth of the cluster", value: large / small,
+          bound: .atMost(1.25))
+      ]
+    }
+    return (report, targets)
+  }
+
+  /// Passes a recorded and followed cluster to `body`, with the time of the recorder's first list.
+  private func withRecording<Value: Sendable>(
+    of workload: BenchWorkload, _ body: (WorkloadDriver, Duration) async throws -> Value
+  ) async throws -> Value {
+    try await HollowCluster.run(
       .upstream, nodes: max(2, workload.pods / Self.podsPerNode), binary: binary,
       directory: directory
     ) { cluster, client, _ in
       let driver = WorkloadDriver(
         cluster: cluster, client: client, workload: workload, progress: progress)
       progress("created \(workload.pods) pods in \(try await driver.create())")
-      var report = BenchReport()
       let start = ContinuousClock.now
       try cluster.spawn(
         "recorder", [binary, "record", "--kubeconfig", cluster.kubeconfigPath, "--data", recording])
       try await cluster.wait(for: "the first list", seconds: 600) { output.contains(" Recording ") }
-      report.add("record", "first list", (.now - start) / .seconds(1), "s")
-      report.add("record", "first list: disk", diskMegabytes(), "MB")
-      let recorder = cluster.namedProcesses.filter { $0.name == "recorder" }.map(\.pid)
-      try await measureIdle(recorder, into: &report)
-      let targets = try await measureRollout(recorder, driver, into: &report)
-      return (report, targets)
+      let firstList = ContinuousClock.now - start
+      try cluster.spawn("follower", [binary, "check", "-A", "--follow", "--data", recording])
+      try await cluster.wait(for: "the first check", seconds: 600) {
+        KernelFile.text(directory + "/follower.log").contains("Checking ")
+      }
+      return try await body(driver, firstList)
     }
+  }
+
+  private func processes(_ names: String..., of driver: WorkloadDriver) -> [Int32] {
+    driver.cluster.namedProcesses.filter { names.contains($0.name) }.map(\.pid)
+  }
+
+  /// Returns the milliseconds of CPU that recording and following take for a write to a pod.
+  private func writeCost(_ driver: WorkloadDriver) async throws -> Double {
+    let pods =
+      try await driver.client.read(path: "/api/v1/pods?limit=20")["items"]?.arrayValue ?? []
+    let (meter, rounds) = (CPUMeter(processes("recorder", "follower", of: driver)), 50)
+    for round in 0..<rounds {
+      for pod in pods {
+        _ = try await driver.client.patch(
+          .pods, namespace: pod.meta.namespace, name: pod.meta.name,
+          patch: ["metadata": ["annotations": ["round": .string(String(round))]]], type: .merge,
+          subresource: nil)
+      }
+      try await Task.sleep(for: .milliseconds(200))
+    }
+    try await Task.sleep(for: Self.followerLag)
+    return meter.serverSeconds * 1_000 / Double(rounds * pods.count)
   }
 
   private func measureIdle(_ recorder: [Int32], into report: inout BenchReport) async throws {
@@ -78,6 +126,7 @@ public struct RecordBench: Sendable {
       KernelFile.text("/proc/\($0)/comm").hasPrefix("kube-apiserver")
     }
     let (own, theirs) = (CPUMeter(recorder), CPUMeter(server))
+    let follower = CPUMeter(processes("follower", of: driver))
     let (disk, revision) = (diskMegabytes(), try history().newestRevision)
     let sampling = Task { [client = driver.client] in
       var delays: [Double] = []
@@ -91,6 +140,7 @@ public struct RecordBench: Sendable {
     let rollout = try await driver.update()
     sampling.cancel()
     let delays = try await (sampling.value + [delay(with: driver.client)]).sorted()
+    try await Task.sleep(for: Self.followerLag)
     let status = recorder.map { KernelFile.text("/proc/\($0)/status") }.joined()
     let peak = status.firstMatch(of: /VmHWM:\s*(\d+)/).flatMap { Double($0.1) } ?? .infinity
     report.add("record", "rollout of \(workload.pods) pods", rollout.seconds, "s")
@@ -98,6 +148,7 @@ public struct RecordBench: Sendable {
       "record", "rollout: writes", Double(try history().newestRevision - revision), "writes")
     report.add("record", "rollout: disk", diskMegabytes() - disk, "MB")
     report.add("record", "rollout: CPU of the recorder", own.serverSeconds, "s")
+    report.add("record", "rollout: CPU of the follower", follower.serverSeconds, "s")
     report.add("record", "rollout: CPU of kube-apiserver", theirs.serverSeconds, "s")
     report.add("record", "write until visible, p50", delays[delays.count / 2], "s")
     let gaps = output.split(separator: "\n").filter { $0.contains(" Gap ") }
@@ -106,6 +157,10 @@ public struct RecordBench: Sendable {
       BenchTarget(
         name: "CPU / kube-apiserver's", value: own.serverSeconds / theirs.serverSeconds,
         bound: .atMost(0.2)),
+      BenchTarget(
+        name: "CPU with the follower / kube-apiserver's",
+        value: (own.serverSeconds + follower.serverSeconds) / theirs.serverSeconds,
+        bound: .atMost(0.25)),
       BenchTarget(name: "peak memory, MB", value: peak * 1_024 / 1e6, bound: .atMost(300)),
       BenchTarget(
         name: "write until visible, longest of \(delays.count), s", value: delays[delays.count - 1],

@@ -82,7 +82,7 @@ enum PermissionCheck: WorkloadCheck {
   }
 
   /// The namespaces whose RoleBindings name accounts, by the namespace of those accounts.
-  private static func boundNamespaces(in state: StateReader) -> [String: Set<String>] {
+  static func boundNamespaces(in state: StateReader) -> [String: Set<String>] {
     state.shared("namespaces", for: Subject(.rbac("rolebindings"))) {
       var bound: [String: Set<String>] = [:]
       for (binding, value) in state.list(Subject(.rbac("rolebindings"))) {

@@ -3,20 +3,16 @@ import JSONDocument
 import KubernetesCore
 import LogTools
 
-/// Posts alerts to a URL in order, and retries each until it is accepted or rejected for good.
+/// The receiver of the alerts.
 public struct AlertWebhook: Sendable {
-  private static let capacity: Int = 1_000
-  /// Slack accepts one message per second.
-  private static let interval: Duration = .seconds(1)
+  /// The limit of Teams.
+  static let bodyLimit: Int = 28_000
 
   private let url: String
   /// The part of the URL that is no secret.
   private let host: String
-  private let queue: (stream: AsyncStream<[UInt8]>, continuation: AsyncStream<[UInt8]>.Continuation)
-  private let note: @Sendable (String) -> Void
 
-  /// - Parameter note: Receives each failure.
-  public init(url: String, note: @escaping @Sendable (String) -> Void) throws {
+  public init(url: String) throws {
     guard let address = WebAddress(parsing: url), ["https", "http"].contains(address.scheme),
       !address.hostname.isEmpty, address.user == nil,
       address.port.isEmpty || UInt16(address.port) != nil,
@@ -24,29 +20,40 @@ public struct AlertWebhook: Sendable {
     else {
       throw LogToolError("--webhook needs an https:// or http:// URL without a user name or spaces")
     }
-    (self.url, host, self.note) = (url, address.host, note)
-    queue = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(Self.capacity))
+    (self.url, host) = (url, address.host)
   }
 
-  public func enqueue(_ alert: Alert) {
-    guard case .dropped = queue.continuation.yield(alert.json.serialized()) else { return }
-    note("\(Self.capacity) messages wait for the webhook at \(host); dropped the oldest.")
-  }
-
-  /// Runs until the task is cancelled.
-  public func run() async throws {
-    for await message in queue.stream {
-      try await deliver(message)
-      try await Task.sleep(for: Self.interval)
+  func body(of alert: Alert) -> String {
+    let path = url.prefix { $0 != "?" }
+    if path.contains(/\/api(\/v\d+)?\/webhooks\/\d+\/[^\/]+\/?$/) {
+      let text = alert.disclosed.chatText(escapesMarkup: false)
+      let discord: JSONValue = ["content": .string(text), "allowed_mentions": ["parse": []]]
+      return discord.text
     }
+    var json = alert.json
+    // Google Chat rejects unknown members.
+    guard host != "chat.googleapis.com" else {
+      return (["text": json["text"] ?? ""] as JSONValue).text
+    }
+    for members in [
+      ["incidents"], ["undo", "revert", "undoNotes"], ["change", "owner"], ["finding"],
+    ]
+    where json.serialized().count > Self.bodyLimit {
+      for name in members { json[name] = nil }
+      json["truncated"] = true
+    }
+    return json.text
   }
 
-  private func deliver(_ message: [UInt8]) async throws {
+  /// Retries until the message is accepted, or rejected for good.
+  ///
+  /// - Parameter note: Receives each failure.
+  func deliver(_ body: String, note: (String) -> Void) async throws {
     var backoff = Backoff(initialMilliseconds: 1_000, maximumMilliseconds: 60_000)
     while true {
       var delay = Duration.milliseconds(backoff.next())
       do {
-        let (status, retryAfter) = try await URLClient.post(json: message, to: url)
+        let (status, retryAfter) = try await URLClient.post(json: Array(body.utf8), to: url)
         if (200..<300).contains(status) { return }
         guard status >= 500 || status == 408 || status == 429 else {
           return note("The webhook at \(host) rejected a message with \(status); check --webhook.")

@@ -1,0 +1,85 @@
+import CauseSearch
+import ChangeOwners
+import ClusterChecks
+import Keyspace
+import LogTools
+import RecordedLog
+import UserText
+
+/// Finds the changes behind the incidents and losses of one step, and makes their alerts.
+struct CauseLookup {
+  /// A step within this time of the last write is about the present.
+  private static let lagMilliseconds: Int64 = 10_000
+
+  private let source: any LogSource
+  private let moment: Incident.Moment
+  private let deadline: ContinuousClock.Instant
+  private var alerts: [Finding.Identity: Alert] = [:]
+
+  init(_ source: any LogSource, at moment: Incident.Moment, budget: Duration) {
+    (self.source, self.moment, deadline) = (source, moment, .now + budget)
+  }
+
+  /// - Parameter seeksStart: Whether it may be older than its first sighting.
+  mutating func explain(_ incident: inout Incident, seeksStart: Bool) async {
+    let root = incident.root
+    guard let object = ObjectReference(key: root.subject.key), object.name != nil else { return }
+    var alert = Alert(.appeared, incident)
+    alert.whyCommand = "taffrail why " + ShellWord.quoted(object.description) + source.commandFlags
+    defer { alerts[root.identity] = alert }
+    do {
+      guard .now < deadline else { throw LogToolError("too many faults appeared at once") }
+      let answer = try await answer(for: root, object)
+      (alert.origin, alert.revertCommand) = (answer.origin, answer.undo?.command)
+      (alert.undoCommand, alert.undoNotes) = (answer.lastingCommand, answer.undoNotes)
+      alert.isSuspect = answer.verdict == .likely
+      if !answer.limits.isEmpty {
+        alert.detail =
+          "The search for its cause was cut short. " + answer.limits.joined(separator: " ")
+      }
+      if let write = answer.change?.event {
+        alert.change =
+          (try? await source.lastChange(of: write.key, notAfter: write.revision)) ?? answer.change
+        let run = try? await source.changeSet(containing: write.revision)
+        incident.cause = run?.firstRevision ?? write.revision
+      }
+      if seeksStart, let onset = try? await source.onset(of: root, at: moment.revision),
+        let time = try? await source.moment(.revision(onset)).timeMilliseconds,
+        time < incident.start.time
+      {
+        incident.start = Incident.Moment(revision: onset, time: Int64(time))
+      }
+    } catch {
+      alert.detail = "The search was cut short: \(error). For the cause, run: \(alert.whyCommand)"
+    }
+  }
+
+  private func answer(for finding: Finding, _ object: ObjectReference) async throws -> Answer {
+    let (latest, question) = (try await source.moment(.latest), Question(finding: finding))
+    if latest.timeMilliseconds ?? 0 < moment.time + Self.lagMilliseconds {
+      let answer = try await source.diagnosis(of: object, at: .max, question).answer
+      // Otherwise the fault may have been repaired since the check.
+      if answer.failure != nil { return answer }
+    }
+    return try await source.diagnosis(of: object, at: moment.revision, question).answer
+  }
+
+  func alert(for incident: Incident) -> Alert {
+    var alert = alerts[incident.root.identity] ?? Alert(.appeared, incident)
+    alert.incidents = [incident]
+    return alert
+  }
+
+  /// Returns one notice for the losses of each type and author.
+  func notices(of losses: [LossTracker.Loss]) async -> [Alert] {
+    let groups = Dictionary(grouping: losses) { [$0.finding.kind.rawValue, $0.change.event.who] }
+    var notices: [Alert] = []
+    for group in groups.values.sorted(by: { $0[0].finding.subject < $1[0].finding.subject }) {
+      var alert = Alert(state: .notice, finding: group[0].finding, change: group[0].change)
+      alert.others = group.dropFirst().map(\.finding.subject)
+      alert.origin = try? await Ownership(in: source).origin(of: group[0].change)
+      notices.append(alert)
+    }
+    return notices
+  }
+}
