@@ -47,7 +47,6 @@ public struct Rehearsal: Sendable {
       source.entries.filter { !kept.contains($0.key) }.compactMap { Subject($0.key) })
     move.retiredPaths = imported.retiredPaths
     move.usesBuiltInDNS = isEnabled(.dns)
-    move.hasPolicyPlugin = !isEnabled(.networkPolicy) && !isEnabled(.network)
     for host in imported.hosts {
       move.hostPorts[host.name] = Set(
         (isEnabled(.dns) ? ["TCP/53", "UDP/53"] : []) + (host.isServer ? ["TCP/7101"] : []))

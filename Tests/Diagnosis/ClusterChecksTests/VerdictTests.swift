@@ -13,7 +13,7 @@ struct VerdictTests {
   ]
   private static let versions: [String: String] = [
     "Deployment": "apps/v1", "NetworkPolicy": "networking.k8s.io/v1",
-    "StatefulSet": "apps/v1", "Ingress": "networking.k8s.io/v1",
+    "StatefulSet": "apps/v1", "DaemonSet": "apps/v1", "Ingress": "networking.k8s.io/v1",
     "EndpointSlice": "discovery.k8s.io/v1", "Role": "rbac.authorization.k8s.io/v1",
     "RoleBinding": "rbac.authorization.k8s.io/v1", "Gateway": "gateway.networking.k8s.io/v1",
     "HTTPRoute": "gateway.networking.k8s.io/v1", "Widget": "example.com/v1",

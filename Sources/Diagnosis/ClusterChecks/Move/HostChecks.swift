@@ -1,8 +1,7 @@
 import JSONDocument
 import KubernetesCore
-import ServiceProxy
 
-/// Do workloads still get the paths, ports, resources and DNS of their hosts after a move?
+/// Do workloads still get the paths, ports and resources of their hosts after a move?
 struct HostChecks {
   private static let resources: [String] = ["cpu", "memory", "ephemeral-storage", "pods"]
 
@@ -10,7 +9,7 @@ struct HostChecks {
   let state: StateReader
 
   var findings: [Finding] {
-    state.podSources(in: "").flatMap { paths(of: $0) + ports(of: $0) + dns(of: $0) } + capacity
+    state.podSources(in: "").flatMap { paths(of: $0) + ports(of: $0) } + capacity
   }
 
   private func paths(of workload: PodSource) -> [Finding] {
@@ -52,28 +51,6 @@ struct HostChecks {
         .unknown, .portRemoved, workload.subject,
         "listens on \(listed(lost)) in the host's network, where Taffrail listens on the node's "
           + "address; unless it binds another address, publish it through a Service")
-    ]
-  }
-
-  private func dns(of workload: PodSource) -> [Finding] {
-    guard move.usesBuiltInDNS, move.hasPolicyPlugin, state.hasNetworkPolicies,
-      workload.usesClusterDNS, let index = state.network.indexes[workload.subject],
-      state.network.evaluator.isolatesEgress(of: index), let earlier = state.earlier,
-      DNSPolicyCheck.findings(of: workload, in: earlier).isEmpty
-    else { return [] }
-    let isDenied = state.list(Subject(.nodes)).contains { node in
-      CoreV1.Node(node.value).status.addresses.filter { $0.type == "InternalIP" }.prefix(1)
-        .compactMap { IPAddress($0.address) }.contains {
-          !state.network.evaluator.allows(
-            from: index, toOutside: $0, port: .init(number: 53, protocol: "UDP"))
-        }
-    }
-    guard isDenied else { return [] }
-    return [
-      Finding(
-        .harm, .connectionDenied, workload.subject, aspect: "dns",
-        "a NetworkPolicy denies its DNS queries, which now go to the nodes; allow UDP and TCP port "
-          + "53 to their addresses")
     ]
   }
 

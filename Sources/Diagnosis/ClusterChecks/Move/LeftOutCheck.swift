@@ -75,7 +75,7 @@ struct LeftOutCheck {
     var (severity, remark) = (Finding.Severity.unknown, "")
     if dnsServers.contains(use.target), move.usesBuiltInDNS {
       remark = "; the kubelets serve DNS on the nodes' addresses"
-      if subject.isOne(of: .networkPolicies), !move.hasPolicyPlugin {
+      if subject.isOne(of: .networkPolicies), !state.hasPolicyAddOn {
         (severity, remark) = (.info, "; queries to the built-in DNS need no rule")
       }
     }

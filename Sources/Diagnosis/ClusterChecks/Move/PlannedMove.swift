@@ -14,8 +14,6 @@ package struct PlannedMove: Sendable {
   package var defaultAllocatable: [String: [String: Quantity]] = [:]
   /// Whether the kubelets serve the cluster's DNS.
   package var usesBuiltInDNS: Bool = true
-  /// Whether a network plugin enforces NetworkPolicies, which then apply to that DNS server.
-  package var hasPolicyPlugin: Bool = false
 
   package init() {}
 

@@ -37,7 +37,8 @@ extension StateReader {
     }
   }
 
-  var hasNetworkPolicies: Bool { !list(Subject(.networkPolicies)).isEmpty }
+  /// Whether the state has NetworkPolicies that may be enforced.
+  var hasNetworkPolicies: Bool { !list(Subject(.networkPolicies)).isEmpty && !lacksPolicyEnforcer }
 
   var namespaceLabels: [String: JSONObject] {
     shared("labels", for: Subject(.namespaces)) {

@@ -60,6 +60,11 @@ package struct PolicyEvaluator: Sendable {
     } ?? true
   }
 
+  /// Whether the egress rules of a pod admit a port without restricting the peer.
+  package func allowsEveryAddress(from client: Int, port: Port) -> Bool {
+    clauses(.egress, of: client)?.contains { Self.matches($0, port) && $0.group == nil } ?? true
+  }
+
   /// Whether a policy restricts the connections that a pod accepts.
   package func isolatesIngress(of pod: Int) -> Bool { clauses(.ingress, of: pod) != nil }
 

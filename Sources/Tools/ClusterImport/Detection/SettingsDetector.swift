@@ -1,16 +1,11 @@
 import APIRegistry
+import ClusterChecks
 import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
 
 /// Derives the cluster settings under which the source's workloads behave as before.
 struct SettingsDetector {
-  /// The DaemonSets of CNI plugins, and whether each enforces NetworkPolicies.
-  private static let networkPlugins: [String: Bool] = [
-    "antrea-agent": true, "aws-node": false, "calico-node": true, "canal": true, "cilium": true,
-    "kindnet": false, "kube-flannel-ds": false, "kube-ovn-cni": true, "kube-router": true,
-    "weave-net": true,
-  ]
   /// Prefixes of API server flags that refer to files or services outside the cluster's objects.
   private static let accessFlags: [String] = [
     "admission-control-config-file", "audit-", "authentication-", "authorization-config",
@@ -138,9 +133,11 @@ struct SettingsDetector {
   /// Returns the built-in network parts that the user has replaced or turned off.
   private mutating func disabledParts() -> SourceConfiguration.Evidence? {
     var parts: Set<NodeServiceName> = []
-    let plugins = remaining[.daemonSets].filter { Self.networkPlugins[$0.meta.name] != nil }
+    let plugins = remaining[.daemonSets].filter {
+      NetworkPlugins.enforcesPolicies[$0.meta.name] != nil
+    }
     if !plugins.isEmpty || source.isK3s && !source.embedsFlannel { parts.insert(.network) }
-    if plugins.contains(where: { Self.networkPlugins[$0.meta.name] == true })
+    if plugins.contains(where: { NetworkPlugins.enforcesPolicies[$0.meta.name] == true })
       || source.isSet("disable-network-policy")
     {
       parts.insert(.networkPolicy)

@@ -40,9 +40,10 @@ enum EgressCheck: WorkloadCheck {
         from: index, toOutside: $0.address, port: .init(number: $0.port, protocol: ""))
     }
     guard !isAllowed else { return [] }
-    // A pod can always reach its own node.
+    // The kubelets let a pod reach its own node under any policy.
     let hosts = state.pods(of: workload).map { IPAddress($0.status.hostIP) }
-    guard hosts.isEmpty || !Set(hosts).isSubset(of: endpoints.map(\.address)) else { return [] }
+    let isLocal = !hosts.isEmpty && Set(hosts).isSubset(of: endpoints.map(\.address))
+    guard !isLocal || state.hasPolicyAddOn else { return [] }
     let own = RuleCoverage.missing(
       state.accessPolicy.rules(for: user, namespace: namespace),
       from: state.accessPolicy.rules(

@@ -2,12 +2,13 @@ import JSONDocument
 import KubernetesCore
 import ServiceProxy
 
-/// Do NetworkPolicies leave a Service any client, and the clients that it had?
+/// Are NetworkPolicies enforced, and do they leave a Service any client, and the clients that it had?
 enum ServicePolicyCheck: Check {
-  static let resources: [GroupVersionResource] = [.services]
+  static let resources: [GroupVersionResource] = [.services, .networkPolicies]
 
   static func findings(of subject: Subject, _ object: JSONValue, in state: StateReader) -> [Finding]
   {
+    guard subject.isOne(of: .services) else { return findings(ofPolicy: subject, in: state) }
     guard state.hasNetworkPolicies else { return [] }
     let (spec, network) = (CoreV1.Service(object).spec, state.network)
     let backends = state.backends(of: subject)
@@ -57,6 +58,16 @@ enum ServicePolicyCheck: Check {
         "a NetworkPolicy now keeps \(counted(lost.count, "workload")) from its \(port.title): "
           + listed(lost.sorted().map(\.description)))
     }
+  }
+
+  private static func findings(ofPolicy policy: Subject, in state: StateReader) -> [Finding] {
+    guard state.lacksPolicyEnforcer else { return [] }
+    return [
+      Finding(
+        .warning, .referenceMissing, policy, aspect: "enforcer",
+        "is assumed to have no effect, because network-policy is disabled and no DaemonSet can "
+          + "enforce it; remove network-policy from the setting `disable`, or install an enforcer")
+    ]
   }
 
   /// Whether a Service's pods have become isolated, or a policy of its namespace was changed.
