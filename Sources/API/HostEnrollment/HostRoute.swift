@@ -74,10 +74,11 @@ public struct HostRoute: Sendable, Hashable, Codable {
   ///
   /// A route that is wider than a range is no conflict if it leads through a gateway or covers half
   /// of all addresses (in IPv6, a /7), as VPN routes do: the cluster's more specific routes take
-  /// precedence.
+  /// precedence. Under a third-party CNI plugin, routes to parts of the pod range are that plugin's.
   public static func overlap(
     addresses: [String], routes: [HostRoute], with configuration: ClusterSettings
   ) -> String? {
+    let hasPlugin = configuration.settings.network.disabled.contains(.network)
     let ranges =
       configuration.podRanges.map { ("pod", $0) }
       + configuration.serviceRanges.map { ("service", $0) }
@@ -91,6 +92,7 @@ public struct HostRoute: Sendable, Hashable, Codable {
           network.prefixLength > (network.family == .ipv4 ? 1 : 7),
           route.gateway == nil || network.prefixLength >= range.prefixLength
         else { continue }
+        if hasPlugin, name == "pod", network.prefixLength > range.prefixLength { continue }
         return "the \(name) range \(range) overlaps this host's route to \(network) "
           + "(device \(route.device.debugDescription))"
       }

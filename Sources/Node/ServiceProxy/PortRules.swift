@@ -106,9 +106,12 @@ struct PortRules {
   /// - Parameter local: Nil if the node has no endpoint.
   private func externalRules(cluster: String, local: String?) -> [String] {
     guard port.externalTrafficIsLocal else { return ["\(Self.mark) \(cluster)"] }
+    // A third-party IPAM has no range per node. Any pod then counts as local, but only where its
+    // connection would otherwise be dropped, because a remote pod's replies could bypass this node.
+    let pods = settings.nodePodRange ?? (local == nil ? settings.podRange : nil)
     // The reply of a local endpoint passes this node, so the client's address can be kept.
     return [
-      settings.nodePodRange.map { "\(ip) saddr \($0) \(cluster)" },
+      pods.map { "\(ip) saddr \($0) \(cluster)" },
       "fib saddr type local \(Self.mark) \(cluster)", local,
     ].compactMap { $0 }
   }

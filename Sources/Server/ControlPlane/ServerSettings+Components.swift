@@ -22,7 +22,7 @@ extension ServerSettings {
     }
   }
 
-  /// One line for each name that the server ignores because it does not know it.
+  /// One line for each setting that is ignored or has an unexpected effect.
   public var warnings: [String] {
     let plugins = APIServerConfiguration.admissionPluginNames
     let unknown = APIServerConfiguration.unknownAdmissionPlugins(
@@ -34,7 +34,7 @@ extension ServerSettings {
     if backups.directory.hasPrefix(S3Settings.Location.scheme) {
       lines.append("backups.directory is a local path; for a bucket, set backups.s3.url")
     }
-    return lines + (controllerError.map { ["ignoring \($0)"] } ?? [])
+    return lines + network.warnings + (controllerError.map { ["ignoring \($0)"] } ?? [])
   }
 
   private static func describe(_ name: String, among known: [String]) -> String {

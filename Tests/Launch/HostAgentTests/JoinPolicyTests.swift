@@ -185,6 +185,14 @@ struct JoinPolicyTests {
     #expect(outcome.contains(overlaps ? "overlaps this host's route" : "admitted"), "\(outcome)")
   }
 
+  @Test(arguments: [("10.244.7.0/26", false), ("10.0.0.0/8", true), ("10.96.7.0/24", true)])
+  func aPluginMayHaveRoutesInThePodRange(destination: String, overlaps: Bool) throws {
+    let overlap = HostRoute.overlap(
+      addresses: [], routes: [HostRoute(destination: destination, device: "vxlan.calico")],
+      with: try .parse(settings: "disable: [network]", path: ""))
+    #expect((overlap != nil) == overlaps)
+  }
+
   @Test func tokensAreCheckedForSecretExpiryAndRole() {
     let other = JoinToken(pin: Self.token.pin ?? "")
     let cases: [(stored: TokenRecord?, isServer: Bool, code: Int)] = [

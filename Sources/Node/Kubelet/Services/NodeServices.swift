@@ -43,9 +43,12 @@ struct NodeServices: Sendable {
       metrics["kube-proxy"] = { proxy.metrics }
     }
     if isEnabled(.networkPolicy) {
+      let dns = DNSExemption(
+        clusterIP: configuration.clusterDNS, podRanges: configuration.clusterPodRanges)
       let policies = NetworkPolicies(
         client: client, nodeName: configuration.nodeName, pods: informers.pods, families: families,
-        podsMayShareLink: !isEnabled(.network), health: health)
+        podsMayShareLink: !isEnabled(.network), dns: proxy == nil && isEnabled(.dns) ? dns : nil,
+        health: health)
       enabled.append(NetworkPolicyService(policies: policies))
     }
     let server =

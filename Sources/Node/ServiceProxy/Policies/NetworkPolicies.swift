@@ -49,13 +49,16 @@ public final class NetworkPolicies: Sendable {
   ///   - pods: The pods that are bound to the node. The caller runs this informer afterwards.
   ///   - families: Empty for a simulated node, which opens the same watches and writes no rules.
   ///   - podsMayShareLink: Whether the CNI plugin may attach pods to a bridge.
+  ///   - dns: Nil unless the built-in DNS is used with a third-party service proxy.
   public init(
     client: any KubernetesClient, nodeName: String, pods: Informer, families: [IPFamily],
-    podsMayShareLink: Bool, health: NodeHealth = NodeHealth()
+    podsMayShareLink: Bool, dns: DNSExemption? = nil, health: NodeHealth = NodeHealth()
   ) {
     self.health = health
     flushes = FlushDetector(families: families, table: ProxyTable.policies.name, chain: "forward")
-    initialTables = families.map { PolicyTable(family: $0, podsMayShareLink: podsMayShareLink) }
+    initialTables = families.map {
+      PolicyTable(family: $0, podsMayShareLink: podsMayShareLink, dns: dns)
+    }
     self.client = client
     node = nodeName
     boundPods = pods

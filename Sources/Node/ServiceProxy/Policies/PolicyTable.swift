@@ -13,6 +13,7 @@ struct PolicyTable: Sendable {
 
   let family: IPFamily
   private let podsMayShareLink: Bool
+  private let dns: DNSExemption?
   private(set) var rules = PolicyRules()
   /// Whether this is what the kernel has; else there may be anything.
   private var isKnown = false
@@ -22,7 +23,8 @@ struct PolicyTable: Sendable {
   private var count = 0
 
   /// - Parameter podsMayShareLink: Whether the CNI plugin may attach pods to a bridge.
-  init(family: IPFamily, podsMayShareLink: Bool) {
+  init(family: IPFamily, podsMayShareLink: Bool, dns: DNSExemption? = nil) {
+    self.dns = dns
     self.family = family
     self.podsMayShareLink = podsMayShareLink
   }
@@ -70,7 +72,7 @@ struct PolicyTable: Sendable {
   }
 
   private init(emptyOf old: PolicyTable) {
-    self.init(family: old.family, podsMayShareLink: old.podsMayShareLink)
+    self.init(family: old.family, podsMayShareLink: old.podsMayShareLink, dns: old.dns)
     isKnown = true
   }
 
@@ -100,7 +102,7 @@ struct PolicyTable: Sendable {
         ct state established,related accept\(linkRules)
         \(ip) saddr . \(ip) daddr @own accept
         # Cluster DNS stays reachable when another node serves it.
-        th dport 53 \(DNSFailover.match) accept
+        \(dns?.rule(family) ?? "th dport 53 \(DNSFailover.match) accept")
         \(ip) saddr vmap @egress
         \(ip) daddr vmap @ingress
       }

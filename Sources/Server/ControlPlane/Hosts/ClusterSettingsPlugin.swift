@@ -58,6 +58,9 @@ extension ClusterSettings {
     if let error = edited.settings.controllerError ?? edited.settings.backups.s3Error {
       throw InvalidEdit(description: "\(source): \(error)")
     }
+    for line in edited.settings.network.warnings where !settings.network.warnings.contains(line) {
+      warn(line)
+    }
     return edited
   }
 }
