@@ -437,27 +437,27 @@ class Rollout(BrowserTest):
         )
 
     def test_incidents(self):
-        deploy("bank", "api")
-        services, spec = "/api/v1/namespaces/bank/services", {"selector": {"app": "api"}, "ports": [{"port": 80}]}
+        deploy("mall", "api")
+        services, spec = "/api/v1/namespaces/mall/services", {"selector": {"app": "api"}, "ports": [{"port": 80}]}
         create(services, "public", spec=spec | {"type": "NodePort"})
-        slices = "/apis/discovery.k8s.io/v1/namespaces/bank/endpointslices"
+        slices = "/apis/discovery.k8s.io/v1/namespaces/mall/endpointslices"
         until("an endpoint", lambda: "'ready': True" in str(cluster.api.call("GET", slices)))
         create(services, "stray", spec=spec | {"selector": {"app": "none"}})
         backend = {"service": {"name": "stray", "port": {"number": 80}}}
-        create("/apis/networking.k8s.io/v1/namespaces/bank/ingresses", "site", spec={"defaultBackend": backend})
-        browser.open(url + "#namespace=bank&span=900")
-        browser.shows("#open-incidents", "1 open incident", "services/bank/stray", "with ingresses/bank/site")
+        create("/apis/networking.k8s.io/v1/namespaces/mall/ingresses", "site", spec={"defaultBackend": backend})
+        browser.open(url + "#namespace=mall&span=900")
+        browser.shows("#open-incidents", "1 open incident", "services/mall/stray", "with ingresses/mall/site")
         browser.until("one('#list .rows .row:nth-child(2) .segment').className", "segment absent")
         cluster.api.call("DELETE", f"{services}/public")
         browser.until("one('.mark.harmful')?.title.includes('no longer reached from outside')", True)
         cluster.api.call("PATCH", f"{services}/stray", {"spec": spec})
         browser.shows("#open-incidents", "recovering")
         # Another process finds it again in the log.
-        browser.open(start_ui(cluster.kubeconfig(1)) + "#namespace=bank")
+        browser.open(start_ui(cluster.kubeconfig(1)) + "#namespace=mall")
         browser.shows("#past-incidents", "1 past incident")
         browser.click("#past-incidents summary")
         browser.click("#past-incidents button")
-        browser.shows("#incident", "bank/stray was down from")
+        browser.shows("#incident", "mall/stray was down from")
 
     def test_bad_rollout(self):
         self.addCleanup(Kubelet(cluster, "edge").stop)
