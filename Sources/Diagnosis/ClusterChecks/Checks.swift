@@ -39,6 +39,7 @@ extension WorkloadCheck {
 public enum Checks {
   private static let all: [any Check.Type] = [
     StatusCheck.self,
+    CronJobCheck.self,
     ConditionCheck.self,
     NodeCheck.self,
     ServerCheck.self,
@@ -65,6 +66,7 @@ public enum Checks {
     HostCheck.self,
     IngressCheck.self,
     GatewayCheck.self,
+    GatewayTrustCheck.self,
     ExtensionCheck.self,
     ConnectionCheck.self,
     EgressCheck.self,

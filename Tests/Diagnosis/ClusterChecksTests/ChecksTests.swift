@@ -52,7 +52,7 @@ struct ChecksTests {
     ("Ready", "True", false), ("Ready", "Unknown", true), ("DiskPressure", "False", false),
     ("RegistryConfigurationUnavailable", "True", true), ("EtcdIsVoter", "True", false),
   ])
-  func aNodeThatReportsAFailureIsAWarning(type: String, status: String, isReported: Bool) throws {
+  func aNodeThatReportsAFailureIsAFinding(type: String, status: String, isReported: Bool) throws {
     let node = try Self.object(
       "v1", "Node", "a", "status: {conditions: [{type: \(type), status: '\(status)'}]}")
     #expect(findings([node]).map(\.kind) == (isReported ? [.nodeDegraded] : []))
@@ -77,7 +77,7 @@ struct ChecksTests {
       status: {conditions: [{type: Ready, status: Unknown, lastTransitionTime: '1971-01-01T00:00:00Z'},
         {type: HostServiceUnavailable, status: 'True', lastHeartbeatTime: '\(year)-01-01T00:00:00Z'}]}
       """)
-    #expect(findings([node]).map(\.severity) == (counts ? [.harm, .warning] : [.warning]))
+    #expect(findings([node]).map(\.severity) == (counts ? [.harm, .warning] : [.harm]))
   }
 
   @Test(arguments: [true, false]) func aFailedListIsUnknown(hasFailed: Bool) {
@@ -117,7 +117,11 @@ struct ChecksTests {
       metadata: {uid: u}, status: {phase: Running}, spec: {nodeName: a, priority: \(priority),
         containers: [{name: a, image: a, resources: {requests: {cpu: '2'}}}]}
       """)
-    let found = findings([try Self.node("a"), pod, try Self.report()])
+    let (node, report) = (try Self.node("a"), try Self.report())
+    #expect(findings([node, pod, report]).isEmpty)
+    let found = Checks.findings(
+      from: ClusterState(objects: [node, pod], time: Self.now),
+      to: ClusterState(objects: [node, pod, report], time: Self.now))
     #expect(found.map { $0.message.hasSuffix("1 Insufficient cpu.") } == (isReported ? [true] : []))
   }
 

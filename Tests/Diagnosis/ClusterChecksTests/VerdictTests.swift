@@ -17,6 +17,7 @@ struct VerdictTests {
     "EndpointSlice": "discovery.k8s.io/v1", "Role": "rbac.authorization.k8s.io/v1",
     "RoleBinding": "rbac.authorization.k8s.io/v1", "Gateway": "gateway.networking.k8s.io/v1",
     "HTTPRoute": "gateway.networking.k8s.io/v1", "Widget": "example.com/v1",
+    "ReplicaSet": "apps/v1", "DaemonSet": "apps/v1", "Job": "batch/v1", "CronJob": "batch/v1",
     "CustomResourceDefinition": "apiextensions.k8s.io/v1",
   ]
 
@@ -27,7 +28,7 @@ struct VerdictTests {
     """
   }
 
-  private static func definition(_ kind: String, _ group: String) -> String {
+  static func definition(_ kind: String, _ group: String) -> String {
     "kind: CustomResourceDefinition, metadata: {name: \(kind.lowercased())s.\(group)}, "
       + "spec: {group: \(group), names: {kind: \(kind)}}"
   }
@@ -36,7 +37,7 @@ struct VerdictTests {
     let objects = try texts.map { text in
       var object = try YAMLReader.read("{\(text)}".utf8).value
       let kind = object["kind"]?.stringValue ?? ""
-      object["apiVersion"] = .string(versions[kind] ?? "v1")
+      object["apiVersion"] = object["apiVersion"] ?? .string(versions[kind] ?? "v1")
       if object.meta.namespace.isEmpty, !["CustomResourceDefinition", "Node"].contains(kind) {
         object.meta.namespace = "shop"
       }
@@ -172,6 +173,66 @@ struct VerdictTests {
       """
     #expect(
       try severities([Self.definition("Widget", "example.com"), widget], .statusFailed) == expected)
+  }
+
+  @Test(
+    arguments: [
+      ("state: ConfigError", "harm"), ("health: red", "harm"), ("phase: Failed", "warning"),
+      ("state: Error, finishedAt: x", "warning"), ("disk: {health: HEALTH_ERR}", "warning"),
+      ("error: {message: full}", "warning"), ("lastError: full, state: Failover, error: ''", nil),
+      ("conditions: [{type: InvalidSpec, status: 'True'}]", "harm"),
+      ("conditions: [{type: CopyCompleted, status: 'False', reason: Failed}]", "harm"),
+      ("conditions: [{type: FailureDomainsReady, status: 'True'}]", nil),
+      ("conditions: [{type: PlanPending, status: 'True', reason: RequiresApproval}]", nil),
+      ("state: Stopped, conditions: [{type: Ready, status: 'False'}]", nil),
+      (
+        "conditions: [{type: Accepted, status: Unknown, lastTransitionTime: '1970-01-01T00:00:00Z'}]",
+        "warning"
+      ),
+      (
+        "parents: [{conditions: [{type: ResolvedRefs, status: 'False', reason: RefNotPermitted}]}]",
+        "harm"
+      ),
+      ("listeners: [{conditions: [{type: Conflicted, status: 'True'}]}]", "harm"),
+    ] as [(String, String?)])
+  func theStatusOfAnyKindIsRead(status: String, expected: String?) throws {
+    let widget = "kind: Widget, metadata: {name: a}, status: {\(status)}"
+    #expect(
+      try severities([Self.definition("Widget", "example.com"), widget], .statusFailed).first
+        == expected)
+  }
+
+  @Test(
+    arguments: [
+      ("TCPRoute", "parentRefs: [{name: edge}]", "takes no TCPRoute"),
+      ("TLSRoute", "parentRefs: [{name: edge}]", nil),
+      ("UDPRoute", "rules: [{backendRefs: [{name: gone}]}]", "does not exist"),
+      ("HTTPRoute", "parentRefs: [{kind: ListenerSet, name: edge}]", "does not exist"),
+      ("HTTPRoute", "rules: [{backendRefs: [{name: a, namespace: far}]}]", "no ReferenceGrant"),
+      ("ListenerSet", "parentRef: {name: edge}", "admits no ListenerSet"),
+      (
+        "BackendTLSPolicy", "validation: {caCertificateRefs: [{kind: ConfigMap, name: a}]}",
+        "CA bundle"
+      ),
+    ] as [(String, String, String?)])
+  func eachKindOfTheGatewayAPIIsChecked(kind: String, spec: String, fault: String?) throws {
+    let group = "gateway.networking.k8s.io"
+    let objects = [
+      "kind: \(kind), metadata: {name: a}, spec: {\(spec)}",
+      """
+      kind: Gateway, metadata: {name: edge}, spec: {listeners:
+        [{name: a, protocol: TLS, tls: {mode: Passthrough, certificateRefs: [{name: unused}]}}]}
+      """,
+      """
+      kind: ReferenceGrant, metadata: {name: a, namespace: far},
+        spec: {to: [{kind: Service}], from: [{group: other.io, kind: HTTPRoute, namespace: shop}]}
+      """,
+    ].map { "apiVersion: \(group)/v1, \($0)" }
+    let definitions = [kind, "Gateway", "ReferenceGrant"].map {
+      Self.definition($0, group).replacing("policys", with: "policies")
+    }
+    let found = try Checks.findings(in: Self.state(objects + definitions))
+    #expect(found.map { $0.message.contains(fault ?? "") } == (fault == nil ? [] : [true]))
   }
 
   @Test(arguments: [

@@ -151,6 +151,8 @@ class FindingTests(unittest.TestCase):
         self.assertIn(
             "bad:2:", self.cluster.run(r"printf '\nserviceGone\n' >bad; taffrail check --accept-file bad").stderr
         )
+        large = self.cluster.run("yes a/b | head -c 2000000 >bad; taffrail check --accept-file bad")
+        self.assertIn("larger than 1 MiB", large.stderr)
         ns.do("annotate service/web taffrail.dev/accept=foreignPods,serviceWithoutEndpoints")
         report = json.loads(ns.taffrail("check -o json"))
         self.assertEqual((report["verdict"], [each["accepted"] for each in report["findings"]]), ("harmful", [True]))

@@ -107,7 +107,9 @@ final class Investigation {
     if member == graph.root, question.finding?.isSymptom == false { return own }
     var below: [Candidate] = []
     for dependency in graph.edges[member] ?? [] {
-      below += try await explain(dependency, isServing: true)
+      // The workloads of a custom controller are its parts, and no dependencies.
+      let isPart = dependency.isWorkload && !member.isOne(of: .services)
+      below += try await explain(dependency, isServing: isServing || !isPart)
     }
     var found = own + below
     switch isServing ? .well : try await condition(of: member) {
@@ -171,7 +173,12 @@ final class Investigation {
   private func counts(_ finding: Finding, isServing: Bool) -> Bool {
     guard !finding.isSymptom, finding.kind != .unreadable else { return false }
     guard !finding.subject.isWorkload else {
-      return finding.severity == .harm && (!isServing || finding.kind.has(.impairsRunningPods))
+      // A pod that waits for a node is only a warning at first, and has a cause all the same.
+      let isPending =
+        finding.kind == .podUnschedulable && !finding.subject.isOne(of: .daemonSets)
+        && findings.contains { $0.subject == finding.subject && $0.isSymptom }
+      return (finding.severity == .harm || isPending)
+        && (!isServing || finding.kind.has(.impairsRunningPods))
     }
     // A warning is a fault if it is about the very thing that was asked for or is needed.
     let isDown = objects[finding.subject].flatMap(DiagnosedObject.init)?.isUnhealthy == true

@@ -13,14 +13,10 @@ enum ConditionCheck: Check {
   /// The time after which a wait is a failure.
   static let patienceSeconds: Int64 = 300
 
-  /// The parts of reasons that tell a failure from a wait, and of those that a user has asked for.
-  private static let failureWords: [String] = [
-    "Fail", "Error", "Invalid", "Conflict", "Denied", "NotFound", "Unsupported", "NotAllowed",
-    "Exceeded", "Stalled", "Timeout", "Exception",
-  ]
-  private static let intendedWords: [String] = [
-    "Suspend", "Pause", "Stopped", "Hibernat", "Disabled", "Completed", "ScaledToZero",
-    "NoTraffic", "Inactive", "FileSystemResizePending",
+  /// The lists in which the Gateway API nests conditions, and the types that it defines for them.
+  private static let attachments: Set<[String]> = [["parents"], ["ancestors"], ["listeners"]]
+  private static let attachmentTypes: Set<String> = [
+    "Accepted", "ResolvedRefs", "Programmed", "Conflicted", "PartiallyInvalid",
   ]
 
   static func findings(of subject: Subject, _ object: JSONValue, in state: StateReader) -> [Finding]
@@ -28,71 +24,90 @@ enum ConditionCheck: Check {
     // Metrics are missing while pods start, and throughout a fork.
     let isAutoscaler = subject.isOne(of: .horizontalPodAutoscalers)
     guard !isAutoscaler || state.earlier == nil else { return [] }
-    let status = CoreV1.Pod(object).status
-    let abnormal = Set(StatusReason.all(in: object).flatMap { [$0.subject, $0.reason] })
-    let findings = status.conditions.compactMap { condition -> Finding? in
-      let (title, words) = (
-        "\(condition.type)=\(condition.status)", condition.type + condition.reason
-      )
-      guard isAbnormal(condition, byConvention: abnormal.contains(title)),
-        !intendedWords.contains(where: words.contains)
-      else {
-        return nil
-      }
+    let status = StatusView(object)
+    let parts = resources.contains { subject.isOne(of: $0) } ? [status.top] : status.parts
+    let findings =
+      parts.flatMap { conditions(in: $0, of: subject, object, in: state) }
+      + parts.flatMap { fields(in: $0, of: subject, status) }
+      + address(of: subject, object, in: state)
+    // Summaries repeat the other conditions.
+    guard var worst = findings.first(where: { $0.severity == .harm }) ?? findings.first else {
+      return []
+    }
+    // The summary lasts while the failing step changes.
+    if findings.contains(where: { $0.aspect == "Ready" }) { worst.aspect = "Ready" }
+    return [worst]
+  }
+
+  private static func conditions(
+    in part: StatusView.Part, of subject: Subject, _ object: JSONValue, in state: StateReader
+  ) -> [Finding] {
+    let status = StatusView(object)
+    return part.conditions.compactMap { condition in
+      guard let meaning = ConditionMeaning(condition), meaning == .failure || !status.isAtRest
+      else { return nil }
       let isCurrent = condition.observedGeneration.map { $0 >= object.meta.generation } ?? true
+      // A condition that is a CRD's default dates from 1970.
+      let since =
+        condition.lastTransitionTime?.seconds == 0
+        ? object.meta.creationTimestamp : condition.lastTransitionTime
+      let isBinding =
+        part.path.isEmpty
+        || isCurrent && attachments.contains(part.path) && attachmentTypes.contains(condition.type)
+      let isRecord = condition.type == "Succeeded" || status.isRun && condition.type != "Ready"
+      // A Ready object may lack a part that it does not use.
+      let isOptional = meaning == .doubt || meaning == .wait && status.isReady && part.path.isEmpty
       let hasFailed =
-        !isAutoscaler && isCurrent && condition.status != "Unknown"
-        && failureWords.contains(where: words.contains)
-      let isLasting = hasFailed || state.hasWaited(since: condition.lastTransitionTime)
-      // A failed run is often kept as a record.
-      let isRun = condition.type == "Succeeded"
-      let reason = [title, Disclosure.masking(condition.reason)].filter { !$0.isEmpty }
+        meaning == .failure && isCurrent && !subject.isOne(of: .horizontalPodAutoscalers)
+      let isHarm =
+        isBinding && !isRecord && !isOptional && !status.isAtRest
+        && (hasFailed || state.hasWaited(since: since))
+      let name = (part.path + [condition.type]).joined(separator: ".")
+      let reason = ["\(name)=\(condition.status)", Disclosure.masking(condition.reason)]
       return Finding(
-        isLasting && !isRun ? .harm : .warning, .statusFailed, subject, aspect: condition.type,
-        "reports \(reason.joined(separator: ": "))"
+        isHarm ? .harm : .warning, .statusFailed, subject, aspect: part.path.first ?? name,
+        "reports \(reason.filter { !$0.isEmpty }.joined(separator: ": "))"
       ).quoting(condition.message)
     }
-    // Summaries repeat the other conditions.
-    let worst = findings.first { $0.severity == .harm } ?? findings.first
-    return (worst ?? phase(of: subject, object, in: state)).map { [$0] } ?? []
   }
 
-  /// A type that no convention knows is abnormal if it is false for a reason that names a failure.
-  private static func isAbnormal(_ condition: CoreV1.PodCondition, byConvention: Bool) -> Bool {
-    let (type, reason) = (condition.type, condition.reason)
-    if type.hasPrefix("Not"), type.dropFirst(3).first?.isUppercase == true {
-      return condition.status == "True"
-    }
-    guard !byConvention else { return true }
-    let isNegative = (failureWords + ["Degraded", "Problem"]).contains(where: type.contains)
-    let isDenial = reason.hasPrefix("No") && !reason.hasPrefix("Not")
-    return condition.status == "False" && !isNegative
-      && (["Reconciled", "Succeeded"].contains(type)
-        || !isDenial && failureWords.contains(where: reason.contains))
-  }
-
-  private static func phase(of subject: Subject, _ object: JSONValue, in state: StateReader)
-    -> Finding?
+  /// Only the object's overall state can be harm, since a part may be optional.
+  private static func fields(in part: StatusView.Part, of subject: Subject, _ status: StatusView)
+    -> [Finding]
   {
-    func finding(_ severity: Finding.Severity, _ message: String) -> Finding {
-      Finding(severity, .statusFailed, subject, aspect: "phase", message)
+    func finding(_ severity: Finding.Severity, _ key: String, _ value: String) -> Finding {
+      let name = (part.path + [key]).joined(separator: ".")
+      let isPhase = name == "phase" && value.allSatisfy(\.isLetter)
+      return Finding(
+        severity, .statusFailed, subject, aspect: part.path.first ?? key,
+        isPhase ? "is in the phase \(value)" : "reports a failure in status.\(name)"
+      ).quoting(isPhase ? part.message : value)
     }
-    if subject.isOne(of: .services) {
-      let service = CoreV1.Service(object)
-      guard service.spec.type == "LoadBalancer", service.status.loadBalancer.ingress.isEmpty,
-        state.earlier == nil
-      else { return nil }
-      let isLate = state.hasWaited(since: object.meta.creationTimestamp)
-      return finding(isLate ? .harm : .warning, "its load balancer has no address")
+    let states = part.states.compactMap { key, value -> Finding? in
+      let name = StatusWords(value)
+      guard name.namesTrouble else { return nil }
+      let isOverall = part.path.isEmpty && ["phase", "state", "status", "health"].contains(key)
+      // These also end the runs of kinds that are not recognized as runs.
+      let isRecord = status.isRun || name.has(["failed", "aborted"])
+      let isBroken = name.namesImpairment || name.namesFailure && !status.isReady
+      return finding(
+        isOverall && isBroken && !isRecord && !status.isAtRest ? .harm : .warning, key, value)
     }
-    let status = CoreV1.Pod(object).status
-    let message = "is in the phase \(status.phase)"
-    switch status.phase {
-    case "Lost", "Degraded": return finding(.harm, message).quoting(status.message)
-    // Failed runs, such as backups and workflows, are often kept as a record.
-    case "Failed", "Error": return finding(.warning, message).quoting(status.message)
-    default: return nil
-    }
+    return states + part.errors.map { finding(.warning, $0.key, $0.value) }
+  }
+
+  private static func address(of subject: Subject, _ object: JSONValue, in state: StateReader)
+    -> [Finding]
+  {
+    let service = CoreV1.Service(object)
+    guard subject.isOne(of: .services), service.spec.type == "LoadBalancer",
+      service.status.loadBalancer.ingress.isEmpty, state.earlier == nil
+    else { return [] }
+    return [
+      Finding(
+        state.hasWaited(since: object.meta.creationTimestamp) ? .harm : .warning, .statusFailed,
+        subject, aspect: "phase", "its load balancer has no address")
+    ]
   }
 
   /// Returns a finding if the deletion of any object waits for too long.
@@ -104,13 +119,16 @@ enum ConditionCheck: Check {
     }
     let finalizers = object.meta.finalizers
     let cause = finalizers.isEmpty ? "" : "; it waits for the finalizer \(listed(finalizers))"
-    return [Finding(.warning, .deletionBlocked, subject, "stays Terminating\(cause)")]
+    let nodes = subject.isOne(of: .pods) ? state.lostNodes(of: [CoreV1.Pod(object)]) : []
+    return [
+      Finding(.warning, .deletionBlocked, subject, dependencies: nodes, "stays Terminating\(cause)")
+    ]
   }
 }
 
 extension StateReader {
   /// Whether a wait that began at `start` has lasted for too long.
-  func hasWaited(since start: Timestamp?) -> Bool {
-    start.map { state.time.seconds - $0.seconds > ConditionCheck.patienceSeconds } ?? false
+  func hasWaited(since start: Timestamp?, seconds: Int64 = ConditionCheck.patienceSeconds) -> Bool {
+    start.map { state.time.seconds - $0.seconds > seconds } ?? false
   }
 }

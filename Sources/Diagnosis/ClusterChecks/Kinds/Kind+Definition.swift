@@ -52,9 +52,10 @@ extension Finding.Kind {
 
   /// Reads any name that a command prints, in any case.
   package init?(spelling: String) {
+    let wanted = spelling.lowercased()
     let match = Self.allCases.first { kind in
       ([kind.rawValue] + kind.definition.aliases).contains {
-        $0.lowercased() == spelling.lowercased()
+        $0.lowercased() == wanted
       }
     }
     guard let match else { return nil }

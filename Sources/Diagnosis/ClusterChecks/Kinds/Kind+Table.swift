@@ -90,10 +90,10 @@ extension Finding.Kind {
         traits: [.observedPodFailure, .blocksCompletion, .stallsFork])
     case .podsNotReady:
       Definition(
-        scope: .state, severities: [.harm],
+        scope: .state, severities: [.harm, .warning],
         meaning: """
-          A status reports a failure, such as a crash loop, or a pod has not become ready in \
-          five minutes.
+          A pod fails, as in a crash loop or with repeated OOM kills, or is not ready after five \
+          minutes. Until then, waiting for a node is a warning if other pods serve or nodes autoscale.
           """,
         remedy: "Read the pods' Events and logs.",
         traits: [.symptom, .endsWithRollout, .blocksCompletion, .stallsFork])
@@ -106,7 +106,10 @@ extension Finding.Kind {
     case .jobFailed:
       Definition(
         scope: .state, severities: [.harm, .warning],
-        meaning: "A Job has failed.",
+        meaning: """
+          A Job has failed. It is harm for a CronJob that is stuck, fails twice in a row or has \
+          never succeeded.
+          """,
         remedy: "Read the logs of its pods, and run it again.",
         traits: [.symptom])
     case .referenceMissing:
@@ -127,7 +130,10 @@ extension Finding.Kind {
     case .podUnschedulable:
       Definition(
         scope: .state, severities: [.harm, .warning],
-        meaning: "No node would take a workload's next pod.",
+        meaning: """
+          No node would take a workload's next pod. With Cluster Autoscaler or Karpenter, `check` \
+          only warns until a pod has waited five minutes.
+          """,
         remedy: "Relax its requests or placement rules, or add a matching node.",
         traits: [.predictedPodFailure, .importCause, .importEffect])
     case .volumeUnavailable:
@@ -208,7 +214,8 @@ extension Finding.Kind {
       Definition(
         scope: .state, severities: [.harm, .warning],
         meaning: """
-          The TLS Secret of an Ingress or Gateway is missing, expired or for another host.
+          The TLS Secret of an Ingress or Gateway is missing, expired or for another host, or a CA \
+          bundle is missing.
           """,
         remedy: "Store a valid certificate for the host in the Secret.",
         traits: [])
@@ -259,7 +266,7 @@ extension Finding.Kind {
       Definition(
         scope: .state, severities: [.harm, .warning],
         meaning: """
-          The conditions of an object, also of a custom resource, report a failure. A wait is a \
+          The status of an object, also of a custom resource, reports a failure. A wait is a \
           warning for five minutes.
           """,
         remedy: "Read the object's conditions and its controller's log.",
@@ -285,7 +292,10 @@ extension Finding.Kind {
     case .nodeDegraded:
       Definition(
         scope: .state, severities: [.harm, .warning],
-        meaning: "A node is not ready, is under pressure, or has a failed component.",
+        meaning: """
+          A node is not ready, is under pressure, or has a failed component. Not being ready is a \
+          warning while it joins or is cordoned.
+          """,
         remedy: "Read the node's conditions and its kubelet's log.",
         traits: [.repeatsStatus])
     case .serverDegraded:

@@ -88,7 +88,9 @@ package struct DependencyGraph: Sendable {
         Subject(.services, namespace: subject.namespace, name: $0.name)
       }
     }
-    guard let workload = podSource(subject, in: state) else { return [] }
+    guard let workload = podSource(subject, in: state) else {
+      return state.workloads(controlledBy: subject)
+    }
     let ofPods =
       servicesOfPods(namedBy: workload, in: state) + governingService(of: subject, in: state)
     return state.services(namedBy: workload) + servicesInSecrets(of: workload, in: state)

@@ -3,10 +3,12 @@ import KubernetesCore
 extension CoreV1.Pod {
   private static let startupReasons: Set<String> = ["", "ContainerCreating", "PodInitializing"]
 
+  var isUnschedulable: Bool { condition("PodScheduled")?.reason == "Unschedulable" }
+
   /// The reason why the pod does not serve; nil if it serves, starts normally or has ended.
   package var failure: String? {
     guard isActive, !isReady else { return nil }
-    if condition("PodScheduled")?.reason == "Unschedulable" { return "Unschedulable" }
+    if isUnschedulable { return "Unschedulable" }
     for state in (status.initContainerStatuses + status.containerStatuses).map(\.state) {
       if !Self.startupReasons.contains(state.waiting.reason) { return state.waiting.reason }
       if let code = state.terminated.exitCode, code != 0 {

@@ -46,7 +46,7 @@ struct IngressView: JSONView {
   }
 }
 
-/// An HTTPRoute, GRPCRoute, Gateway or ReferenceGrant.
+/// An object of any kind of the Gateway API.
 struct GatewayView: JSONView {
   var json: JSONValue
 
@@ -56,13 +56,29 @@ struct GatewayView: JSONView {
   var hostnames: [String] { list("spec", "hostnames").compactMap(\.stringValue) }
   var listeners: [GatewayListener] { list("spec", "listeners").map(GatewayListener.init) }
   var parents: [ReferenceView] { list("spec", "parentRefs").map(ReferenceView.init) }
+  var className: String { text("spec", "gatewayClassName") }
+  /// The Gateway of a ListenerSet.
+  var gateway: ReferenceView? { json.at("spec", "parentRef").map(ReferenceView.init) }
+  var allowedListeners: NamespaceRule {
+    NamespaceRule(json.at("spec", "allowedListeners", "namespaces") ?? .null)
+  }
+  var clientCertificate: ReferenceView? {
+    json.at("spec", "tls", "backend", "clientCertificateRef").map(ReferenceView.init)
+  }
+  /// Those of a BackendTLSPolicy, or those with which a Gateway verifies clients.
+  var caBundles: [ReferenceView] {
+    let ports = list("spec", "tls", "frontend", "perPort").map { $0["tls"] }
+    return ([json["spec"], json.at("spec", "tls", "frontend", "default")] + ports)
+      .flatMap { $0?.at("validation", "caCertificateRefs")?.arrayValue ?? [] }.map(
+        ReferenceView.init)
+  }
   /// Without those whose weight is zero.
   var backends: [ReferenceView] {
     list("spec", "rules").flatMap { $0["backendRefs"]?.arrayValue ?? [] }
       .filter { $0["weight"] != 0 }.map(ReferenceView.init)
   }
   var certificates: [(secret: ReferenceView, hosts: [String])] {
-    list("spec", "listeners").flatMap { listener in
+    list("spec", "listeners").filter { $0.at("tls", "mode") != "Passthrough" }.flatMap { listener in
       let references = listener.at("tls", "certificateRefs")?.arrayValue ?? []
       // With several certificates, each may cover a part of the host name.
       let host = references.count == 1 ? listener["hostname"]?.stringValue : nil

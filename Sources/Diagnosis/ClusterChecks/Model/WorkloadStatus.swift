@@ -18,7 +18,9 @@ package struct WorkloadStatus: Sendable {
     var live = object
     live.meta.deletionTimestamp = nil
     let deployment = AppsV1.Deployment(object)
-    let resource = Self.resources[deployment.kind] ?? "deployments.apps"
+    let keepsPods = ["ReplicaSet", "ReplicationController"].contains(deployment.kind)
+    let resource =
+      keepsPods ? "replicasets.apps" : Self.resources[deployment.kind] ?? "deployments.apps"
     if deployment.kind == "Job" {
       assess(BatchV1.Job(object))
     } else if let counts = WorkloadCounts(

@@ -50,6 +50,12 @@ extension StateReader {
     return podSources(in: service.namespace, matching: spec.selector)
   }
 
+  /// Returns the workloads that a Service selects, followed by their controllers of any kind.
+  func workloads(behind service: Subject) -> [Subject] {
+    let selected = backends(of: service).map(\.subject)
+    return selected + Set(selected.flatMap(controllers)).subtracting(selected).sorted()
+  }
+
   /// Whether the only workloads that a Service selects are scaled to zero.
   func isIdle(_ service: Subject) -> Bool {
     guard let labels = object(service).map({ CoreV1.Service($0).spec.selector }), !labels.isEmpty,
@@ -87,7 +93,8 @@ extension StateReader {
   {
     fault(ofBackend: service, port: port).map { fault in
       let isExpected =
-        fault == .withoutEndpoints && route.namespace != "" && (isNew(route) || isIdle(service))
+        fault == .withoutEndpoints && route.namespace != ""
+        && (isNew(route) || isIdle(service) || awaitsNodes(for: service))
       return Finding(
         isExpected ? .warning : .harm,
         .routeBroken, route, aspect: "\(purpose) \(service) \(port?.description ?? "")",

@@ -61,15 +61,32 @@ extension StateReader {
   }
 
   /// Returns the active pods of a workload. Each is parsed when the sequence reaches it.
-  func pods(of workload: PodSource) -> some Sequence<CoreV1.Pod> {
-    let name = workload.subject.name
-    let prefix = String((name + "-").prefix(Self.generatedPrefixLength))
-    let stored =
-      workload.isPod
-      ? state.keyspace.get(workload.subject.key).map { [$0] } ?? []
-      : entries(Subject(.pods, namespace: workload.subject.namespace), namePrefix: prefix)
-    return stored.lazy.map { CoreV1.Pod((try? JSONValue(parsing: $0.value)) ?? .null) }
-      .filter { $0.isActive && (workload.isPod || workload.owns($0)) }
+  func pods(of workload: PodSource, includesTerminating: Bool = false) -> some Sequence<CoreV1.Pod>
+  {
+    storedPods(of: workload).lazy.map { CoreV1.Pod((try? JSONValue(parsing: $0.value)) ?? .null) }
+      .filter {
+        (includesTerminating ? !$0.isTerminal : $0.isActive)
+          && (workload.isPod || workload.owns($0))
+      }
+  }
+
+  /// Returns the pods of a workload in which a container has restarted, and parses no others.
+  func restartedPods(of workload: PodSource) -> [CoreV1.Pod] {
+    let mark = Array(#"lastState":{""#.utf8)
+    let restarted = storedPods(of: workload).filter { entry in
+      let bytes = entry.value
+      return bytes.indices.contains { bytes[$0] == mark[0] && bytes[$0...].starts(with: mark) }
+    }
+    return parsed(restarted).map { CoreV1.Pod($0.value) }.filter(workload.owns)
+  }
+
+  private func storedPods(of workload: PodSource) -> [Entry] {
+    guard !workload.isPod else {
+      record(workload.subject)
+      return state.keyspace.get(workload.subject.key).map { [$0] } ?? []
+    }
+    let prefix = String((workload.subject.name + "-").prefix(Self.generatedPrefixLength))
+    return entries(Subject(.pods, namespace: workload.subject.namespace), namePrefix: prefix)
   }
 
   /// Returns one pod of a workload that has started on a node.

@@ -7,6 +7,7 @@ import UserText
 /// The flags with which `check` and `plan` pass intended findings.
 struct AcceptOptions: ParsableArguments {
   private static let defaultFile: String = ".taffrail-accept"
+  private static let maximumFileBytes: Int = 1 << 20
 
   @Option(
     help: ArgumentHelp(
@@ -33,10 +34,19 @@ struct AcceptOptions: ParsableArguments {
   private func standing() throws -> [FindingGate.Acceptance] {
     let path = acceptFile ?? Self.defaultFile
     guard acceptFile != nil || FileManager.default.fileExists(atPath: path) else { return [] }
-    let lines = try UserText.read(path)
+    let bytes = try UserText.bytes(at: path)
+    guard bytes.count <= Self.maximumFileBytes else {
+      throw LogToolError(
+        TerminalText.escaped(
+          "\(path) is larger than 1 MiB; pass a file with one TYPE, OBJECT or TYPE:OBJECT per line")
+      )
+    }
+    let lines = try UserText.decode(bytes, name: path)
       .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     return try lines.enumerated().compactMap { index, line in
-      let end = line.firstRange(of: /(^|\s)#/)?.lowerBound ?? line.endIndex
+      let end =
+        line.indices.first { line[$0] == "#" && line[..<$0].last?.isWhitespace != false }
+        ?? line.endIndex
       let text = line[..<end].trimmingCharacters(in: .whitespaces)
       guard !text.isEmpty else { return nil }
       guard let acceptance = FindingGate.Acceptance(text), acceptance.hasKnownType else {

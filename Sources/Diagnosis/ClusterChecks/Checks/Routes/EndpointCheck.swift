@@ -32,7 +32,8 @@ enum EndpointCheck: Check {
     func finding(_ severity: Finding.Severity, _ message: String) -> [Finding] {
       [
         Finding(
-          severity, .serviceWithoutEndpoints, subject, dependencies: backends.map(\.subject),
+          severity, .serviceWithoutEndpoints, subject,
+          dependencies: state.workloads(behind: subject),
           message
         )
       ]
@@ -53,7 +54,11 @@ enum EndpointCheck: Check {
     // Operators of databases give such a label to a pod only once there is a second instance.
     let awaitsStandby =
       backends.isEmpty && spec.selector.dictionary.values.contains(where: standbyRoles.contains)
-    let isFault = state.earlier == nil && !awaitsStandby
+    // Monitoring charts select the control plane's pods, which a managed cluster does not show.
+    let isScrapeTarget =
+      backends.isEmpty && subject.namespace == "kube-system" && spec.clusterIP == "None"
+    let isFault =
+      state.earlier == nil && !awaitsStandby && !isScrapeTarget && !state.awaitsNodes(for: subject)
     guard state.isIdle(subject) else {
       return finding(isFault ? .harm : .warning, "has no ready endpoints: \(cause)")
     }

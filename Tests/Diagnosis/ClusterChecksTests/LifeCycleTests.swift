@@ -1,0 +1,167 @@
+import ClusterChecks
+import KubernetesCore
+import Testing
+
+/// Tables that tell the ordinary life of pods, Jobs and nodes from their faults.
+struct LifeCycleTests {
+  private func ago(_ seconds: Int64) -> String {
+    "'\(Timestamp(milliseconds: (1_800_000_000 - seconds) * 1_000).rfc3339())'"
+  }
+
+  private func owner(_ version: String, _ kind: String, _ name: String = "web") -> String {
+    "ownerReferences: [{apiVersion: \(version), kind: \(kind), name: \(name), controller: true}]"
+  }
+
+  private func workload(_ kind: String, ready: Int, metadata: String = "") -> String {
+    """
+    kind: \(kind), metadata: {name: web, \(metadata)}, spec: {replicas: 1,
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: a, image: a}]}}},
+      status: {replicas: 1, readyReplicas: \(ready), desiredNumberScheduled: 1}
+    """
+  }
+
+  private func pod(of kind: String, node: String = "a", _ status: String) -> String {
+    "kind: Pod, metadata: {name: web-0, \(owner(kind == "Job" ? "batch/v1" : "apps/v1", kind))}, "
+      + "spec: {nodeName: '\(node)', restartPolicy: Always}, status: {\(status)}"
+  }
+
+  private func findings(_ texts: [String], _ kinds: Finding.Kind...) throws -> [Finding] {
+    try Checks.findings(in: VerdictTests.state(texts)).filter { kinds.contains($0.kind) }
+  }
+
+  @Test func podsAndServicesNameTheirCustomController() throws {
+    let found = try findings(
+      [
+        VerdictTests.definition("Widget", "example.com"), "kind: Widget, metadata: {name: web}",
+        workload("ReplicaSet", ready: 0, metadata: owner("example.com/v1", "Widget")),
+        pod(
+          of: "ReplicaSet", "containerStatuses: [{state: {waiting: {reason: CrashLoopBackOff}}}]"),
+        "kind: Service, metadata: {name: web}, spec: {selector: {app: web}}",
+      ], .podsNotReady, .serviceWithoutEndpoints)
+    #expect(found.map(\.severity) == [.harm, .harm])
+    #expect(found.allSatisfy { $0.dependencies.last?.resource == "widgets.example.com" })
+  }
+
+  @Test(
+    arguments: [
+      ("Error", 4, 30, 30, true), ("Error", 4, 30, 90, false), ("Error", 1, 30, 5, false),
+      ("Error", 9, 9_000, 5, false), ("OOMKilled", 2, 1_800, 1_700, true),
+      ("OOMKilled", 1, 60, 5, false), ("OOMKilled", 5, 60, 700, false),
+    ] as [(String, Int, Int64, Int64, Bool)])
+  func aLoopLastsBetweenCrashes(reason: String, restarts: Int, run: Int64, age: Int64, fails: Bool)
+    throws
+  {
+    let status = """
+      conditions: [{type: Ready, status: 'True'}], containerStatuses: [{restartCount: \(restarts),
+        state: {running: {startedAt: \(ago(age))}}, lastState: {terminated: {exitCode: 1,
+        reason: \(reason), startedAt: \(ago(age + run)), finishedAt: \(ago(age))}}}]
+      """
+    let objects = [workload("ReplicaSet", ready: 1), pod(of: "ReplicaSet", status)]
+    #expect(try findings(objects, .podsNotReady).map(\.severity) == (fails ? [.harm] : []))
+  }
+
+  @Test(
+    arguments: [
+      ("Unknown", 60, "", true), ("False", 60, "", false), ("False", 900, "", true),
+      ("Unknown", 900, "unschedulable: true", false),
+      ("Unknown", 900, "taints: [{key: ToBeDeletedByClusterAutoscaler}]", false),
+    ] as [(String, Int64, String, Bool)])
+  func aNodeIsLostUnlessItJoinsOrLeaves(ready: String, age: Int64, spec: String, isLost: Bool)
+    throws
+  {
+    let found = try findings(
+      [
+        "kind: Node, metadata: {name: a, creationTimestamp: \(ago(age))}, spec: {\(spec)}, "
+          + "status: {conditions: [{type: Ready, status: '\(ready)'}]}",
+        workload("DaemonSet", ready: 0),
+        pod(
+          of: "DaemonSet",
+          "conditions: [{type: Ready, status: 'False', lastTransitionTime: \(ago(400))}]"),
+      ], .podsNotReady, .nodeDegraded)
+    #expect(found.map(\.severity) == (isLost ? [.harm, .harm] : [.warning]))
+    #expect(found.flatMap(\.dependencies).map(\.description) == (isLost ? ["nodes/a"] : []))
+  }
+
+  @Test(
+    arguments: [(true, 200, .warning), (true, 400, .harm), (false, 5, .harm)]
+      as [(Bool, Int64, Finding.Severity)])
+  func aPodMayWaitForAnAutoscalerButNotInAPlan(scales: Bool, age: Int64, severity: Finding.Severity)
+    throws
+  {
+    let name = scales ? "cluster-autoscaler-status" : "other"
+    let objects = [
+      "kind: ConfigMap, metadata: {namespace: kube-system, name: \(name)}",
+      "kind: Service, metadata: {name: web}, spec: {selector: {app: web}}",
+      workload("ReplicaSet", ready: 0),
+      pod(
+        of: "ReplicaSet", node: "",
+        "conditions: [{type: PodScheduled, reason: Unschedulable, lastTransitionTime: \(ago(age))}]"
+      ),
+    ]
+    let found = try findings(objects, .podsNotReady, .podUnschedulable, .serviceWithoutEndpoints)
+    #expect(found.map(\.severity) == [severity, severity, severity])
+    let planned = try Checks.findings(from: VerdictTests.state([]), to: VerdictTests.state(objects))
+    #expect(planned.first { $0.kind == .podUnschedulable }?.severity == .harm)
+  }
+
+  @Test func aRunningWorkloadReadsOnlyItsOwnNode() throws {
+    let state = try VerdictTests.state([
+      "kind: Node, metadata: {name: a}, status: {allocatable: {pods: '9'}}",
+      workload("ReplicaSet", ready: 1), pod(of: "ReplicaSet", "phase: Running"),
+    ])
+    let reads = Checks.examine([Subject(.replicaSets, namespace: "shop", name: "web")], in: state)
+      .reads
+    #expect(reads.filter { $0.isOne(of: .nodes) }.map(\.name) == ["a"])
+  }
+
+  /// The CronJob is hourly, and its last finished Job is an hour old.
+  @Test(
+    arguments: [
+      ("Complete", 1, true, []), ("Failed", 2, true, ["warning"]), ("Failed", 3, true, ["harm"]),
+      ("Failed", 3, false, ["harm"]), ("Failed", nil, true, ["harm"]), (nil, 3, false, ["harm"]),
+      (nil, 1, true, []), (nil, nil, true, []),
+    ] as [(String?, Int64?, Bool, [String])])
+  func aCronJobFailsUntilARunSucceeds(
+    end: String?, hoursSinceSuccess: Int64?, isActive: Bool, expected: [String]
+  ) throws {
+    let success = hoursSinceSuccess.map { "lastSuccessfulTime: \(ago($0 * 3_600 - 60))," } ?? ""
+    let cronJob = """
+      kind: CronJob, metadata: {name: web}, spec: {schedule: '0 * * * *',
+        jobTemplate: {spec: {template: {spec: {containers: [{name: a, image: a}]}}}}},
+        status: {\(success) lastScheduleTime: \(ago(isActive ? 0 : 3_600)), active: [\(isActive ? "{}" : "")]}
+      """
+    let job = """
+      kind: Job, status: {conditions: [{type: \(end ?? ""), status: 'True'}]},
+        metadata: {name: web-1, creationTimestamp: \(ago(3_600)), \(owner("batch/v1", "CronJob"))}
+      """
+    let found = try findings(end == nil ? [cronJob] : [cronJob, job], .jobFailed)
+    #expect(found.map(\.severity.rawValue) == expected)
+  }
+
+  @Test(arguments: [
+    ("ImagePullBackOff", 0, true), ("CrashLoopBackOff", 1, false), ("CrashLoopBackOff", 3, true),
+  ])
+  func aJobMayRetry(reason: String, restarts: Int, fails: Bool) throws {
+    let last = restarts == 0 ? "" : "terminated: {exitCode: 1}"
+    let container =
+      "restartCount: \(restarts), state: {waiting: {reason: \(reason)}}, lastState: {\(last)}"
+    let objects = [
+      workload("Job", ready: 0), pod(of: "Job", "containerStatuses: [{\(container)}]"),
+    ]
+    #expect(try findings(objects, .podsNotReady).isEmpty == !fails)
+  }
+
+  @Test(arguments: [
+    ("kube-system", "None", "warning"), ("kube-system", "10.0.0.1", "harm"),
+    ("shop", "None", "harm"),
+  ])
+  func aManagedControlPlaneHasNoPodsToScrape(namespace: String, address: String, severity: String)
+    throws
+  {
+    let service =
+      "kind: Service, metadata: {name: a, namespace: \(namespace)}, "
+      + "spec: {clusterIP: \(address), selector: {component: etcd}}"
+    #expect(
+      try findings([service], .serviceWithoutEndpoints).map(\.severity.rawValue) == [severity])
+  }
+}
