@@ -31,8 +31,22 @@ struct StatusAccuracyTests {
       .filter { $0.kind == .statusFailed || $0.isSymptom }
   }
 
-  @Test(.enabled(if: directory != nil)) func printsTheRates() throws {
-    let root = try #require(Self.directory)
+  /// Writes two objects in that layout, for a run without the directory.
+  private func writeSample(to root: String) throws {
+    try FileManager.default.createDirectory(atPath: root, withIntermediateDirectories: true)
+    let labels = ["Healthy", "Degraded"]
+    let tests = labels.map { "{healthStatus: {status: \($0)}, inputPath: \($0)}" }
+    let files = labels.map { ($0, "{apiVersion: a.io/v1, kind: Part, status: {phase: \($0)}}") }
+    for (name, text) in files + [("health_test.yaml", "tests: [\(tests.joined(separator: ","))]")] {
+      try text.write(toFile: "\(root)/\(name)", atomically: true, encoding: .utf8)
+    }
+  }
+
+  @Test func fewDegradedObjectsPassSilentlyAndFewHealthyOnesFail() throws {
+    let sample = NSTemporaryDirectory() + "statuses-\(UUID())"
+    defer { try? FileManager.default.removeItem(atPath: sample) }
+    try writeSample(to: sample)
+    let root = Self.directory ?? sample
     let index = "health_test.yaml"
     var counts: [String: Int] = [:]
     for path in try FileManager.default.subpathsOfDirectory(atPath: root).sorted()
@@ -53,6 +67,12 @@ struct StatusAccuracyTests {
       }
     }
     for (name, count) in counts.sorted(by: <) { print("\(name): \(count)") }
-    #expect(!counts.isEmpty)
+    func rate(of outcome: String, isDegraded: Bool) -> Double {
+      let rows = counts.filter { $0.key.contains("Degraded") == isDegraded }
+      return Double(rows.filter { $0.key.hasSuffix(outcome) }.values.reduce(0, +))
+        / Double(rows.values.reduce(0, +))
+    }
+    #expect(rate(of: "silent", isDegraded: true) < 0.2)
+    #expect(rate(of: "harm", isDegraded: false) < 0.02)
   }
 }

@@ -70,6 +70,13 @@ package final class IncrementalChecks {
     _ = reader.forget { $0.removeUnread() }
   }
 
+  /// Whether a failure of pods has only paused: it is still a warning, or a container has restarted.
+  package func mayReturn(_ finding: Finding) -> Bool {
+    guard finding.isSymptom else { return false }
+    let present = found[finding.subject]?.first(where: finding.isSameFault)
+    return present.map { $0.severity == .warning } ?? state.mayCrashAgain(finding.subject)
+  }
+
   private static func subjects(of results: [ReadGraph.Result]) -> Set<Subject> {
     Set(results.filter { $0.name == resultName }.map(\.subject))
   }

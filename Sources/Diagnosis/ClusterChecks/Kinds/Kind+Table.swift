@@ -117,7 +117,7 @@ extension Finding.Kind {
         scope: .state, severities: [.harm, .unknown, .warning, .info],
         meaning: """
           A pod needs a ConfigMap, Secret, key, claim or class that does not exist. In an \
-          import, also a chart or an object that is left out.
+          import, also a chart or an object that is left out. Also a policy without an enforcer.
           """,
         remedy: "Create the object or key, or correct the reference.",
         traits: [], aliases: ["Missing", "MissingKey"])
@@ -223,7 +223,7 @@ extension Finding.Kind {
       Definition(
         scope: .state, severities: [.harm, .unknown, .warning],
         meaning: """
-          A NetworkPolicy denies a connection to a Service, to DNS pods or to the API server.
+          A NetworkPolicy denies a connection to a Service, to DNS or to the API server.
           """,
         remedy: "Allow the peer and the target port in a NetworkPolicy.",
         traits: [.impairsRunningPods])

@@ -32,8 +32,6 @@ package final class AdmissionTrial {
     "ServiceAccount": "serviceaccounts", "Priority": "priorityclasses.scheduling.k8s.io",
     "RuntimeClass": "runtimeclasses.node.k8s.io",
   ]
-  static let settings: Subject = Subject(
-    .configMaps, namespace: "kube-system", name: ClusterSettingsObject.name)
   static let resultName: String = "trial"
   /// Admission is asynchronous only for the sake of a real store and network. The caller waits for
   /// it, so it must not need a thread of the shared pool.
@@ -43,7 +41,7 @@ package final class AdmissionTrial {
   private let registry: Registry?
 
   init(_ state: StateReader) {
-    let map = state.object(Self.settings)
+    let map = state.object(StateReader.settingsMap)
     let settings = CoreV1.ConfigMap(map ?? .null).data[ClusterSettingsObject.key].flatMap {
       try? ClusterSettings.parse(settings: $0, path: ClusterSettingsObject.name).settings
     }
@@ -199,7 +197,7 @@ extension StateReader {
   /// Returns the result of creating a workload's next pod.
   func admission(of workload: PodSource) -> AdmissionTrial.Outcome {
     shared("admission", of: workload) { workload in
-      shared(AdmissionTrial.resultName, for: AdmissionTrial.settings) { AdmissionTrial(self) }
+      shared(AdmissionTrial.resultName, for: Self.settingsMap) { AdmissionTrial(self) }
         .create(workload.nextPod, as: workload.creator, recordingIn: self)
     }
   }

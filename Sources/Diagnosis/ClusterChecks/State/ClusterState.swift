@@ -62,7 +62,7 @@ public struct ClusterState: Sendable {
 
   /// Whether a container of a workload has restarted within the ten minutes after which the kubelet
   /// forgives a crash.
-  package func mayCrashAgain(_ workload: Subject) -> Bool {
+  func mayCrashAgain(_ workload: Subject) -> Bool {
     let reader = StateReader(self)
     let pods = reader.podSource(workload).map { Array(reader.pods(of: $0)) } ?? []
     let statuses = pods.map(\.status).flatMap { $0.initContainerStatuses + $0.containerStatuses }

@@ -223,7 +223,7 @@ extension StateReader {
   /// Drops everything that holds one version of the state.
   func releaseObjects() {
     (objects, reads) = ([:], Reads())
-    results[AdmissionTrial.settings]?[AdmissionTrial.resultName] = nil
+    results[Self.settingsMap]?[AdmissionTrial.resultName] = nil
   }
 
   /// Drops the shared results that `remove` takes from the graph, and returns them.

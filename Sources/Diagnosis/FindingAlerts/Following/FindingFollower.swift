@@ -159,7 +159,7 @@ public struct FindingFollower {
     var starting = StartingServices(checks.state)
     let context = IncidentTracker.Context(
       awaitsPods: { starting.explain($0) },
-      hasEnded: { scope.covers($0) && !($0.isSymptom && checks.state.mayCrashAgain($0.subject)) })
+      hasEnded: { scope.covers($0) && !checks.mayReturn($0) })
     var next = tracker
     var (closed, candidates) = next.update(failing, at: now, context)
     if !candidates.isEmpty {

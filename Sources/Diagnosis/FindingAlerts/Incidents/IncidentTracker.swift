@@ -99,9 +99,7 @@ struct IncidentTracker: Sendable {
       guard members.contains(where: { due.contains($0.identity) }) else { return nil }
       let members = members.sorted(by: Finding.isOrdered)
       let own = members.filter { $0.subject == subject || $0.missing?.object == subject }
-      if let index = related[subject],
-        own.isEmpty || now.time - open[index].opened.time < Self.spread
-      {
+      if let index = related[subject], Self.continues(open[index], with: own, at: now) {
         open[index].findings += members
         return nil
       }
@@ -110,6 +108,18 @@ struct IncidentTracker: Sendable {
         root: own.first { !$0.isSymptom } ?? own.first ?? members[0], findings: members,
         start: starts.min { $0.time < $1.time } ?? now, opened: now)
     }
+  }
+
+  /// Whether new findings at the root of an incident are a part of it, and no second fault.
+  private static func continues(_ incident: Incident, with own: [Finding], at now: Incident.Moment)
+    -> Bool
+  {
+    // An operator may report the failure of its pods only after a deadline.
+    if own.allSatisfy({ $0.kind == .statusFailed }) { return true }
+    let isWider = own.contains {
+      $0.subject.namespace.isEmpty && $0.subject != incident.root.subject
+    }
+    return !isWider && now.time - incident.opened.time < spread
   }
 
   private mutating func close(
