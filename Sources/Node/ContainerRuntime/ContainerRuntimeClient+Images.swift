@@ -23,13 +23,16 @@ extension ContainerRuntimeClient {
   public func pullImage(
     _ image: String, credentials: RegistryLogin?, sandbox: PodSandboxConfig
   ) async throws(ContainerRuntimeError) -> String {
-    try await call("PullImage") {
+    let reference = try await call("PullImage") {
       var request = Runtime_V1_PullImageRequest()
       request.image.image = image
       if let credentials { request.auth = credentials }
       request.sandboxConfig = sandbox
       return try await images.pullImage(request, options: options(Self.pullTimeout)).imageRef
     }
+    // cri-dockerd returns REPOSITORY@DIGEST in place of the ID.
+    guard reference.contains("@") else { return reference }
+    return (try? await imageStatus(reference))?.id ?? reference
   }
 
   public func removeImage(_ id: String) async throws(ContainerRuntimeError) {

@@ -44,9 +44,9 @@ public struct ContainerRuntimeError: Error, Sendable, Hashable, CustomStringConv
     case .cancelled: code = .cancelled
     case .unimplemented: code = .unimplemented
     default:
-      // containerd answers `unknown` where the cause is only in the text.
-      code =
-        message.contains("not found") || message.contains("does not exist") ? .notFound : .other
+      // Runtimes return `unknown` where the cause is only in the text.
+      let texts = ["not found", "does not exist", "No such container"]
+      code = texts.contains { error.message.contains($0) } ? .notFound : .other
     }
   }
 

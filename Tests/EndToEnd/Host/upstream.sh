@@ -15,7 +15,7 @@ upstream_hosts() {
     type -P "$name" >/dev/null || fail "$name is not in PATH; tools/test --all installs it in ~/.cache/taffrail/programs"
     paths+=("$(realpath "$(type -P "$name")")")
   done
-  HOSTS_READ_ONLY=$(IFS=: && echo "${paths[*]}")
+  HOSTS_READ_ONLY=$(IFS=: && echo "${paths[*]}")${runtime_setup:+:$HOSTS_READ_ONLY}
   export HOSTS_READ_ONLY
   hosts create "$binary" one:a "$@"
   for name in "${!paths[@]}"; do on one ln -s "${paths[name]}" "/opt/bin/${upstream_programs[name]}"; done
@@ -99,18 +99,24 @@ END
 # daemon HOST PROGRAM ARGUMENT...
 daemon() { shell "$1" "exec setsid --fork ${*:2} </dev/null >>/var/log/upstream/$2.log 2>&1"; }
 
+# start_runtime HOST
+start_runtime() {
+  daemon "$1" containerd
+  check "upstream's containerd has the images" '*' \
+    shell "$1" 'for file in /root/images/*.tar; do ctr -n k8s.io images import $file; done'
+}
+
 # start_node HOST [KUBELET-FLAG...]
 start_node() {
-  daemon "$1" containerd
+  start_runtime "$1"
   # The kubelet insists on these values. They belong to no namespace, so it gets files in their place.
   shell "$1" 'for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 \
       kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000; do
       file=$(mktemp -p /run); echo ${setting#*=} >$file; mount --bind $file /proc/sys/${setting%=*}
     done'
-  check "upstream's containerd has the images" '*' \
-    shell "$1" 'for file in /root/images/*.tar; do ctr -n k8s.io images import $file; done'
   check "upstream's API server is ready" ok kubectl get --raw /readyz
-  daemon "$1" kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf "${@:2}"
+  daemon "$1" kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf "${@:2}" \
+    ${runtime_endpoint:+--container-runtime-endpoint "$runtime_endpoint"}
   daemon "$1" kube-proxy --kubeconfig $kubeconfig --proxy-mode nftables --cluster-cidr $pod_range --oom-score-adj 0 \
     --conntrack-max-per-core 0 --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0
 }

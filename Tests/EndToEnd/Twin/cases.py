@@ -11,6 +11,7 @@ import json
 
 IMAGE = "taffrail/busybox:1"
 REGISTRY = "127.0.0.1:5000"
+LOGIN_REGISTRY = "127.0.0.1:5001"
 
 REPORT = r"""
 echo '## identity'; id; hostname; pwd; umask
@@ -103,7 +104,7 @@ def encoded(data):
 
 
 def pull_secret(password, name="@"):
-    login = {"auths": {REGISTRY: {"username": "robot", "password": password}}}
+    login = {"auths": {LOGIN_REGISTRY: {"username": "robot", "password": password}}}
     return {
         "kind": "Secret",
         "metadata": {"name": name},

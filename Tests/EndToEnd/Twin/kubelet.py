@@ -141,7 +141,17 @@ def main():
         "--control", action="store_true", help="run upstream on both sides, to find nondeterministic pods"
     )
     parser.add_argument("--show", action="store_true", help="print the selected pods as JSON, and run nothing")
+    parser.add_argument(
+        "--runtime",
+        nargs=2,
+        metavar=("ENDPOINT", "SETUP"),
+        help="use the CRI socket ENDPOINT (unix:///PATH) on both sides. The program SETUP runs in each side's host, "
+        "where its directory is mounted; it starts the runtime, loads /root/images/*.tar and exits",
+    )
     options = parser.parse_args()
+    runtime = [options.runtime[0], os.path.abspath(options.runtime[1])] if options.runtime else []
+    if runtime and not (runtime[0].startswith("unix:///") and os.access(runtime[1], os.X_OK)):
+        parser.error("--runtime takes unix:///PATH and an executable file")
     known = {case.name: case for case in TABLE}
     cases = list(TABLE) if options.table else []
     for name in options.names:
@@ -156,7 +166,7 @@ def main():
     if missing := differences.undocumented():
         sys.exit(f"{differences.MANUAL} lacks the lines of these accepted differences: {missing}")
     os.environ.setdefault("HOSTS_LIFETIME", str(3600 + 30 * len(cases)))
-    sides = [Side("upstream"), Side("upstream" if options.control else "taffrail")]
+    sides = [Side("upstream", runtime), Side("upstream" if options.control else "taffrail", runtime)]
     pool = concurrent.futures.ThreadPoolExecutor(options.parallel)
     try:
         for side in sides:

@@ -1,7 +1,8 @@
 """A registry on loopback that serves the busybox image under any name, each name as an image of its own.
 
 The first part of a repository's name selects the image configuration in CONFIGURATIONS; other names do not
-exist. `private/NAME` needs a login whose password does not begin with "revoked".
+exist. `private/NAME` needs a login whose password does not begin with "revoked". Port 5001 also asks for
+a login at /v2/, without which Docker and CRI-O send none.
 """
 
 import base64
@@ -12,6 +13,7 @@ import platform
 import re
 import sys
 import tarfile
+import threading
 
 MEDIA = "application/vnd.oci.image."
 CONFIGURATIONS = {
@@ -55,7 +57,7 @@ def manifest(repository):
 class Registry(http.server.BaseHTTPRequestHandler):
     def resolve(self):
         if self.path == "/v2/":
-            return 200, b"{}"
+            return (401 if self.server.server_port == 5001 else 200), b"{}"
         match = re.fullmatch(r"/v2/(.+)/(manifests|blobs)/([^/?]+).*", self.path)
         if not match or match[1].split("/")[0] not in CONFIGURATIONS:
             return 404, b""
@@ -84,4 +86,5 @@ class Server(http.server.ThreadingHTTPServer):
     request_queue_size = 128
 
 
+threading.Thread(target=Server(("127.0.0.1", 5001), Registry).serve_forever, daemon=True).start()
 Server(("127.0.0.1", 5000), Registry).serve_forever()

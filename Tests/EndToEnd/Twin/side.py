@@ -14,13 +14,13 @@ NAMESPACE = "/api/v1/namespaces/default"
 
 
 class Side:
-    def __init__(self, kind):
-        """Begins to start the cluster; `kind` is "upstream" or "taffrail"."""
+    def __init__(self, kind, runtime=()):
+        """Begins to start the cluster; `kind` is "upstream" or "taffrail", and `runtime` is as --runtime."""
         self.kind = kind
         self.pods = {}
         self.events = collections.defaultdict(dict)
         self.process = subprocess.Popen(
-            [SCRIPT, kind], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True
+            [SCRIPT, kind, *runtime], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True
         )
 
     def wait_until_ready(self):

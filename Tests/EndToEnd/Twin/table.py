@@ -1,6 +1,20 @@
 """Ordinary pods, one for each behaviour. Those that are not quick take more than about 30 seconds."""
 
-from cases import FILES, IDLE, REGISTRY, REPORT, Case, container, mount, pod, probe, program, pull_secret, run
+from cases import (
+    FILES,
+    IDLE,
+    LOGIN_REGISTRY,
+    REGISTRY,
+    REPORT,
+    Case,
+    container,
+    mount,
+    pod,
+    probe,
+    program,
+    pull_secret,
+    run,
+)
 
 REPORTER = program(REPORT + FILES + IDLE)
 SERVER = "mkdir -p /tmp/www/sub; echo ok >/tmp/www/index.html; httpd -p 8080 -h /tmp/www; "
@@ -184,11 +198,11 @@ TABLE = [
     Case("out-of-memory-at-admission", pod(container(resources={"requests": {"memory": "100Ti"}}))),
     Case(
         "rotated-pull-secret",
-        pod(container(image=f"{REGISTRY}/private/@:1"), imagePullSecrets=[{"name": "@"}]),
+        pod(container(image=f"{LOGIN_REGISTRY}/private/@:1"), imagePullSecrets=[{"name": "@"}]),
         objects=[pull_secret("first")],
         edits=[
             [["PUT", "secrets/@", {"apiVersion": "v1", **pull_secret("revoked")}]],
-            [debug(image=f"{REGISTRY}/private/@:1")],
+            [debug(image=f"{LOGIN_REGISTRY}/private/@:1")],
         ],
     ),
     # The volume with the links is checked first, so the message names it if they count more than once.
@@ -511,7 +525,7 @@ SLOW = [
         ],
     ),
     Case("missing-image", pod(container(image=f"{REGISTRY}/absent/@:1"))),
-    Case("missing-login", pod(container(image=f"{REGISTRY}/private/@:1"), imagePullSecrets=[{"name": "absent"}])),
+    Case("missing-login", pod(container(image=f"{LOGIN_REGISTRY}/private/@:1"), imagePullSecrets=[{"name": "absent"}])),
     Case("missing-pull-secret", pod(container(), imagePullSecrets=[{"name": "absent"}])),
     Case("never-pull", pod(container(image="absent:1", imagePullPolicy="Never"))),
     Case("invalid-image", pod(container(image="Web:1"))),

@@ -33,7 +33,8 @@ struct BuiltInImagesTests {
     let (native, custom) = (try Data(contentsOf: file), Data("a user's archive".utf8))
     var foreign = native
     foreign[try #require(native.range(of: Data(OCIImage.architecture.utf8)))] = Data("s390x".utf8)
-    for (before, after) in [(foreign, native), (custom, custom)] {
+    let old = native[..<(try #require(native.range(of: Data("manifest.json".utf8)))).lowerBound]
+    for (before, after) in [(foreign, native), (old, native), (custom, custom)] {
       try before.write(to: file)
       try await BuiltInImages.write(to: directory)
       #expect(try Data(contentsOf: file) == after)

@@ -60,7 +60,9 @@ import Testing
     #expect(CgroupUsageParser.devicePaths(partitions: text) == ["254:0": "/dev/vda"])
   }
 
-  @Test(arguments: [false, true], ["abc", "cri-containerd-abc.scope", "crio-abc.scope"])
+  @Test(
+    arguments: [false, true],
+    ["abc", "cri-containerd-abc.scope", "crio-abc.scope", "docker-abc.scope"])
   func findsContainersAndFallsBackToTheRuntime(isUnified: Bool, name: String) throws {
     let root = TestFolder.folder()
     defer { TestFolder.remove(root) }

@@ -56,6 +56,39 @@ struct ContainerLogFilesTests {
     }
   }
 
+  @Test func readsDockersRotatedFilesInOrder() async throws {
+    let (log, folder) = try Self.log()
+    defer { TestFolder.remove(folder) }
+    for (text, suffix) in [("a", ".10"), ("b", ".2"), ("c", ".1"), ("d", ""), ("x", ".3.gz")] {
+      try Self.write(text, "\(folder)/id-json.log\(suffix)")
+    }
+    #expect(symlink("\(folder)/id-json.log", log.path) == 0)
+    #expect(try await Self.read(log) == "a\nb\nc\nd\n")
+    #expect(try await Self.read(log) { $0.tailLines = 2 } == "c\nd\n")
+  }
+
+  @Test func followsALogThatIsTruncated() async throws {
+    let (log, folder) = try Self.log()
+    defer { TestFolder.remove(folder) }
+    try Self.write("before", log.path)
+    let truncating: @Sendable () async -> Bool = {
+      truncate(log.path, 0)
+      try? Self.write("after", log.path)
+      return false
+    }
+    let text = try await Self.read(log, { $0.follow = true }, isRunning: truncating)
+    #expect(text == "before\nafter\n")
+  }
+
+  @Test func returnsAnUnfinishedLastRecord() async throws {
+    let (log, folder) = try Self.log()
+    defer { TestFolder.remove(folder) }
+    try Data("2026-01-31T18:04:05.1Z stdout F cut".utf8).write(to: URL(fileURLWithPath: log.path))
+    #expect(try await Self.read(log) == "cut")
+    #expect(try await Self.read(log) { $0.limitBytes = 2 } == "cu")
+    #expect(try await Self.read(log) { $0.tailLines = 0 } == "")
+  }
+
   @Test func reopensALogThatWasDeletedWithItsDirectory() async throws {
     let (log, folder) = try Self.log()
     defer { TestFolder.remove(folder) }

@@ -95,4 +95,24 @@ struct LostInstanceTests {
     #expect(observed.containers.map(\.id) == ["i1", "i0"])
     #expect(starts(pod, observed) == "")
   }
+
+  @Test(arguments: [
+    ("Never", "/new", ["c0"], "Failed", ""), ("Never", "new/new", ["i0"], "Failed", ""),
+    ("Always", "/new", ["c0"], "Running", "c0#1"), ("Never", "/0", ["c0"], "Succeeded", ""),
+    ("Never", "new/new", ["i0", "c0"], "Failed", ""),
+  ])
+  func aRunThatNoStatusReportsCounts(
+    policy: String, states: String, marked: [String], phase: String, started: String
+  ) throws {
+    let files = PodFiles(directory: TestFolder.folder(), logDirectory: "")
+    defer { TestFolder.remove(files.directory) }
+    for name in marked { try StartMarker(container: name, in: files).write(id: name, attempt: 0) }
+    let pod = Self.pod(policy, states)
+    var observed = ObservedPod(sandboxes: [Self.sandbox])
+    observed.addLostInstances(
+      of: pod, unreported: ["i0", "c0"].compactMap { StartMarker(container: $0, in: files).read() })
+    #expect(PodPhase.of(pod: pod, observed: observed).rawValue == phase)
+    #expect(starts(pod, observed) == started)
+    if marked.count > 1 { #expect(observed.instances(of: "i0").first?.hasSucceeded == true) }
+  }
 }

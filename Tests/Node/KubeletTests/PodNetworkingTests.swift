@@ -10,10 +10,6 @@ import Testing
 @Suite struct PodNetworkingTests {
   private static let host: [String] = ["2001:db8::1", "192.0.2.1"]
   private static let own: [String] = ["fd00::2", "10.0.0.2"]
-  private static let configuration: KubeletConfiguration = KubeletConfiguration(
-    nodeName: "n", address: "192.0.2.1", kubeconfig: "", rootDirectory: "/", runtimeEndpoint: "",
-    podRange: "", clusterPodRange: "", servingCertificate: "", servingKey: "", clientAuthority: "",
-    resolverPath: "")
 
   @Test(arguments: [true, false])
   func theStatusListsBothFamiliesInOrder(hostNetwork: Bool) throws {
@@ -60,7 +56,7 @@ import Testing
   @Test func theHostsFileHasALinePerAddress() {
     let pod = CoreV1.Pod(["metadata": ["name": "web"]])
     let text = HostsFile.text(
-      pod, names: PodHostname(pod, configuration: Self.configuration), addresses: Self.own,
+      pod, names: PodHostname(pod, configuration: Sample.configuration), addresses: Self.own,
       machine: "")
     #expect(text.hasSuffix("\tip6-allrouters\nfd00::2\tweb\n10.0.0.2\tweb\n"))
   }
@@ -99,7 +95,7 @@ import Testing
     let pod = Sample.pod([
       "hostNetwork": .bool(hostNetwork), "containers": [["name": "c", "ports": ports]],
     ])
-    var configuration = Self.configuration
+    var configuration = Sample.configuration
     configuration.settings.network.disabled = isDisabled ? [.network] : []
     let sandbox = ContainerSettings.sandbox(pod, attempt: 0, configuration: configuration)
     #expect(

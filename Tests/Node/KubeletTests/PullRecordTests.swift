@@ -77,4 +77,13 @@ struct PullRecordTests {
     let admitted = (0..<300).filter { access.admit("a", credentials: secret("p", uid: "\($0)")) }
     #expect(admitted.count == 300 && access.json["a"]?.arrayValue?.count == 100)
   }
+
+  @Test func aPullThatReturnedADigestProtectsTheImage() {
+    var (access, image) = (ImageAccess(), Image())
+    (image.id, image.repoDigests) = ("sha256:1", ["r.io/app@sha256:2"])
+    access.record("r.io/app@sha256:2", login: secret("right").first?.login, present: nil)
+    access.resolveDigests(of: image)
+    let admitted = [[], secret("right")].map { access.admit(image.id, credentials: $0) }
+    #expect(admitted == [false, true])
+  }
 }

@@ -5,6 +5,11 @@ import KubernetesCore
 
 /// Short ways to write pods and what a runtime holds of them.
 enum Sample {
+  static let configuration: KubeletConfiguration = KubeletConfiguration(
+    nodeName: "n", address: "192.0.2.1", kubeconfig: "", rootDirectory: "/", runtimeEndpoint: "",
+    podRange: "", clusterPodRange: "", servingCertificate: "", servingKey: "", clientAuthority: "",
+    resolverPath: "")
+
   static func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds * 1000) }
 
   static func pod(_ spec: JSONValue, status: JSONValue = [:], deletedAt: String? = nil)

@@ -242,7 +242,7 @@ extension FakeRuntime: RuntimeService {
   func usesSystemdCgroups() async throws -> Bool? { try await call { false } }
   func features() async throws -> RuntimeFeatures { try await call { RuntimeFeatures() } }
 
-  func version() throws -> RuntimeVersion { throw unexpected() }
+  nonisolated func version() -> RuntimeVersion { RuntimeVersion(name: "fake", version: "1") }
   func readiness() throws -> String? { throw unexpected() }
   func updatePodRanges(_ ranges: [String]) throws { throw unexpected() }
   func statusInfo() throws -> [String: String] { throw unexpected() }

@@ -12,7 +12,8 @@ public enum BuiltInImages {
   static let archiveNames: [String] = ["pause.tar", "busybox.tar"]
 
   /// Writes `pause.tar` and `busybox.tar` to `directory`, unless they exist. Replaces the
-  /// built-in images of another architecture, which a moved data directory has.
+  /// built-in images of another architecture, which a moved data directory has, and archives
+  /// that `docker load` rejects.
   ///
   /// - Returns: A warning if the busybox image cannot be made; pods do not depend on it.
   @discardableResult
@@ -31,7 +32,7 @@ public enum BuiltInImages {
     let files = FileManager.default
     guard
       !files.fileExists(atPath: path)
-        || files.contents(atPath: path).map(OCIImage.isForeign) == true
+        || files.contents(atPath: path).map(OCIImage.isOutdated) == true
     else { return }
     try AtomicFile.write(bytes: try await image().archive(), to: path, mode: 0o644)
   }

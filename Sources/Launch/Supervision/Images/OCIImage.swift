@@ -16,11 +16,12 @@ struct OCIImage {
   var runtimeConfiguration: JSONValue
   var layer: TarArchive
 
-  /// Whether `archive()` wrote this file on a machine of another architecture.
-  static func isForeign(archive: Data) -> Bool {
+  /// Whether `archive()` wrote this file on a machine of another architecture, or in a release
+  /// that omitted `manifest.json`.
+  static func isOutdated(archive: Data) -> Bool {
     let prefix = #"{"created":"1970-01-01T00:00:00Z","architecture":""#
-    return archive.range(of: Data(prefix.utf8)) != nil
-      && archive.range(of: Data((prefix + architecture).utf8)) == nil
+    func has(_ text: String) -> Bool { archive.range(of: Data(text.utf8)) != nil }
+    return has(prefix) && !(has(prefix + architecture) && has("manifest.json\0"))
   }
 
   /// The image as an OCI image layout in a tar archive, as `ctr images import` reads it. Its

@@ -30,7 +30,7 @@ public enum CgroupDriver: String, Sendable, Hashable {
     }
   }
 
-  /// Returns the name of a container's directory inside the cgroup of its pod.
+  /// Returns containerd's name for a container's directory inside the cgroup of its pod.
   public func directoryName(ofContainer id: String) -> String {
     switch self {
     case .cgroupfs: id

@@ -13,8 +13,9 @@ struct CapabilityAdmission: PodAdmissionHandler {
         reason: "SupplementalGroupsPolicyNotSupported",
         message: "SupplementalGroupsPolicy=Strict is not supported in this node")
     }
-    let wantsAppArmor = pod.allContainers.map(\.view.securityContext.appArmorProfile).contains {
-      !["", "Unconfined"].contains($0.isPresent ? $0.type : shared.appArmorProfile.type)
+    let wantsAppArmor = pod.allContainers.contains {
+      let profile = ContainerSecurity.appArmorProfile(pod: pod.view, container: $0.json)
+      return !["", "Unconfined"].contains(CoreV1.AppArmorProfile(profile ?? .null).type)
     }
     guard wantsAppArmor, !hasAppArmor else { return nil }
     return PodFailure(

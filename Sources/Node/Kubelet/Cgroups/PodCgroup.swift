@@ -143,8 +143,8 @@ struct PodCgroup: Sendable, Hashable {
   ///
   /// - Parameter id: of a container; empty: of the whole pod.
   func memoryInUse(container id: String) -> Int64? {
-    let folder = id.isEmpty ? "" : "\(driver.directoryName(ofContainer: id))/"
-    return memory(in: folder, excluding: ["inactive_file"])
+    let name = id.isEmpty ? "." : CgroupUsageReader().name(ofContainer: id, in: directory)
+    return name.flatMap { memory(in: "\($0)/", excluding: ["inactive_file"]) }
   }
 
   /// The bytes in use without any page cache; nil if the cgroup does not exist.

@@ -20,13 +20,9 @@ struct ContainerLauncher: Sendable {
     var config = ContainerSettings.container(
       context.container, attempt: context.attempt, pod: pod, imageID: context.image.id)
     for step in ContainerConfigurationSteps.ordered { try await step.apply(to: &config, context) }
-    var sandboxConfig = ContainerSettings.sandbox(
-      pod, attempt: sandbox.attempt, configuration: node.configuration)
-    sandboxConfig.linux.cgroupParent = node.cgroup(of: pod).directory
-    if let namespace = try node.userNamespace(of: pod) {
-      sandboxConfig.linux.securityContext.namespaceOptions.usernsOptions = namespace
-      config.enter(namespace)
-    }
+    let sandboxConfig = try SandboxLauncher(node: node, pod: pod)
+      .configuration(attempt: sandbox.attempt)
+    if let namespace = try node.userNamespace(of: pod) { config.enter(namespace) }
     let files = node.files(of: pod)
     try FileManager.default.createDirectory(
       atPath: "\(files.logDirectory)/\(name)", withIntermediateDirectories: true)
@@ -57,7 +53,10 @@ struct ContainerLauncher: Sendable {
       switch try? await node.runtime.containerStatus(id: id).state {
       case .containerRunning?: break
       case .containerExited?:
-        node.events.warn(pod, "Failed", "Error: \(failure.message)", container: name)
+        await markStart(id)
+        // Without the ID, the Events of repeated failures are counted as one.
+        let cause = failure.message.replacing(id, with: name)
+        node.events.warn(pod, "Failed", "Error: \(cause)", container: name)
         return (id, failure)
       case .containerCreated?:
         try? await node.runtime.removeContainer(id: id)
@@ -65,11 +64,21 @@ struct ContainerLauncher: Sendable {
       default: throw failure
       }
     }
+    await markStart(id)
     node.events.note(pod, "Started", "Container started", container: name)
     node.configuration.logs.link(
       "\(files.logDirectory)/\(config.logPath)", namespace: pod.view.metadata.namespace,
       pod: pod.view.metadata.name, container: name, id: id)
     return nil
+  }
+
+  private func markStart(_ id: String) async {
+    let (node, pod, name) = (context.node, context.pod, context.container.name)
+    guard !pod.hasRun(name) else { return }
+    await node.attempt("record the start of \(name)", for: pod) {
+      try StartMarker(container: name, in: node.files(of: pod))
+        .write(id: id, attempt: context.attempt)
+    }
   }
 
   private func redacted(_ message: String) async -> String {

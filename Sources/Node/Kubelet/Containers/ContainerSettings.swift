@@ -38,7 +38,16 @@ enum ContainerSettings {
         config.linux.sysctls[SysctlPattern.dotted(name)] = setting["value"]?.stringValue ?? ""
       }
     }
+    config.linux.resources = LinuxContainerResources(ContainerResources(sandboxOf: view))
+    config.linux.overhead =
+      ContainerResources(overheadOf: view).map { LinuxContainerResources($0) } ?? .init()
+    // As upstream, whatever the pod's profile, which then need not allow the pause program's calls.
+    config.linux.securityContext.seccomp.profileType = .runtimeDefault
     let shared = view.spec.securityContext
+    config.linux.securityContext.supplementalGroups = supplementalGroups(view)
+    if shared.supplementalGroupsPolicy == "Strict" {
+      config.linux.securityContext.supplementalGroupsPolicy = .strict
+    }
     if let user = shared.runAsUser {
       config.linux.securityContext.runAsUser.value = user
       // The runtime takes a group only beside a user.
@@ -61,6 +70,28 @@ enum ContainerSettings {
       mapping.hostIp = port.hostIP
       return mapping
     }
+  }
+
+  private static func supplementalGroups(_ pod: CoreV1.Pod) -> [Int64] {
+    let shared = pod.spec.securityContext
+    return [shared.fsGroup].compactMap { $0 } + shared.supplementalGroups
+  }
+
+  /// Returns upstream's annotations, except its hash. CRI-O makes the grace period the stop timeout
+  /// of the container's systemd scope.
+  private static func annotations(_ container: CoreV1.Container, attempt: Int, pod: CoreV1.Pod)
+    -> [String: String]
+  {
+    let (preStop, ports) = (container.lifecycle.preStop, container.ports.map(\.json))
+    let values: [String: String?] = [
+      "io.kubernetes.container.restartCount": String(attempt),
+      "io.kubernetes.container.terminationMessagePath": container.terminationMessagePath,
+      "io.kubernetes.container.terminationMessagePolicy": container.terminationMessagePolicy,
+      "io.kubernetes.container.preStopHandler": preStop.isPresent ? preStop.json.text : nil,
+      "io.kubernetes.container.ports": ports.isEmpty ? nil : JSONValue.array(ports).text,
+      "io.kubernetes.pod.terminationGracePeriod": String(pod.terminationGracePeriodSeconds),
+    ]
+    return values.compactMapValues { $0 }
   }
 
   private static func selinux(_ options: CoreV1.SELinuxOptions) -> Runtime_V1_SELinuxOption {
@@ -97,6 +128,7 @@ enum ContainerSettings {
     config.metadata.attempt = UInt32(clamping: attempt)
     config.image.image = imageID
     config.image.userSpecifiedImage = container.image
+    config.annotations = annotations(container.view, attempt: attempt, pod: pod.view)
     config.annotations[RuntimeLabel.wantedImage] = container.image
     config.workingDir = json["workingDir"]?.stringValue ?? ""
     config.labels = labels(pod.view)
@@ -138,9 +170,7 @@ enum ContainerSettings {
       if !context.hasRunAsUser { context.runAsUser.value = 0 }
       context.runAsGroup.value = group
     }
-    context.supplementalGroups =
-      (shared?["supplementalGroups"]?.arrayValue ?? []).compactMap(\.intValue)
-    if let group = shared?["fsGroup"]?.intValue { context.supplementalGroups.append(group) }
+    context.supplementalGroups = supplementalGroups(pod.view)
     if let options = own?["seLinuxOptions"] ?? shared?["seLinuxOptions"] {
       context.selinuxOptions = selinux(CoreV1.SELinuxOptions(options))
     }

@@ -24,22 +24,31 @@ struct SandboxLauncher: Sendable {
     node.metrics.record(.cgroup(type: "create"), duration: .now - start)
   }
 
-  private func run(attempt: Int) async throws {
-    if pod.view.spec.hostUsers == false { try await requireUserNamespaces() }
-    try PodHostname(pod.view, configuration: node.configuration).check()
-    try await node.devices.prepareSandbox(of: pod)
+  /// Returns the sandbox's configuration, which `CreateContainer` must repeat.
+  ///
+  /// - Parameter warn: Receives each limit that the DNS settings exceed.
+  func configuration(attempt: Int, warn: (String) -> Void = { _ in }) throws -> PodSandboxConfig {
     var config = ContainerSettings.sandbox(pod, attempt: attempt, configuration: node.configuration)
     if let namespace = try node.userNamespace(of: pod) {
       config.linux.securityContext.namespaceOptions.usernsOptions = namespace
     }
     var resolver = PodResolver.configuration(
       pod.view, node.configuration, host: .read(path: node.configuration.resolverPath))
-    for warning in resolver.truncateToLimits() {
-      node.events.warn(pod, "DNSConfigForming", warning)
-    }
+    for warning in resolver.truncateToLimits() { warn(warning) }
     config.dnsConfig.servers = resolver.nameServers
     config.dnsConfig.searches = resolver.searchDomains
     config.dnsConfig.options = resolver.options
+    config.linux.cgroupParent = node.cgroup(of: pod).directory
+    return config
+  }
+
+  private func run(attempt: Int) async throws {
+    if pod.view.spec.hostUsers == false { try await requireUserNamespaces() }
+    try PodHostname(pod.view, configuration: node.configuration).check()
+    try await node.devices.prepareSandbox(of: pod)
+    var config = try configuration(attempt: attempt) {
+      node.events.warn(pod, "DNSConfigForming", $0)
+    }
     config.linux.cgroupParent =
       await node.cgroups.prepare(pod: pod.view.metadata.uid, QOSClass(pod)).directory
     try FileManager.default.createDirectory(

@@ -34,7 +34,7 @@ struct AppliedResources: Sendable {
   ) -> Entry {
     let status = CoreV1.ContainerStatus(pod.status(of: container.name) ?? .null)
     var reported = container
-    if status.containerID == PodStatusBuilder.reference(instance), status.resources.isPresent {
+    if instance.matches(containerID: status.containerID), status.resources.isPresent {
       var view = container.view
       view.resources = status.resources
       reported.json = view.json

@@ -64,6 +64,22 @@ struct ContainerResources: Sendable, Hashable {
     self.init(requests: requests, limits: limits)
   }
 
+  /// Sums a pod's resources without its overhead, for runtimes that size a virtual machine.
+  init(sandboxOf pod: CoreV1.Pod) {
+    var json = pod.json
+    json.set(nil, at: "spec", "overhead")
+    self.init(
+      requests: PodResources.total(of: json, .requests),
+      limits: PodResources.total(of: json, .limits))
+  }
+
+  /// Returns nil for a pod without overhead.
+  init?(overheadOf pod: CoreV1.Pod) {
+    let overhead = PodResources.amounts(pod.spec.json["overhead"])
+    guard !overhead.isEmpty else { return nil }
+    self.init(requests: overhead, limits: overhead)
+  }
+
   /// The thousandths of a processor that the shares stand for.
   var cpuMilli: Int64 { (cpuShares * 1000 + 1023) / 1024 }
 

@@ -10,6 +10,8 @@ struct ContainerSecurity {
   var image: Image
   /// Holds the seccomp profiles that pods name as `Localhost`.
   var seccompFolder: String
+  /// Whether the runtime is left to apply the image's `USER`, which keeps the group in it.
+  var leavesUserToRuntime: Bool = true
 
   private var shared: JSONValue? { pod.json.at("spec", "securityContext") }
 
@@ -21,7 +23,7 @@ struct ContainerSecurity {
   /// - Throws: `CreateContainerConfigError` for one that would run as root and must not.
   func complete(_ context: inout LinuxContainerSecurityContext) throws(PodError) {
     try checkUser()
-    if setting("runAsUser") == nil, context.hasRunAsGroup {
+    if setting("runAsUser") == nil, context.hasRunAsGroup || !leavesUserToRuntime {
       // The runtime takes a group only beside a user: here the image's.
       context.clearRunAsUser()
       if image.hasUid || image.username.isEmpty {
@@ -59,7 +61,19 @@ struct ContainerSecurity {
 
   static func appArmorProfile(pod: CoreV1.Pod, container: JSONValue) -> JSONValue? {
     container.at("securityContext", "appArmorProfile")
+      ?? annotatedAppArmorProfile(pod: pod, container: CoreV1.Container(container).name)
       ?? pod.json.at("spec", "securityContext", "appArmorProfile")
+  }
+
+  /// Reads the deprecated annotation, which no API server has copied to a static pod's field.
+  private static func annotatedAppArmorProfile(pod: CoreV1.Pod, container: String) -> JSONValue? {
+    switch pod.metadata.annotations["container.apparmor.security.beta.kubernetes.io/" + container] {
+    case "runtime/default": ["type": "RuntimeDefault"]
+    case "unconfined": ["type": "Unconfined"]
+    case let text? where text.hasPrefix("localhost/"):
+      ["type": "Localhost", "localhostProfile": .string(String(text.trimmingPrefix("localhost/")))]
+    default: nil
+    }
   }
 
   private func checkUser() throws(PodError) {

@@ -3,16 +3,33 @@ import KubernetesCore
 extension ObservedPod {
   /// Adds each container's last run that the pod's status reports and the runtime has lost, so that
   /// the restart policy applies to it. A static pod does not depend on the API, and starts again.
-  mutating func addLostInstances(of pod: PodSpecification) {
+  ///
+  /// - Parameter unreported: Started instances of the containers for which the status has no run.
+  mutating func addLostInstances(
+    of pod: PodSpecification, unreported: [CoreV1.ContainerStatus] = []
+  ) {
     guard !pod.isStatic, !pod.view.isTerminal else { return }
     containers += pod.allContainers.compactMap { container in
-      guard let status = pod.status(of: container.name),
-        var lost = Container(reported: CoreV1.ContainerStatus(status)),
+      let status =
+        pod.hasRun(container.name)
+        ? pod.status(of: container.name).map(CoreV1.ContainerStatus.init(_:))
+        : unreported.first { $0.name == container.name }
+      guard let status, var lost = Container(reported: status),
         instances(of: container.name).allSatisfy({
           $0.id != lost.id
             && ($0.state == .created || $0.state == .exited && $0.attempt < lost.attempt)
         })
       else { return nil }
+      if lost.image.isEmpty { lost.image = container.image }
+      if container.role == .initial, !status.state.terminated.isPresent {
+        // The first start of a later container shows that this one has succeeded.
+        let later = (pod.initContainers + pod.containers).map(\.name).drop { $0 != container.name }
+        if unreported.map(\.name).contains(where: later.dropFirst().contains) {
+          (lost.exitCode, lost.reason, lost.message, lost.isInterrupted) = (
+            0, "Completed", "", false
+          )
+        }
+      }
       if container.role == .initial, lost.hasSucceeded {
         // A later init container shows that this one has done its work in that sandbox.
         let later = pod.initContainers.drop { $0.name != container.name }.dropFirst()

@@ -68,6 +68,10 @@ struct ObservedPod: Sendable, Hashable {
     /// Whether its program finished by itself, with exit code 0.
     var hasSucceeded: Bool { state == .exited && exitCode == 0 && !isInterrupted }
 
+    /// Whether a status's `containerID` names this instance. The scheme is ignored, because
+    /// releases up to 0.5.0 wrote `containerd` for every runtime.
+    func matches(containerID: String) -> Bool { containerID.hasSuffix("://\(id)") }
+
     /// When it ended, of one that has.
     var endedAt: Timestamp { finishedAt ?? createdAt }
   }
@@ -77,6 +81,8 @@ struct ObservedPod: Sendable, Hashable {
   var containers: [Container] = []
   /// The pod as a whole is still held to what it had before. Known to the agent alone.
   var isCgroupOutdated = false
+  /// The scheme of each `containerID` in the status.
+  var runtimeName: String = "containerd"
 
   /// The sandbox that containers are started in.
   var sandbox: Sandbox? { sandboxes.first.flatMap { $0.isReady ? $0 : nil } }

@@ -204,7 +204,7 @@ struct PodStatusBuilder: Sendable {
     status["image"] = .string(
       latest.map { $0.image.isEmpty ? container.image : $0.image } ?? container.image)
     status["imageID"] = .string(latest?.imageID ?? "")
-    if let latest { status["containerID"] = .string(Self.reference(latest)) }
+    if let latest { status["containerID"] = .string(reference(latest)) }
     status["volumeMounts"] = Self.volumeMounts(container, latest)
     if let user = latest?.user {
       var linux = CoreV1.LinuxContainerUser([:])
@@ -218,8 +218,8 @@ struct PodStatusBuilder: Sendable {
   }
 
   /// How the API names a container of the runtime.
-  static func reference(_ container: ObservedPod.Container) -> String {
-    "containerd://\(container.id)"
+  private func reference(_ container: ObservedPod.Container) -> String {
+    "\(observed.runtimeName)://\(container.id)"
   }
 
   /// The container's volume mounts, with the state of `recursiveReadOnly` (KEP-3857).
@@ -281,7 +281,7 @@ struct PodStatusBuilder: Sendable {
     let start = container.startedAt ?? Timestamp(milliseconds: 0)
     detail["startedAt"] = .string(start.rfc3339())
     if let time = container.finishedAt { detail["finishedAt"] = .string(time.rfc3339()) }
-    detail["containerID"] = .string(Self.reference(container))
+    detail["containerID"] = .string(reference(container))
     return ["terminated": detail]
   }
 }

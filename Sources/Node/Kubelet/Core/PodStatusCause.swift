@@ -75,8 +75,9 @@ struct PodStatusCause: Sendable {
     -> CoreV1.ContainerStateTerminated?
   {
     let known = [old.state.terminated.containerID, old.lastState.terminated.containerID, ""]
+      .map { $0.split(separator: "/").last }
     return [new.state.terminated, new.lastState.terminated].first {
-      !known.contains($0.containerID)
+      !known.contains($0.containerID.split(separator: "/").last)
     }
   }
 }

@@ -24,7 +24,7 @@ enum TerminationMessage {
       Array(bytes[offset..<(offset + count)])
     }
     var filter = ContainerLogFilter()
-    return end(of: filter.filter(bytes[start...]), bytes: maximumLogBytes)
+    return end(of: filter.filter(bytes[start...]) + filter.finish(), bytes: maximumLogBytes)
   }
 
   /// Cuts a message to one container's share of the 12 KiB that a pod's messages may have.

@@ -61,6 +61,13 @@ struct ImageAccess: Sendable, Hashable {
     if let present { grants = grants.filter { $0.key == image || present.contains($0.key) } }
   }
 
+  /// Moves the records of pulls that returned one of the image's digests to its ID.
+  mutating func resolveDigests(of image: Image) {
+    for known in image.repoDigests.compactMap({ grants.removeValue(forKey: $0) }) {
+      grants[image.id, default: []].formUnion(known)
+    }
+  }
+
   func isFree(_ image: String) -> Bool { grants[image] == nil }
 
   /// Returns whether a pod may use a cached image: it offers a recorded login, or a recorded Secret

@@ -56,7 +56,7 @@ actor ImageCollector {
     let inUse = Set(
       containers.flatMap { container in
         let volumes = container.annotations[RuntimeLabel.volumeImages] ?? ""
-        return [container.image.image, container.imageRef]
+        return [container.image.image, container.imageRef, container.imageID]
           + volumes.split(separator: ",").map(String.init)
       })
     // Counted from 1, since 0 stands for never.

@@ -44,7 +44,10 @@ actor ImagePuller {
   }
 
   /// Whether every pod may use an image that the node has.
-  func isFree(_ image: String) -> Bool { access.isFree(image) }
+  func isFree(_ image: Image) -> Bool {
+    access.resolveDigests(of: image)
+    return access.isFree(image.id)
+  }
 
   /// Returns whether a pod with these credentials may use a cached image, and records its Secret.
   @discardableResult
@@ -56,7 +59,9 @@ actor ImagePuller {
 
   private func record(_ image: String, _ login: RegistryLogin?) async {
     if login == nil, access.isFree(image) { return }
-    let present = (try? await runtime.listImages()).map { Set($0.map(\.id)) }
+    let present = (try? await runtime.listImages()).map {
+      Set($0.flatMap { [$0.id] + $0.repoDigests })
+    }
     access.record(image, login: login, present: present)
     save()
   }
@@ -104,8 +109,8 @@ actor ImagePuller {
     let nodeLogins = await registries?.prepare(pullOf: request.image) ?? []
     let logins = request.logins + nodeLogins
     // A login does not take a cached image from the pods that may already use it.
-    let cached = request.logins.isEmpty ? nil : try? await runtime.imageStatus(request.image)?.id
-    let free = cached.flatMap { access.isFree($0) ? $0 : nil }
+    let cached = request.logins.isEmpty ? nil : try? await runtime.imageStatus(request.image)
+    let free = cached.flatMap { isFree($0) ? $0.id : nil }
     for login in logins.isEmpty ? [nil] : logins.map(Optional.some) {
       do {
         let id = try await runtime.pullImage(request.image, credentials: login, sandbox: sandbox)

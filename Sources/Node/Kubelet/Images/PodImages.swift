@@ -88,7 +88,7 @@ actor PodImages {
   }
 
   private func mayUse(_ image: Image, _ name: String, _ pod: PodSpecification) async -> Bool {
-    if await node.puller.isFree(image.id) {
+    if await node.puller.isFree(image) {
       // A missing Secret is reported before another node needs it, but the start does not wait.
       if !pod.pullSecretReferences.isEmpty, !exchange(&hasCheckedSecrets, with: true) {
         Task { await keyring(of: pod) }

@@ -10,10 +10,19 @@ struct ContainerLog: Sendable {
 
   /// Oldest first; the last is being written to.
   var files: [String] {
+    if let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path) {
+      // Docker numbers its rotated files from the newest. Compressed ones are skipped.
+      let numbers = Self.rotatedFiles(of: target).compactMap { Int($0.dropFirst(target.count + 1)) }
+      return numbers.sorted(by: >).map { "\(target).\($0)" } + [path]
+    }
+    return Self.rotatedFiles(of: path) + [path]
+  }
+
+  private static func rotatedFiles(of path: String) -> [String] {
     let folder = (path as NSString).deletingLastPathComponent
     let prefix = (path as NSString).lastPathComponent + "."
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-    return names.filter { $0.hasPrefix(prefix) }.sorted().map { "\(folder)/\($0)" } + [path]
+    return names.filter { $0.hasPrefix(prefix) }.sorted().map { "\(folder)/\($0)" }
   }
 
   // MARK: Splitting
@@ -54,24 +63,30 @@ struct ContainerLog: Sendable {
   func open() -> [FileHandle] {
     while true {
       let names = files
-      let handles = names.compactMap { FileHandle(forReadingAtPath: $0) }
-      if files == names { return handles }
+      let opened = names.map { FileHandle(forReadingAtPath: $0) }
+      let handles = opened.compactMap { $0 }
+      // Docker's rotation keeps the names and moves the files.
+      let inodes = zip(names, opened).compactMap { name, handle -> ino_t? in
+        var status = stat()
+        return handle != nil && stat(name, &status) == 0 ? status.st_ino : nil
+      }
+      if files == names, inodes == handles.map(Self.identity) { return handles }
     }
   }
 
   /// The files that come after one that was opened before; none while that is written to.
   func open(after file: FileHandle) -> [FileHandle] {
-    let own = Self.identity(of: file.fileDescriptor)
+    let own = Self.identity(of: file)
     var present = stat()
     guard stat(path, &present) == 0, present.st_ino != own else { return [] }
     let handles = open()
-    let position = handles.firstIndex { Self.identity(of: $0.fileDescriptor) == own }
+    let position = handles.firstIndex { Self.identity(of: $0) == own }
     // Where it is gone already, all others are younger.
     return Array(handles[(position.map { $0 + 1 } ?? 0)...])
   }
 
-  private static func identity(of descriptor: Int32) -> ino_t {
+  private static func identity(of file: FileHandle) -> ino_t {
     var status = stat()
-    return fstat(descriptor, &status) == 0 ? status.st_ino : 0
+    return fstat(file.fileDescriptor, &status) == 0 ? status.st_ino : 0
   }
 }

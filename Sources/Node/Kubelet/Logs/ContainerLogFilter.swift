@@ -44,11 +44,20 @@ struct ContainerLogFilter {
         }
       }
     }
-    if let remaining = remainingBytes {
-      output = Array(output.prefix(remaining))
-      remainingBytes = remaining - output.count
-    }
-    return output
+    return limited(output)
+  }
+
+  /// Returns the output of a last record that lacks its newline.
+  mutating func finish() -> [UInt8] {
+    var output: [UInt8] = []
+    append(exchange(&pending, with: []), to: &output)
+    return limited(output.last == UInt8(ascii: "\n") ? output.dropLast() : output)
+  }
+
+  private mutating func limited(_ output: [UInt8]) -> [UInt8] {
+    guard let remaining = remainingBytes else { return output }
+    remainingBytes = max(remaining - output.count, 0)
+    return Array(output.prefix(remaining))
   }
 
   /// Pads the fraction of an RFC 3339 time to nine digits. Runtimes drop its trailing zeros.

@@ -32,7 +32,15 @@ struct LogStreamer {
         files.removeFirst()
         continue
       }
-      if !query.follow { return }
+      if !query.follow {
+        let output = filter.finish()
+        if !output.isEmpty { try await write(output) }
+        return
+      }
+      if try Self.isTruncated(file) {
+        try file.seek(toOffset: 0)
+        continue
+      }
       if !successors.isEmpty {
         files += successors
         successors = []
@@ -48,6 +56,12 @@ struct LogStreamer {
       // Also for what the runtime still writes to this file before it takes the next one.
       try await Task.sleep(for: .milliseconds(100))
     }
+  }
+
+  /// Whether the file ends before the offset. Docker rotates by truncation with `max-file: 1`.
+  private static func isTruncated(_ file: FileHandle) throws -> Bool {
+    var status = stat()
+    return try fstat(file.fileDescriptor, &status) == 0 && status.st_size < file.offset()
   }
 
   /// Leaves the files that hold the last lines, the first of them from where these begin.

@@ -106,6 +106,7 @@ actor SandboxCheck {
     } else {
       config.hostname = config.metadata.name
     }
+    config.linux.securityContext.seccomp.profileType = .runtimeDefault
     config.labels = [Self.label: "true"]
     config.linux.cgroupParent = cgroups.cgroup(ofNewPod: Self.uid, .bestEffort).directory
     try await remove(try await runtime.runPodSandbox(config, handler: ""))

@@ -101,7 +101,7 @@ struct PodProbes: Sendable {
     _ kind: ProbeState.Kind, _ instance: ObservedPod.Container, _ pod: PodSpecification
   ) -> Bool {
     let status = CoreV1.ContainerStatus(pod.status(of: instance.name) ?? .null)
-    guard status.containerID == PodStatusBuilder.reference(instance) else { return false }
+    guard instance.matches(containerID: status.containerID) else { return false }
     return kind == .startup ? status.started == true : status.ready == true && pod.view.isReady
   }
 }

@@ -15,7 +15,8 @@ struct CgroupUsageReader: Sendable {
     for (index, container) in pod.containers.enumerated() {
       if let usage = usage(in: container.cgroup) {
         pod.containers[index].usage = usage
-      } else if let directory = find(container: container.id, in: pod.cgroup) {
+      } else if let name = name(ofContainer: container.id, in: pod.cgroup) {
+        let directory = "\(pod.cgroup)/\(name)"
         pod.containers[index].cgroup = directory
         pod.containers[index].usage = usage(in: directory)
       }
@@ -30,11 +31,11 @@ struct CgroupUsageReader: Sendable {
     }.first.map(String.init)
   }
 
-  /// Finds a cgroup that the runtime did not name as containerd does. CRI-O's monitor process has a
+  /// Finds a container's cgroup, whose name depends on the runtime. CRI-O's monitor process has a
   /// sibling cgroup with the same ID.
-  private func find(container id: String, in parent: String) -> String? {
+  func name(ofContainer id: String, in parent: String) -> String? {
     let names = try? FileManager.default.contentsOfDirectory(atPath: path("memory", parent))
-    return names?.first { $0.contains(id) && !$0.contains("conmon") }.map { "\(parent)/\($0)" }
+    return names?.first { $0.contains(id) && !$0.contains("conmon") }
   }
 
   private func usage(in directory: String) -> UsageSnapshot.Usage? {

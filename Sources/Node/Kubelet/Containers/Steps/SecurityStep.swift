@@ -6,7 +6,9 @@ struct SecurityStep: ContainerConfigurationStep {
   func apply(to config: inout ContainerConfig, _ context: ContainerContext) async throws {
     try ContainerSecurity(
       pod: context.pod.view, container: context.container.json, image: context.image,
-      seccompFolder: "\(context.node.configuration.rootDirectory)/seccomp"
+      seccompFolder: "\(context.node.configuration.rootDirectory)/seccomp",
+      // CRI-O would write USER:GROUP to /etc/passwd as a name.
+      leavesUserToRuntime: context.snapshot.observed.runtimeName == "containerd"
     ).complete(&config.linux.securityContext)
     guard context.pod.view.spec.securityContext.supplementalGroupsPolicy == "Strict" else { return }
     // The runtime may have changed since admission, and one without the feature ignores the field.

@@ -18,6 +18,12 @@ struct ImageVolumePlugin: VolumePlugin {
   func hostPath(of volume: MountedVolume, named name: String, for context: ContainerContext)
     async throws -> String
   {
+    let runtime = context.snapshot.observed.runtimeName
+    guard runtime == "containerd" else {
+      throw PodError(
+        "CreateContainerError",
+        "the image volume \"\(name)\" is not supported with \(runtime); use a node with containerd")
+    }
     let image = context.volumeImages[name] ?? Image()
     let path = "\(volume.path)/\(image.id.split(separator: ":").last ?? "")"
     if MountTable.isMounted(path) { return path }
