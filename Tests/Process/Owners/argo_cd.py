@@ -44,11 +44,12 @@ class ArgoCD:
         self._start(*self._controller_command)
 
     @contextlib.contextmanager
-    def without_controller(self):
-        """Stops the controller for a while, so that it forgets its timers and its cache."""
+    def without_controller(self, *names):
+        """Stops the controller for a while, so that it forgets its timers and its cache. Then refreshes `names`."""
         self.processes.pop().stop()
         yield
         self._start(*self._controller_command)
+        self.refresh(*names)
 
     def stop(self):
         for process in reversed(self.processes):

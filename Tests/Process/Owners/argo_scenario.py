@@ -107,7 +107,7 @@ class ArgoScenario(Scenario):
         self.warning(self.shell(answer["revert"] + " --dry-run"))
         self.assertEqual(self.selector(self.cart), "www")
         # Otherwise self-healing races with the comparison at the end of `revert`.
-        with self.argo.without_controller():
+        with self.argo.without_controller("cart"):
             output = self.shell(answer["revert"] + " --yes")
             self.assertEqual((self.selector(self.cart), self._billing_version()), ("web", "4"))
             self.assert_healthy(self.cart)
@@ -120,7 +120,7 @@ class ArgoScenario(Scenario):
 
     def _revert_with_a_pause(self):
         # A pause does not cancel the timer that the last self-healing may have set.
-        with self.argo.without_controller():
+        with self.argo.without_controller("billing"):
             revert = self.why(self.cart)["revert"]
             pause, resume = self.warning(self.shell(revert + " --dry-run"))
             self.shell(pause)
