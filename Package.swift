@@ -155,7 +155,10 @@ let modules: [Target] = [
   module("Support/ConnectionSupport", ["UserText", logging, nio, nioPosix, nioSSL]),
   module(
     "Support/Outbound",
-    ["CKeyUsage", "UserText", asn1, crypto, cryptoExtras, nio, nioHTTP1, nioPosix, nioSSL, nioTLS]),
+    [
+      "CKeyUsage", "CZlib", "UserText", asn1, crypto, cryptoExtras, nio, nioHTTP1, nioPosix, nioSSL,
+      nioTLS,
+    ]),
   module("Support/HTTPRelay", ["Outbound", nio, nioHTTP1, nioPosix]),
   module(
     "Support/HTTPServing",
@@ -418,9 +421,10 @@ let modules: [Target] = [
   module(
     "Diagnosis/ClusterRecorder",
     [
-      "APIRegistry", "ChildProcesses", "ClusterReader", "EventStore", "HTTPServing", "JSONDocument",
-      "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory", "LogTools", "RecordedLog",
-      "SecretEncryption", "StoreHistory", crypto, logging, nio, nioHTTP1, nioPosix, nioSSL,
+      "APIRegistry", "ChildProcesses", "ClusterReader", "ConnectionSupport", "EventStore",
+      "HTTPServing", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory",
+      "LogTools", "MetricFamilies", "RecordedLog", "SecretEncryption", "StoreHistory", crypto,
+      logging, nio, nioHTTP1, nioPosix, nioSSL,
     ]),
   module(
     "Diagnosis/FindingAlerts",
@@ -673,7 +677,7 @@ let testTargets: [Target] = [
     "Diagnosis/ClusterRecorderTests",
     [
       "ClusterChecks", "ClusterReader", "ClusterRecorder", "FindingAlerts", "JSONDocument",
-      "Keyspace", "KubernetesCore", "LogHistory", "LogTools",
+      "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "RecordedLog",
     ]),
   tests("Diagnosis/CommandSandboxTests", ["ChildProcesses", "CommandSandbox", "TestSupport"]),
   tests("Diagnosis/LogRevertTests", ["JSONDocument", "KubernetesCore", "LogHistory", "LogRevert"]),

@@ -15,7 +15,7 @@ public enum AccessToken {
     if !FileManager.default.fileExists(atPath: path) {
       try AtomicFile.write(generate() + "\n", to: path, mode: 0o600)
     }
-    let token = try UserText.read(path).trimmingCharacters(in: .whitespacesAndNewlines)
+    let token = try UserText.readSmall(path).trimmingCharacters(in: .whitespacesAndNewlines)
     guard token.wholeMatch(of: /[A-Za-z0-9_-]{16,256}/) != nil else {
       throw LogToolError(
         "\(path) must hold 16 to 256 letters, digits, - or _; delete it to get a new token")

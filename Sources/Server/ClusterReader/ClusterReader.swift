@@ -11,10 +11,8 @@ public struct ClusterReader: Sendable {
 
   /// The client settings for the lists of a large or distant cluster.
   public static func clientOptions(userAgent: String) -> HTTPSClient.Options {
-    var options = HTTPSClient.Options(
+    HTTPSClient.Options(
       userAgent: userAgent, maximumConnections: concurrency, requestTimeoutSeconds: 90)
-    options.handshakeTimeoutSeconds = 10
-    return options
   }
 
   /// The requests in flight. Few, because the source serves its own users meanwhile.

@@ -69,8 +69,17 @@ public enum UserText {
     try decode(bytes(at: path), name: path)
   }
 
+  /// Reads and decodes a file of at most 1 MiB, such as a token, so that a wrong file fails quickly.
+  public static func readSmall(_ path: String) throws -> String {
+    try decode(bytes(at: path, maximumBytes: 1 << 20), name: path)
+  }
+
   /// Reads a file of at most `maximumBytes` without decoding it.
   public static func bytes(at path: String) throws(ReadError) -> [UInt8] {
+    try bytes(at: path, maximumBytes: maximumBytes)
+  }
+
+  private static func bytes(at path: String, maximumBytes: Int) throws(ReadError) -> [UInt8] {
     func failure(_ code: Int32) -> ReadError {
       ReadError(name: path, reason: String(cString: strerror(code)))
     }

@@ -97,6 +97,20 @@ import Testing
     try await eventually("the first connection closes") { server.openConnections == 1 }
   }
 
+  @Test func withTheRulesOfClientGoAWatchOutlastsGoAway() async throws {
+    let server = try await HTTP2TestServer {
+      $0.isWatch ? [.goAway(lastStream: $0.stream), Self.event] : [Self.success]
+    }
+    let client = try HTTPSClient(
+      configuration: server.configuration,
+      options: server.client { $0.silenceTimeoutSeconds = 600 }.options, rules: .clientGo())
+    let watch = await startWatch(client)
+    try await create(client)
+    #expect(server.requests.map(\.connection) == [1, 2])
+    watch.cancel()
+    await #expect(throws: CancellationError.self) { try await watch.value }
+  }
+
   @Test func aWatchLeavesAServerThatIgnoresPings() async throws {
     let server = try await HTTP2TestServer { $0.isWatch ? [Self.event, .freeze] : [Self.success] }
     let client = try server.client { $0.silenceTimeoutSeconds = 2 }

@@ -61,6 +61,7 @@ struct TestRequest: Sendable {
 
 enum TestAnswer: Sendable {
   case whole(Int, String)
+  case headed(Int, HTTPHeaders, body: [UInt8] = [])
   /// Pieces of a 200, flushed one by one; then the answer ends, or stays open.
   case pieces([String], ends: Bool)
   /// The connection is closed without an answer.
@@ -156,6 +157,12 @@ final class TestServer: Sendable {
     func send(_ answer: TestAnswer, context: ChannelHandlerContext) {
       switch answer {
       case .hangUp: context.close(promise: nil)
+      case .headed(let status, let headers, let body):
+        let head = HTTPResponseHead(
+          version: .http1_1, status: .init(statusCode: status), headers: headers)
+        context.write(wrapOutboundOut(.head(head)), promise: nil)
+        context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(bytes: body)))), promise: nil)
+        context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
       case .whole(let status, let text):
         let headers: HTTPHeaders = ["Content-Length": "\(text.utf8.count)"]
         context.write(

@@ -143,6 +143,7 @@ def make(directory):
     )
     through("within name constraints", True, *CA, "nameConstraints=critical,permitted;DNS:localhost,permitted;DNS:.svc")
     explicit = [*CA, "certificatePolicies=1.2.3", "policyConstraints=requireExplicitPolicy:0"]
+    through("with a UUID as its policy", True, *CA, leaf=[f"certificatePolicies=2.25.{2**127}"])
     through("with a required policy", True, *explicit, leaf=["certificatePolicies=1.2.3"])
 
     signed("expired", False, NAMES, days=-1)

@@ -1,5 +1,6 @@
 import ChildProcesses
 import Foundation
+import Logging
 
 /// The result of one run of a credential plugin. Instances are compared by identity.
 final class IssuedCredential: Sendable {
@@ -40,7 +41,11 @@ actor CredentialPlugin {
     let task =
       running
       ?? Task { [command] in
-        defer { running = nil }
+        let warning = Task { try await Self.warnWhileRunning(command) }
+        defer {
+          warning.cancel()
+          running = nil
+        }
         let issued = try await OwnThread.value { try Self.run(command) }
         cached = issued
         return issued
@@ -52,6 +57,16 @@ actor CredentialPlugin {
   /// Drops a credential that a server has rejected, unless it was already replaced.
   func discard(_ rejected: IssuedCredential) {
     if cached === rejected { cached = nil }
+  }
+
+  private static func warnWhileRunning(_ command: ExecCommand) async throws {
+    try await Task.sleep(for: .seconds(15))
+    while true {
+      Logger(label: "taffrail.credentials").warning(
+        "\(command.error("has not finished, and requests wait for it; log in, or end its process"))"
+      )
+      try await Task.sleep(for: .seconds(300))
+    }
   }
 
   private static func run(_ command: ExecCommand) throws -> IssuedCredential {

@@ -48,8 +48,6 @@ final class HTTPConnectionPool: Sendable {
   }
 
   static let maximumWaiting = 16_384
-  /// How often an exchange that HTTP/2 reports as unprocessed is sent again without a pause.
-  private static let immediateRetries = 2
   private static let shutDownFailure = HTTPFailure.neverSent("the client was shut down")
 
   private let state: NIOLockedValueBox<State>
@@ -100,7 +98,7 @@ final class HTTPConnectionPool: Sendable {
           let (result, reusable) = try await body(.shared(connection))
           if !reusable { connection.drain(endingWatches: true) }
           return result
-        } catch HTTPFailure.neverSent where retries < Self.immediateRetries {
+        } catch HTTPFailure.neverSent where retries < connector.rules.immediateRetries {
           retries += 1
         }
       }

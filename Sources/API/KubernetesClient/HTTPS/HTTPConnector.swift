@@ -10,12 +10,11 @@ struct HTTPConnector: Sendable {
   let tls: Reloading<ClientTLS>?
   let proxy: ProxyServer?
   let group: any EventLoopGroup
-  var handshakeTimeout: TimeAmount = Self.connectTimeout
+  var handshakeTimeout: TimeAmount = .seconds(3)
   /// The HTTP/2 flow control window of a connection and of each stream.
   var windowBytes: Int = ReceiveWindow.defaultBytes
+  var rules: TransportRules = .failover
 
-  /// A living server of the neighbourhood answers a SYN at once.
-  static let connectTimeout = TimeAmount.seconds(3)
   /// For the handshakes through a proxy, which must first resolve and reach the server.
   static let tunnelTimeout: TimeAmount = .seconds(10)
 
@@ -36,15 +35,15 @@ struct HTTPConnector: Sendable {
   /// Returns when the connection stands, TLS included. Failures are `HTTPFailure.neverSent`.
   func connect(tls: ClientTLS?) async throws -> NegotiatedConnection {
     var connector = Connector(host: host, port: port, tls: tls?.client, proxy: proxy)
-    connector.connectTimeout = Self.connectTimeout
+    connector.connectTimeout = .seconds(rules.connectSeconds)
     connector.handshakeTimeout =
       proxy == nil ? handshakeTimeout : max(handshakeTimeout, Self.tunnelTimeout)
     connector.socketOptions = {
       $0.channelOption(.socketOption(.so_keepalive), value: 1)
-        // Ends idle connections and quiet streams 13 s after their peer became unreachable.
+        // Ends idle connections and quiet streams whose peer has become unreachable.
         .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 5)
         .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 2)
-        .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: 13_000)
+        .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: rules.unreachableMilliseconds)
     }
     do {
       return try await connector.connect(on: group.next()) { channel, negotiated in

@@ -30,21 +30,24 @@ extension HTTPSClient {
     let budget = Duration.milliseconds(options.retryBudgetMilliseconds)
     let start = ContinuousClock.now
     var silence: TimeAmount? =
-      options.requestTimeoutSeconds > 30 ? nil : .seconds(options.silenceTimeoutSeconds)
+      options.requestTimeoutSeconds > 30 || rules != .failover
+      ? nil : .seconds(options.silenceTimeoutSeconds)
+    var retries = 0
     while true {
+      defer { retries += 1 }
       do {
-        let answer = try await pool.withConnection(for: credential) { connection in
-          let answer = try await connection.perform(
-            HTTPExchange.Request(
-              head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds),
-              silenceTimeout: silence))
-          // A server without a quorum responds 503, and a new connection may reach another.
-          return (answer, reusable: answer.keepsAlive && answer.status != 503)
+        let answer = try await perform(for: credential) { _ in
+          HTTPExchange.Request(
+            head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds),
+            silenceTimeout: silence)
         }
-        guard answer.status == 429, ContinuousClock.now - start < budget else { return answer }
-        // The server has turned it away unread, and says when it would take it.
-        let seconds = answer.header("Retry-After").flatMap { Int64($0) } ?? 1
-        try await Task.sleep(for: .milliseconds(min(max(seconds, 0), 5) * 1000))
+        guard
+          let seconds = rules.retryDelay(
+            after: answer, retries: retries, elapsed: .now - start, budget: budget)
+        else { return answer }
+        try await Task.sleep(for: .seconds(seconds))
+      } catch HTTPFailure.lost where isRead && rules.repeatsLostRead(retries: retries) {
+        try await backoff.wait()
       } catch HTTPFailure.silent where isRead && budget > .zero {
         // The response may only be slow, so the retry on a new connection gets the full timeout.
         silence = nil

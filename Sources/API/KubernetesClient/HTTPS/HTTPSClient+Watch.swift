@@ -46,7 +46,9 @@ extension HTTPSClient {
     _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
     options: ListOptions, receive: @escaping @Sendable (ByteBuffer?) throws -> Void
   ) async throws {
-    let seconds = self.options.watchTimeoutSeconds
+    let failsOver = rules == .failover
+    // The random time keeps the watches of a client from ending together.
+    let seconds = failsOver ? self.options.watchTimeoutSeconds : .random(in: 300..<600)
     var query = Self.selectors(options)
     query.append(("watch", "true"))
     query.append(("allowWatchBookmarks", "true"))
@@ -55,18 +57,20 @@ extension HTTPSClient {
     let silence = self.options.silenceTimeoutSeconds
     // A watch that ran its full time resumes on a new connection. Clients thereby leave a server
     // that is cut off from the others, and return to one that has restarted.
-    try await streamed(maximumAge: .milliseconds(seconds * 900)) { credential, isShared in
+    let age: TimeAmount? = failsOver ? .milliseconds(seconds * 900) : nil
+    try await streamed(maximumAge: age) { credential, isShared in
       // With HTTP/1.1, bookmarks keep a quiet watch from looking silent; if the server ignores the
       // parameter, the informer resumes on a new connection. With HTTP/2, one PING serves all.
-      let interval = isShared ? Self.sharedBookmarkSeconds : max(1, (silence - 2) / 2)
+      let interval = isShared || !failsOver ? Self.sharedBookmarkSeconds : max(1, (silence - 2) / 2)
       let path = ResourcePath.path(
         of: resource, namespace: namespace, query: query + [("bookmarkSeconds", String(interval))])
       return HTTPExchange.Request(
         head: head(.GET, path, contentType: nil, bodyBytes: nil, credential: credential),
         // The server ends the watch; the rest is for one that does not.
         timeout: .seconds(seconds + 30),
-        silenceTimeout: .seconds(isShared ? 3 * interval : silence),
-        pingTimeout: .seconds(silence), isWatch: true, receive: receive)
+        // kube-apiserver promises no bookmarks, and sends none for Events.
+        silenceTimeout: failsOver ? .seconds(isShared ? 3 * interval : silence) : nil,
+        pingTimeout: .seconds(silence), isWatch: failsOver, receive: receive)
     }
   }
 
@@ -93,15 +97,14 @@ extension HTTPSClient {
   ) async throws {
     do {
       let answer = try await authenticated { credential in
-        try await pool.withConnection(
-          for: credential, isLongRunning: true, maximumAge: maximumAge
-        ) { connection in
-          let answer = try await connection.perform(request(credential, connection.isShared))
-          return (answer, reusable: answer.status != 503)
+        try await perform(for: credential, isLongRunning: true, maximumAge: maximumAge) {
+          request(credential, $0)
         }
       }
       guard (200..<300).contains(answer.status) else {
-        throw Self.status(of: answer, parsed: try? JSONValue(parsing: answer.body))
+        var status = Self.status(of: answer, parsed: try? JSONValue(parsing: answer.body))
+        if rules != .failover, let wait = answer.retryAfterSeconds { status.retryAfterSeconds = wait }
+        throw status
       }
     } catch let failure as HTTPFailure {
       try Task.checkCancellation()

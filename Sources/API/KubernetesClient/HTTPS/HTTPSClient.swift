@@ -50,6 +50,8 @@ public final class HTTPSClient: Sendable {
   let pool: HTTPConnectionPool
   let connector: HTTPConnector
 
+  var rules: TransportRules { connector.rules }
+
   /// Throws `KubeConfigurationError` for certificates that cannot be used. Does not connect yet.
   public convenience init(
     configuration: KubeConfiguration, options: Options = Options(),
@@ -60,11 +62,23 @@ public final class HTTPSClient: Sendable {
       connector: try HTTPConnector(configuration: configuration, group: group))
   }
 
+  /// Creates a client with other rules than `failover`. Those of client-go replace
+  /// `watchTimeoutSeconds`, and apply `silenceTimeoutSeconds` only to PINGs.
+  public convenience init(configuration: KubeConfiguration, options: Options, rules: TransportRules)
+    throws
+  {
+    var connector = try HTTPConnector(
+      configuration: configuration, group: MultiThreadedEventLoopGroup.singleton)
+    connector.rules = rules
+    self.init(configuration: configuration, options: options, connector: connector)
+  }
+
   init(configuration: KubeConfiguration, options: Options, connector: HTTPConnector) {
     self.configuration = configuration
     self.options = options
     var connector = connector
-    connector.handshakeTimeout = .seconds(options.handshakeTimeoutSeconds)
+    connector.handshakeTimeout = .seconds(
+      max(options.handshakeTimeoutSeconds, connector.rules.minimumHandshakeSeconds))
     if let bytes = options.receiveWindowBytes { connector.windowBytes = max(bytes, 1 << 16) }
     self.connector = connector
     pool = HTTPConnectionPool(

@@ -61,7 +61,7 @@ enum StaticAuthorization: Sendable {
   static let invalidToken: String = "must be one line of text that is not blank"
 
   private static func read(_ file: String) throws -> String {
-    guard let token = token(in: try UserText.read(file)) else {
+    guard let token = token(in: try UserText.readSmall(file)) else {
       throw KubeConfigurationError("the content of \(file) \(invalidToken)")
     }
     return token

@@ -4,23 +4,27 @@ import SwiftASN1
 ///
 /// A client asks for no particular policy, so they matter only if a CA requires an explicit one.
 struct CertificatePolicies: Sendable {
-  private static let any: ASN1ObjectIdentifier = [2, 5, 29, 32, 0]
+  /// An encoded object identifier. An arc may exceed 64 bits, as a UUID under 2.25 does.
+  private typealias Policy = ArraySlice<UInt8>
 
-  private var asserted: Set<ASN1ObjectIdentifier> = []
-  private var mappings: [ASN1ObjectIdentifier: [ASN1ObjectIdentifier]] = [:]
+  /// 2.5.29.32.0.
+  private static let any: Policy = [0x55, 0x1D, 0x20, 0x00]
+
+  private var asserted: Set<Policy> = []
+  private var mappings: [Policy: [Policy]] = [:]
   /// The numbers of further certificates after which each rule applies.
   private var requireExplicitPolicy: Int = .max
   private var inhibitMapping: Int = .max
   var inhibitAnyPolicy: Int = .max
 
   mutating func readPolicies(_ nodes: [ASN1Node]) throws(CertificateError) {
-    for node in nodes { asserted.insert(try node.children(minimum: 1)[0].objectIdentifier()) }
+    for node in nodes { asserted.insert(try Self.policy(node.children(minimum: 1)[0])) }
   }
 
   mutating func readMappings(_ nodes: [ASN1Node]) throws(CertificateError) {
     for node in nodes {
       let pair = try node.children(minimum: 2)
-      mappings[try pair[0].objectIdentifier(), default: []].append(try pair[1].objectIdentifier())
+      mappings[try Self.policy(pair[0]), default: []].append(try Self.policy(pair[1]))
     }
   }
 
@@ -29,11 +33,19 @@ struct CertificatePolicies: Sendable {
     inhibitMapping = try nodes.first { $0.contextTag == 1 }?.count() ?? .max
   }
 
+  /// Requires that each arc is complete and has no leading zero.
+  private static func policy(_ node: ASN1Node) throws(CertificateError) -> Policy {
+    let bytes = try node.bytes(.objectIdentifier)
+    let isPadded = zip([0] + bytes, bytes).contains { $0 < 0x80 && $1 == 0x80 }
+    guard let last = bytes.last, last < 0x80, !isPadded else { throw .malformed }
+    return bytes
+  }
+
   /// Whether a chain, leaf first, has a policy wherever one is required. The anchor does not count.
   static func areValid(in chain: [ParsedCertificate]) -> Bool {
     var (explicit, mapping, anyPolicy) = (chain.count, chain.count, chain.count)
     // The policies that the next certificate can continue.
-    var expected: Set<ASN1ObjectIdentifier> = [any]
+    var expected: Set<Policy> = [any]
     for (index, certificate) in chain.enumerated().dropLast().reversed() {
       let own = certificate.extensions.policies
       let isSelfIssued = index > 0 && certificate.issuer == certificate.subject

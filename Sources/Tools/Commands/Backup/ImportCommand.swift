@@ -106,7 +106,7 @@ struct ImportCommand: AsyncParsableCommand {
     let client = try HTTPSClient(
       configuration: KubeConfiguration.load(paths: [kubeconfig], context: context)
         .followingProxyVariables(),
-      options: ClusterReader.clientOptions(userAgent: "taffrail-import"))
+      options: ClusterReader.clientOptions(userAgent: "taffrail-import"), rules: .clientGo())
     defer { client.shutDown() }
     LogOutput.note("Reading \(TerminalText.escaped(client.address))")
     let listed = try await ListProgress.read(client, scope: nil)

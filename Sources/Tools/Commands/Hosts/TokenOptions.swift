@@ -93,7 +93,7 @@ struct TokenOptions: ParsableArguments {
 
   private func given(_ role: TokenRecord.Role) throws -> String? {
     let (value, file) = role == .server ? (token, tokenFile) : (workerToken, workerTokenFile)
-    return try value ?? file.map(UserText.read)
+    return try value ?? file.map(UserText.readSmall)
   }
 
   private static func variable(_ role: TokenRecord.Role, _ environment: [String: String]) -> String?

@@ -33,7 +33,7 @@ struct AcceptOptions: ParsableArguments {
   private func standing() throws -> [FindingGate.Acceptance] {
     let path = acceptFile ?? Self.defaultFile
     guard acceptFile != nil || FileManager.default.fileExists(atPath: path) else { return [] }
-    let lines = try UserText.read(path)
+    let lines = try UserText.readSmall(path)
       .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     return try lines.enumerated().compactMap { index, line in
       let end = line.firstRange(of: /(^|\s)#/)?.lowerBound ?? line.endIndex

@@ -61,7 +61,8 @@ extension LogCommand {
       { pod, container, isPrevious in
         let client = try? HTTPSClient(
           configuration: kubeconfig,
-          options: .init(userAgent: "taffrail-log", requestTimeoutSeconds: 5))
+          options: .init(userAgent: "taffrail-log", requestTimeoutSeconds: 5),
+          rules: .clientGo(retries: 0))
         defer { client?.shutDown() }
         let path = ResourcePath.path(
           of: .pods, namespace: pod.namespace, name: pod.name, subresource: "log",

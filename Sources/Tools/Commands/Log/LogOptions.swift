@@ -94,7 +94,7 @@ struct LogOptions: ParsableArguments {
     let source = try await RemoteLogSource.connect(
       try HTTPSClient(
         configuration: kubeconfig,
-        options: .init(userAgent: "taffrail-log", requestTimeoutSeconds: 60)),
+        options: .init(userAgent: "taffrail-log", requestTimeoutSeconds: 60), rules: .clientGo()),
       namespace: namespace ?? kubeconfig.namespace, showsSecrets: showsSecrets)
     return OpenedLog(
       source: source, kubeconfig: kubeconfig, restrictedNamespace: source.restrictedNamespace)

@@ -91,7 +91,8 @@ struct StateOptions: ParsableArguments {
   {
     let namespace = kubeconfig.namespace
     let client = try HTTPSClient(
-      configuration: kubeconfig, options: ClusterReader.clientOptions(userAgent: "taffrail-read"))
+      configuration: kubeconfig, options: ClusterReader.clientOptions(userAgent: "taffrail-read"),
+      rules: .clientGo())
     defer { client.shutDown() }
     let cluster = try await ListProgress.read(client, scope: scope ?? namespace)
     var state = PastState(cluster, showsSecrets: showsSecrets)
@@ -108,7 +109,7 @@ struct StateOptions: ParsableArguments {
   ) async {
     await state.addNamespace(name) {
       let client = try? HTTPSClient(
-        configuration: kubeconfig, options: .init(userAgent: "taffrail-log"))
+        configuration: kubeconfig, options: .init(userAgent: "taffrail-log"), rules: .clientGo())
       defer { client?.shutDown() }
       return try? await client?.get(.namespaces, namespace: nil, name: name)
     }
