@@ -10,7 +10,7 @@ public struct Reverter: Sendable {
 
   /// - Parameter source: Should be opened with Secret values. Secrets that stay redacted are skipped.
   public init(source: any LogSource, client: any KubernetesClient, logger: Logger) {
-    reader = RevertReader(source: source, client: client)
+    reader = RevertReader(source: source, client: source.converting(client))
     self.logger = logger
   }
 

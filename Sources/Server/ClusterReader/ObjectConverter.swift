@@ -11,11 +11,15 @@ import KubernetesSchema
 /// reads it. Otherwise a Deployment's next write would differ from its ReplicaSet, and roll.
 package struct ObjectConverter: Sendable {
   /// The fields of beta versions that have another name in the stored one, by storage name.
-  private static let renamedFields: [String: [(path: [String], name: String)]] = [
-    "prioritylevelconfigurations.flowcontrol.apiserver.k8s.io": [
-      (["spec", "limited", "assuredConcurrencyShares"], "nominalConcurrencyShares")
+  private static let renamedFields: [String: [(path: [String], name: String, versions: [String])]] =
+    [
+      "prioritylevelconfigurations.flowcontrol.apiserver.k8s.io": [
+        (
+          ["spec", "limited", "assuredConcurrencyShares"], "nominalConcurrencyShares",
+          ["v1beta1", "v1beta2"]
+        )
+      ]
     ]
-  ]
 
   package private(set) var list: ListedResource
   /// The number of objects that Taffrail cannot store.
@@ -53,7 +57,7 @@ package struct ObjectConverter: Sendable {
     object["kind"] = .string(request.kind)
     object["apiVersion"] = .string(storage.apiVersion)
     if let decoded {
-      for (path, name) in Self.renamedFields[storage.description] ?? [] {
+      for (path, name, _) in Self.renamedFields[storage.description] ?? [] {
         guard let value = object.at(path: path) else { continue }
         object.set(nil, path: path[...])
         object.set(value, path: path.dropLast() + [name])
@@ -71,6 +75,21 @@ package struct ObjectConverter: Sendable {
       Defaulting.apply(to: &object, resource: decoded)
       if request.source != storage { relabelManagedFields(of: &object, as: storage) }
     }
+    return object
+  }
+
+  /// Returns a stored object in the version that its source serves.
+  package func sourceForm(of stored: JSONValue) -> JSONValue {
+    guard request.source != request.storage else { return stored }
+    var object = stored
+    object["apiVersion"] = .string(request.source.apiVersion)
+    for (path, name, versions) in Self.renamedFields[request.name] ?? []
+    where versions.contains(request.source.version) {
+      guard let value = object.at(path: path.dropLast() + [name]) else { continue }
+      object.set(nil, path: path.dropLast() + [name])
+      object.set(value, path: path[...])
+    }
+    relabelManagedFields(of: &object, as: request.source)
     return object
   }
 

@@ -67,7 +67,8 @@ extension LogCommand {
         throw LogToolError("this cluster has no kubeconfig on this machine; pass --kubeconfig")
       }
       let client = try HTTPSClient(
-        configuration: kubeconfig, options: .init(userAgent: RevertExecutor.userAgent))
+        configuration: kubeconfig, options: .init(userAgent: RevertExecutor.userAgent),
+        rules: .clientGo())
       defer { client.shutDown() }
       do {
         if opened.source.recording != nil { opened = try await refreshed(opened) }
@@ -193,7 +194,7 @@ extension LogCommand {
       _ client: HTTPSClient
     ) async throws {
       let executor = RevertExecutor(
-        client: client,
+        client: opened.source.converting(client),
         deletionTimeout: .milliseconds(TimeExpression.durationMilliseconds(timeout) ?? 0)
       ) { Self.say($0) }
       let start = try await opened.source.moment(.latest).revision
