@@ -98,7 +98,7 @@ public enum Checks {
     let reader = StateReader(state)
     let faults = findings(in: reader, namespace: namespace)
     let gaps = reader.unreadable.filter { resource in
-      !state.coverage.includes(Subject(resource: resource, namespace: namespace ?? "", name: ""))
+      !state.coverage.includes(resource, throughout: namespace)
     }.map { resource in
       let hasFailed = state.failedLists.contains(resource)
       return Finding(

@@ -43,12 +43,12 @@ struct DerivedEntries {
 
   /// Admission rejects objects in a namespace that does not exist.
   private var namespaces: [Entry] {
-    guard state.namespace != nil || state.withheldResources.contains("namespaces") else {
+    guard !state.coverage.isClusterWide || state.withheldResources.contains("namespaces") else {
       return []
     }
     let references = state.entries.compactMap { ObjectReference(key: $0.key) }
     let present = references.filter { $0.resource == "namespaces" }.compactMap(\.name)
-    let names = references.compactMap(\.namespace) + [state.namespace].compactMap(\.self)
+    let names = references.compactMap(\.namespace) + state.coverage.namespaces
     return Set(names).subtracting(present).map { name in
       object(
         .namespaces, kind: "Namespace", name: name,

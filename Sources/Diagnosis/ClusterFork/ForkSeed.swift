@@ -51,7 +51,8 @@ struct ForkSeed: Sendable {
       cidrs.compactMap(IPRange.init(serviceRange:)).filter { families.contains($0.family) })
     // Pods mount the bundle, so a new namespace needs one even if the real one is unknown.
     rootCertificate =
-      text(state.namespace ?? "default", "kube-root-ca.crt", "ca.crt") ?? "unknown in a fork"
+      text(state.coverage.namespaces.min() ?? "default", "kube-root-ca.crt", "ca.crt")
+      ?? "unknown in a fork"
     let omitted = ControllerManager.registry.filter { $0.fork == .omitted }.map(\.name)
     reconcilers = (cluster?.settings.enabledReconcilers ?? Set(ServerSettings.reconcilerNames))
       .subtracting(omitted).subtracting(visibility.disabledControllers)

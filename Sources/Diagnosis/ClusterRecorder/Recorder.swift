@@ -4,6 +4,7 @@ import KubernetesClient
 import KubernetesCore
 import LogTools
 import RecordedLog
+import Synchronization
 
 /// A failure after which the recorder cannot continue.
 public struct RecorderError: Error, Sendable, CustomStringConvertible {
@@ -17,7 +18,11 @@ public struct Recorder: Sendable {
   public struct Options: Sendable {
     public var directory: String
     /// By default all, or the context's if the user may not list pods in all.
-    public var namespace: String?
+    public var namespaces: [String] = []
+    /// Plurals or kinds, each with an optional `.GROUP`.
+    public var exclusions: [String] = []
+    /// The listener for probes and metrics.
+    public var monitoring: (host: String, port: Int)?
     public var storesSecretValues: Bool = false
     public var retentionMilliseconds: UInt64 = 0
     public var retentionBytes: UInt64 = 0
@@ -49,6 +54,29 @@ public struct Recorder: Sendable {
   ///
   /// - Throws: If the directory cannot be used, or the source of a new recording cannot be read.
   public func run() async throws {
+    guard let (host, port) = options.monitoring else { return try await run { _, _ in } }
+    // Liveness probes must succeed while a large directory opens.
+    let opened = Mutex<(RecordingWriter, AuditInbox)?>(nil)
+    let status: @Sendable () async -> RecorderStatus = {
+      guard let (writer, inbox) = opened.withLock({ $0 }) else {
+        return RecorderStatus(now: unixTime())
+      }
+      return await RecorderStatus(
+        progress: writer.progress, counters: writer.counters,
+        errors: writer.cluster?.withheld.map(\.value) ?? [], auditRejections: inbox.rejections,
+        now: unixTime())
+    }
+    let server = MonitoringServer(host: host, port: port) {
+      await status().isConnected ? nil : "not following the cluster; see the recorder's output"
+    } metrics: {
+      await status().families
+    }
+    try await server.serve {
+      try await run { writer, inbox in opened.withLock { $0 = (writer, inbox) } }
+    }
+  }
+
+  private func run(opened: (RecordingWriter, AuditInbox) -> Void) async throws {
     let configuration = try connect()
     let logs = try options.auditLogs.map { try AuditLogReader(path: $0, report: report) }
     let directory = try await RecordingDirectory(options)
@@ -57,10 +85,12 @@ public struct Recorder: Sendable {
         directory, isAudited: !logs.isEmpty || options.auditWebhook != nil, report: report)
       let seen = await writer.cluster == nil ? unixTime() : writer.progress.seenThrough
       let inbox = AuditInbox(oldest: seen - min(seen, AuditMatcher.lifetimeMilliseconds))
+      try await writer.saveProgress(interruption: "the recorder is starting")
+      opened(writer, inbox)
       try await withThrowingTaskGroup(of: Void.self) { group in
         for log in logs { group.addTask { try await log.follow(into: inbox) } }
         if let webhook = options.auditWebhook {
-          group.addTask { try await AuditWebhook(webhook, inbox: inbox).serve(report: report) }
+          group.addTask { try await AuditWebhook(webhook, inbox: inbox, report: report).serve() }
         }
         group.addTask { try await record(configuration, writer, inbox) }
         defer { group.cancelAll() }
@@ -75,15 +105,15 @@ public struct Recorder: Sendable {
   private func record(_ first: KubeConfiguration, _ writer: RecordingWriter, _ inbox: AuditInbox)
     async throws
   {
-    var (configuration, gapCause, reported) = (first, "the recorder was not running", "")
-    var backoff = Backoff(initialMilliseconds: 250, maximumMilliseconds: 5_000)
-    try await writer.saveProgress(interruption: "the recorder is starting")
+    var (configuration, recovery) = (first, SessionRecovery())
+    var scope = RecordingScope(
+      namespaces: Set(options.namespaces).sorted(), exclusions: options.exclusions)
     while true {
-      var hasStarted = false
+      if scope.namespaces.isEmpty { scope.namespaces = await writer.cluster?.namespaces ?? [] }
       do {
-        try await SourceSession(configuration, writer: writer, options: options, report: report)
-          .run(gapCause: gapCause, audit: inbox) {
-            hasStarted = true
+        try await SourceSession(configuration, writer: writer, scope: scope, report: report)
+          .run(gapCause: recovery.gapCause, audit: inbox) {
+            recovery.synchronized()
             announce(writer.state)
           }
       } catch let error as RecorderError {
@@ -94,17 +124,15 @@ public struct Recorder: Sendable {
           throw CancellationError()
         }
         let cause = Self.describe(error)
-        guard await writer.cluster != nil else {
-          throw RecorderError("cannot record \(configuration.server): \(cause)")
+        let hasHistory = await writer.cluster != nil
+        switch recovery.failed(cause, hasHistory: hasHistory, jitter: .random(in: 0..<1)) {
+        case .exit: throw RecorderError("cannot record \(configuration.server): \(cause)")
+        case .retry(let milliseconds, let reports):
+          if reports { report("Interrupted: \(cause). Retrying.") }
+          try await writer.saveProgress(interruption: cause)
+          try await Task.sleep(for: .milliseconds(milliseconds))
         }
-        if hasStarted {
-          (gapCause, reported) = (cause, "")
-          backoff.reset()
-        }
-        if exchange(&reported, with: cause) != cause { report("Interrupted: \(cause). Retrying.") }
-        try await writer.saveProgress(interruption: cause)
       }
-      try await backoff.wait()
       // The user may have switched the current context to another cluster.
       if let renewed = try? connect(), renewed.server == first.server { configuration = renewed }
     }
@@ -123,7 +151,7 @@ public struct Recorder: Sendable {
     for (resource, error) in cluster.withheld.sorted(by: <) where !error.isEmpty {
       report("Not recording \(resource): \(error).")
     }
-    let scope = cluster.namespace.map { "namespace \($0) of " } ?? ""
+    let scope = cluster.scope.map { "\($0) of " } ?? ""
     report(
       "Recording \(scope)Kubernetes \(cluster.gitVersion) at \(cluster.server) in "
         + "\(options.directory), from revision \(state.revision).")

@@ -103,10 +103,12 @@ extension LogSource {
     -> Change
   {
     if let change = try await lastChange(of: object.prefix, notAfter: revision) { return change }
-    if let only = recording?.cluster.namespace, object.namespace ?? only != only {
-      throw LogToolError("this recording has only namespace \(only)", kind: .notFound)
+    if let cluster = recording?.cluster, let scope = cluster.scope,
+      object.namespace.map(cluster.includes) == false
+    {
+      throw LogToolError("this recording has only \(scope)", kind: .notFound)
     }
-    guard recording?.cluster.withheld[object.resource] == nil else {
+    guard recording?.cluster.error(of: object.resource, in: object.namespace) == nil else {
       throw LogToolError(
         "the recording lacks \(object.resource); `taffrail log stats` shows the cause",
         kind: .notFound)

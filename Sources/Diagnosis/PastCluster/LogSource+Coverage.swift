@@ -1,13 +1,14 @@
 import ClusterChecks
 import Keyspace
 import LogHistory
+import RecordedLog
 
 extension LogSource {
   /// Returns the record of what a list of all objects shows to the caller.
   package func coverage(at revision: Revision) async throws -> Coverage {
     Coverage(
       withheld: try await withheldResources(in: nil, at: revision),
-      namespace: restrictedNamespace)
+      namespaces: recording?.cluster.namespaces ?? restrictedNamespace.map { [$0] } ?? [])
   }
 
   /// Adds the caller's permissions in single namespaces. One that it may not query stays out.

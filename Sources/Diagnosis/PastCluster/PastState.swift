@@ -31,7 +31,7 @@ public struct PastState: Sendable {
   public var objectCount: Int { entries.count }
   /// The storage names of the resources that the caller may not list everywhere in the state.
   package var withheldResources: Set<String> { coverage.withheld }
-  /// The only namespace that the state holds; nil if it covers the cluster.
+  /// The only namespace that the state holds; nil if it holds more.
   package var namespace: String? { coverage.namespace }
 
   package init(
@@ -57,7 +57,9 @@ public struct PastState: Sendable {
     foreign = try await source.recording?.cluster(at: revision).foreign
     gaps = try await source.recording?.gaps()
     historyFlags = source.commandFlags
-    for event in page.objects {
+    let several = namespace == nil ? source.recording?.cluster.namespaces ?? [] : []
+    if !several.isEmpty { coverage = Coverage(withheld: withheldResources, namespaces: several) }
+    for event in page.objects where several.isEmpty || several.contains(where: event.key.belongs) {
       if let reason = event.unreadableReason {
         omit(event.key, reason: reason)
         continue
@@ -69,7 +71,7 @@ public struct PastState: Sendable {
     }
     if namespace == nil, !page.withheldResources.isEmpty {
       let seen = page.objects.compactMap { ObjectReference(key: $0.key)?.namespace }
-      try await source.refine(&coverage, in: Set(seen + [scope ?? ""]), at: revision)
+      try await source.refine(&coverage, in: Set(seen + several + [scope ?? ""]), at: revision)
     }
     // Custom objects are served through their CRDs, of which the caller may see only an outline.
     let keys = Set(entries.map(\.key))
@@ -101,7 +103,7 @@ public struct PastState: Sendable {
   /// - Parameter read: Returns the present object.
   public mutating func addNamespace(_ name: String, read: () async -> JSONValue?) async {
     let key = Key(resource: "namespaces", group: "", namespace: "", name: name)
-    guard namespace != nil || withheldResources.contains("namespaces"),
+    guard !coverage.isClusterWide || withheldResources.contains("namespaces"),
       !entries.contains(where: { $0.key == key }), let object = await read()
     else { return }
     let written = min(Revision(object.meta.resourceVersion) ?? revision, revision)
@@ -112,7 +114,7 @@ public struct PastState: Sendable {
   /// Returns false only if the namespace is known not to exist.
   public func mayContain(namespace name: String) -> Bool {
     let key = Key(resource: "namespaces", group: "", namespace: "", name: name)
-    return namespace != nil || withheldResources.contains("namespaces")
+    return !coverage.isClusterWide || withheldResources.contains("namespaces")
       || entries.contains { $0.key == key }
   }
 

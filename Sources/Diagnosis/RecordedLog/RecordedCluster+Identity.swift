@@ -32,7 +32,7 @@ extension RecordedCluster {
     {
       return known.meta.uid == live.meta.uid
     }
-    let namespace = self.namespace ?? namespace
+    let namespace = includes(namespace: namespace) ? namespace : namespaces.first ?? namespace
     for resource in Self.samples {
       let path = ResourcePath.path(of: resource, namespace: namespace, query: [("limit", "20")])
       for live in try await read(path)?["items"]?.arrayValue ?? [] {

@@ -2,16 +2,23 @@ import Keyspace
 import LogHistory
 
 extension Recording: LogSource {
-  public var restrictedNamespace: String? { cluster.namespace }
+  public var restrictedNamespace: String? {
+    cluster.namespaces.count == 1 ? cluster.namespaces.first : nil
+  }
 
   /// Reports the resources that were not recorded at the revision, and hides their stale objects.
   public func objects(_ query: ObjectQuery) async throws -> ObjectPage {
     try requireRecorded(query.namespace)
     var page = try await queries.objects(query)
-    let withheld = try await cluster(at: page.revision).withheld
-    guard !withheld.isEmpty else { return page }
-    page.objects.removeAll { withheld[ObjectReference(key: $0.key)?.resource ?? ""] != nil }
-    page.withheldResources = withheld.keys.filter { $0 == query.resource ?? $0 }.sorted()
+    let then = try await cluster(at: page.revision)
+    guard !then.withheld.isEmpty else { return page }
+    page.objects.removeAll { event in
+      ObjectReference(key: event.key).flatMap { then.error(of: $0.resource, in: $0.namespace) }
+        != nil
+    }
+    page.withheldResources = then.withheld.keys.filter {
+      $0 == query.resource ?? $0 && then.error(of: $0, in: query.namespace) != nil
+    }.sorted()
     return page
   }
 
@@ -63,9 +70,12 @@ extension Recording: LogSource {
   private func atLeastFirstState(_ revision: Revision) -> Revision { max(revision, session.start) }
 
   private func requireRecorded(_ namespace: String?) throws {
-    guard let namespace, let only = cluster.namespace, namespace != only else { return }
+    guard let namespace, !cluster.includes(namespace: namespace), let scope = cluster.scope else {
+      return
+    }
+    let flags = restrictedNamespace.map { "-n \($0)" } ?? "-n with one of them, or -A"
     throw LogToolError(
-      TerminalText.escaped("this recording has only namespace \(only); pass -n \(only)"),
+      TerminalText.escaped("this recording has only \(scope); pass \(flags)"),
       kind: .forbidden)
   }
 }

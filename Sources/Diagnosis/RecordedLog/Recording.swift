@@ -11,7 +11,7 @@ public struct Recording: Sendable {
   private static let maximumGaps: Int = 1_000
   private static let mentionedGaps: Int = 5
   /// A running recorder that has not confirmed its connection for this long is stalled.
-  private static let stallMilliseconds: UInt64 = 30_000
+  package static let stallMilliseconds: UInt64 = 30_000
   /// The longest wait for the first list, and for recent writes.
   private static let patience: Duration = .seconds(30)
 
@@ -113,7 +113,7 @@ public struct Recording: Sendable {
   /// Returns the lines that accompany each view. They may contain text from the source.
   public func notices() async throws -> [String] {
     let gaps = try await gaps()
-    let scope = cluster.namespace.map { "namespace \($0) of " } ?? ""
+    let scope = cluster.scope.map { "\($0) of " } ?? ""
     let earlier = gaps.count - Self.mentionedGaps
     let withheld = cluster.withheld.keys.sorted()
     var lines = [

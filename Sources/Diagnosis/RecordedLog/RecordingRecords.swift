@@ -27,14 +27,18 @@ extension RecordingRecord {
 /// first version, which follows the objects of the first list.
 package struct RecordedCluster: RecordingRecord {
   package static let key: Key = Key("cluster/recording/source")
+  /// The value in `withheld` for a resource that the operator has left out.
+  package static let excluded: String = "excluded with --exclude"
 
   package var server: String = ""
   /// The kubeconfig's CA bundle; empty for the system's.
   package var authority: String = ""
   package var gitVersion: String = ""
   package var minor: Int = 0
-  /// The only namespace that is recorded. It never changes.
-  package var namespace: String?
+  /// The first of `namespaces`, and the only one that earlier releases read.
+  private var namespace: String?
+  /// With several namespaces, the part of `withheld` that is due to each.
+  private var withheldByNamespace: [String: [String: String]]?
   /// Each built-in resource as `GROUP/VERSION/RESOURCE`, sorted.
   package var served: [String] = []
   /// The error of each resource that is not recorded, by storage name; empty if it is forbidden.
@@ -44,6 +48,45 @@ package struct RecordedCluster: RecordingRecord {
 
   package init() {}
 
+  /// The recorded namespaces, sorted; empty for all. They never change.
+  package var namespaces: [String] {
+    get { withheldByNamespace?.keys.sorted() ?? namespace.map { [$0] } ?? [] }
+    set {
+      let errors = newValue.map { ($0, withheldByNamespace?[$0] ?? [:]) }
+      namespace = newValue.min()
+      withheldByNamespace = newValue.count > 1 ? Dictionary(errors) { $1 } : nil
+    }
+  }
+
+  /// Such as `namespaces cart, shop`; nil for all.
+  package var scope: String? {
+    guard namespace != nil else { return nil }
+    return (namespaces.count > 1 ? "namespaces " : "namespace ")
+      + namespaces.joined(separator: ", ")
+  }
+
+  package func includes(namespace name: String) -> Bool {
+    (namespace ?? name) == name || withheldByNamespace?[name] != nil
+  }
+
+  /// Returns why a resource is not recorded in a namespace or, for nil, in at least one.
+  package func error(of resource: String, in namespace: String?) -> String? {
+    guard let error = withheld[resource] else { return nil }
+    guard let namespace, let all = withheldByNamespace,
+      all.values.contains(where: { $0[resource] != nil })
+    else { return error }
+    return all[namespace]?[resource]
+  }
+
+  /// - Parameter namespace: One of several, or nil for all that are recorded.
+  package mutating func setError(_ error: String?, of resource: String, in namespace: String?) {
+    let errors = namespaces.map { name in
+      namespace == nil ? nil : name == namespace ? error : self.error(of: resource, in: name)
+    }
+    for (name, own) in zip(namespaces, errors) { withheldByNamespace?[name]?[resource] = own }
+    withheld[resource] = namespace == nil ? error : errors.compactMap(\.self).max()
+  }
+
   /// Nil if the source runs Taffrail.
   package var foreign: ForeignCluster? {
     let version = ServerVersion(gitVersion: gitVersion, minor: minor)
@@ -52,7 +95,7 @@ package struct RecordedCluster: RecordingRecord {
       .map { GroupVersionResource(group: $0[0], version: $0[1], resource: $0[2]) }
     return ForeignCluster(
       version: version, served: Set(resources),
-      unavailable: Set(withheld.filter { !$0.value.isEmpty }.keys))
+      unavailable: Set(withheld.filter { !["", Self.excluded].contains($0.value) }.keys))
   }
 }
 
@@ -94,7 +137,8 @@ package struct RecordingGap: RecordingRecord {
 package struct RecordingProgress: RecordingRecord {
   /// The recording's revision when this was written. Later writes advance `positions`.
   package var revision: Revision = 0
-  /// The source's resource version at which each watch resumes, by storage name.
+  /// The source's resource version at which each watch resumes, by storage name. With several
+  /// namespaces, `/NAMESPACE` follows that of a namespaced resource.
   package var positions: [String: UInt64] = [:]
   /// The last time at which the source was known to be connected, in Unix milliseconds.
   package var seenThrough: UInt64 = 0

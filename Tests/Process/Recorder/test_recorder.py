@@ -226,6 +226,32 @@ class RecorderTests(unittest.TestCase):
         self.assertNotIn("in a fork", main.run(f"revert {creation} --yes").stdout)
         self.assertEqual(ns.list("secrets"), [])
 
+    def test_b_several_namespaces_and_exclusions_leave_the_rest_unknown(self):
+        cart, shop = Namespace(cluster, "cart"), Namespace(cluster, "shop")
+        reads = deployment(container={"envFrom": [{"secretRef": {"name": "login"}}]})
+        shop.do("create secret generic login", "create configmap old", reads)
+        shop.settle()
+        address = f"127.0.0.1:{allocate_port()}"
+        recording = self.record("two", "-n", "shop", "-n", "cart", "--exclude", "secret", "--metrics-listen", address)
+        for path, text in ("livez", "ok"), ("readyz", "ok"), ("metrics", 'resources{reason="excluded"} 1'):
+            with urllib.request.urlopen(f"http://{address}/{path}") as response:
+                self.assertIn(text, response.read().decode())
+        report = recording.run("check -A").stdout
+        self.assertIn("secrets", report)
+        self.assertNotIn("login", report)
+        self.assertIn("only namespaces cart, shop", recording.run("check -n default", 1).stderr)
+        recording.stop()
+        shop.do("delete configmap old")
+        recording.flags = ()
+        recording.start()
+        for ns in cart, shop:
+            recording.catch_up(ns.name)
+        rows = [line.split() for line in recording.run("log at 0s get configmaps -A").stdout.splitlines()[1:]]
+        self.assertEqual(
+            [f"{row[0]}/{row[1][:4]}" for row in rows if "root-ca" not in row[1]], ["cart/mark", "shop/mark"]
+        )
+        self.assertEqual(recording.lines("log list secrets/shop/login")[0]["evidence"]["seen"], "existing")
+
     def test_c_a_recording_of_the_first_format_opens(self):
         archive = pathlib.Path(__file__).resolve().parents[1] / "Releases/737b57c6/recording.tar.xz"
         cluster.run(f"mkdir stored; tar -C stored -xf {archive}").check_returncode()

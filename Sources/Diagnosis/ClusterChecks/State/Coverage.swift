@@ -6,8 +6,8 @@ public struct Coverage: Sendable, Hashable {
     BuiltInResources.all.filter { !$0.namespaced && $0.verbs.contains("watch") }
       .map(\.storageGVR.description))
 
-  /// The only namespace that was read; nil if the whole cluster was.
-  package let namespace: String?
+  /// The namespaces that were read; empty if the whole cluster was.
+  package let namespaces: Set<String>
   /// The storage names of the resources that could not be listed throughout that scope.
   package private(set) var withheld: Set<String>
   /// The withheld resources of each namespace whose own permissions are known.
@@ -15,13 +15,21 @@ public struct Coverage: Sendable, Hashable {
 
   /// - Parameter withheld: Storage names, such as `nodes` or `deployments.apps`.
   public init(withheld: some Sequence<String> = [String](), namespace: String? = nil) {
-    self.withheld = Set(withheld)
-    self.namespace = namespace
+    self.init(withheld: withheld, namespaces: namespace.map { [$0] } ?? [])
   }
+
+  package init(withheld: some Sequence<String>, namespaces: [String]) {
+    self.withheld = Set(withheld)
+    self.namespaces = Set(namespaces)
+  }
+
+  /// The namespace that was read, if it is the only one.
+  package var namespace: String? { namespaces.count == 1 ? namespaces.first : nil }
+  package var isClusterWide: Bool { namespaces.isEmpty }
 
   /// The resources that were not listed throughout the scope, with those outside it, sorted.
   package var unreadable: [String] {
-    withheld.union(namespace == nil ? [] : Self.clusterScoped).sorted()
+    withheld.union(isClusterWide ? [] : Self.clusterScoped).sorted()
   }
 
   /// Whether the permissions of a single namespace could add to this record.
@@ -45,16 +53,25 @@ public struct Coverage: Sendable, Hashable {
   package func includes(_ collection: Subject) -> Bool {
     let (resource, name) = (collection.resource, collection.namespace)
     guard !name.isEmpty, !Self.clusterScoped.contains(resource) else {
-      return namespace == nil && !withheld.contains(resource)
+      return isClusterWide && !withheld.contains(resource)
     }
     if let own = withheldByNamespace[name] { return !own.contains(resource) }
-    return (namespace ?? name) == name && !withheld.contains(resource)
+    return (isClusterWide || namespaces.contains(name)) && !withheld.contains(resource)
   }
 
   /// Whether a resource was listed in at least one namespace.
   package func includesSome(of resource: String) -> Bool {
-    ([namespace ?? ""] + withheldByNamespace.keys).contains {
+    (scopes + withheldByNamespace.keys).contains {
       includes(Subject(resource: resource, namespace: $0, name: ""))
     }
   }
+
+  /// Whether a resource was listed in a namespace or, for nil, in all that were read.
+  package func includes(_ resource: String, throughout namespace: String?) -> Bool {
+    (namespace.map { [$0] } ?? scopes).allSatisfy {
+      includes(Subject(resource: resource, namespace: $0, name: ""))
+    }
+  }
+
+  private var scopes: [String] { isClusterWide ? [""] : Array(namespaces) }
 }

@@ -1,4 +1,3 @@
-import JSONDocument
 import Synchronization
 
 /// The bounded queue between the sources of audit events and the writer.
@@ -6,8 +5,9 @@ final class AuditInbox: Sendable {
   private static let capacity: Int = 20_000
 
   /// Requests that ended earlier match no write that the recorder remembers.
-  private let oldest: UInt64
+  let oldest: UInt64
   private let requests: Mutex<[AuditedRequest]> = Mutex([])
+  private let rejected: Mutex<[UInt: Int]> = Mutex([:])
 
   init(oldest: UInt64) { self.oldest = oldest }
 
@@ -15,13 +15,22 @@ final class AuditInbox: Sendable {
   var isFull: Bool { requests.withLock { $0.count >= Self.capacity } }
 
   /// Adds an `Event` or an `EventList`, and returns whether the document is one.
-  func add(_ document: JSONValue) -> Bool {
-    guard let events = document["auditID"] == nil ? document["items"]?.arrayValue : [document]
-    else { return false }
-    let writes = events.compactMap { AuditedRequest($0) }.filter { $0.period.upperBound >= oldest }
+  func add(_ document: UnsafeRawBufferPointer) -> Bool {
+    var writes: [AuditedRequest] = []
+    let isValid = AuditEventScanner(bytes: document).forEachEvent { event in
+      if let write = AuditedRequest(event), write.period.upperBound >= oldest {
+        writes.append(write)
+      }
+    }
+    guard isValid else { return false }
     requests.withLock { $0 += writes }
     return true
   }
+
+  /// The numbers of rejected deliveries, by status code.
+  var rejections: [UInt: Int] { rejected.withLock { $0 } }
+
+  func countRejection(code: UInt) { rejected.withLock { $0[code, default: 0] += 1 } }
 
   func take() -> [AuditedRequest] { requests.withLock { exchange(&$0, with: []) } }
 }

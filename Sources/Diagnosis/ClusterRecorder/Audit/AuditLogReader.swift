@@ -1,7 +1,7 @@
 import Foundation
-import JSONDocument
 
 /// Follows an audit log file from its start, through rotations by renaming or by truncation.
+/// It first reads the rotated files that it has missed.
 struct AuditLogReader: Sendable {
   private static let chunkBytes: Int = 256 << 10
   private static let interval: Duration = .milliseconds(250)
@@ -23,7 +23,7 @@ struct AuditLogReader: Sendable {
   }
 
   func follow(into inbox: AuditInbox) async throws {
-    var failures = 0
+    var (failures, readThrough) = (0, inbox.oldest)
     while true {
       let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
       failures = descriptor < 0 ? failures + 1 : 0
@@ -33,14 +33,54 @@ struct AuditLogReader: Sendable {
       }
       if descriptor >= 0 {
         defer { close(descriptor) }
-        try await readUntilRotated(descriptor, into: inbox)
+        var status = stat()
+        fstat(descriptor, &status)
+        for file in rotatedFiles(modifiedAfter: readThrough, except: status.st_ino) {
+          let rotated = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+          guard rotated >= 0 else { continue }
+          defer { close(rotated) }
+          try await readToEnd(rotated, isRotated: true, into: inbox)
+        }
+        try await readToEnd(descriptor, isRotated: false, into: inbox)
+        fstat(descriptor, &status)
+        readThrough = max(readThrough, Self.modificationTime(status))
       }
       try await Task.sleep(for: Self.interval)
     }
   }
 
-  private func readUntilRotated(_ descriptor: Int32, into inbox: AuditInbox) async throws {
-    var (lines, hasWarned, offset, isRotated) = (LineSplitter(), false, 0, false)
+  /// Recognizes kube-apiserver's `audit-TIME.log`, and logrotate's `audit.log.1` and `audit.log-DATE`.
+  static func isRotation(_ name: String, of log: String) -> Bool {
+    name != log
+      && [/-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}/, /[.-]\d+$/].contains {
+        name.replacing($0, with: "") == log
+      }
+  }
+
+  private static func modificationTime(_ status: stat) -> UInt64 {
+    UInt64(clamping: status.st_mtim.tv_sec &* 1_000 &+ status.st_mtim.tv_nsec / 1_000_000)
+  }
+
+  /// Returns their paths, oldest first.
+  private func rotatedFiles(modifiedAfter time: UInt64, except inode: ino_t) -> [String] {
+    let log = URL(fileURLWithPath: path)
+    let directory = log.deletingLastPathComponent().path
+    var files: [(time: UInt64, path: String)] = []
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] {
+      let file = "\(directory)/\(name)"
+      var status = stat()
+      guard stat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_ino != inode,
+        Self.modificationTime(status) > time, Self.isRotation(name, of: log.lastPathComponent)
+      else { continue }
+      files.append((Self.modificationTime(status), file))
+    }
+    return files.sorted(by: <).map(\.path)
+  }
+
+  /// Returns at the end of a file that has been rotated.
+  private func readToEnd(_ descriptor: Int32, isRotated: Bool, into inbox: AuditInbox) async throws
+  {
+    var (lines, hasWarned, offset, isRotated) = (LineSplitter(), false, 0, isRotated)
     var chunk = [UInt8](repeating: 0, count: Self.chunkBytes)
     while true {
       while inbox.isFull { try await Task.sleep(for: Self.interval) }
@@ -56,7 +96,7 @@ struct AuditLogReader: Sendable {
       let start = offset == 0 && chunk[..<count].starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
       offset += count
       for line in chunk[start..<count].withUnsafeBytes({ lines.lines(completedBy: $0) }) {
-        let isEvent = (try? JSONValue(parsing: line)).map(inbox.add) ?? false
+        let isEvent = line.withUnsafeBytes(inbox.add)
         if !isEvent, !exchange(&hasWarned, with: true) {
           report("Skipping lines of \(path) that are not audit.k8s.io/v1 events in JSON.")
         }

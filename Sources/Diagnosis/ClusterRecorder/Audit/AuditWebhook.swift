@@ -1,10 +1,11 @@
+import ConnectionSupport
 import HTTPServing
-import JSONDocument
 import LogTools
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import Synchronization
 
 /// Receives the batches of an API server's audit webhook at `/TOKEN`.
 ///
@@ -25,17 +26,22 @@ public final class AuditWebhook: Sendable {
   }
 
   private static let maximumBodyBytes: Int = 32 << 20
+  private static let reportInterval: Duration = .seconds(600)
 
   private let options: Options
-  private let inbox: AuditInbox
+  fileprivate let inbox: AuditInbox
+  private let report: @Sendable (String) -> Void
+  /// The last report of each status code.
+  private let reported: Mutex<[UInt: ContinuousClock.Instant]> = Mutex([:])
 
-  init(_ options: Options, inbox: AuditInbox) {
+  init(_ options: Options, inbox: AuditInbox, report: @escaping @Sendable (String) -> Void) {
+    self.report = report
     self.options = options
     self.inbox = inbox
   }
 
   /// Listens until the task is cancelled.
-  func serve(report: (String) -> Void) async throws {
+  func serve() async throws {
     var limits = HTTPLimits()
     (limits.maximumConnections, limits.maximumLongBodies) = (64, 2)
     limits.maximumBodyBytes = Self.maximumBodyBytes
@@ -57,15 +63,29 @@ public final class AuditWebhook: Sendable {
   private func tls() throws -> (@Sendable () -> ListenerTLS)? {
     guard let (certificate, key) = options.tls else { return nil }
     do {
-      var configuration = TLSConfiguration.makeServerConfiguration(
-        certificateChain: try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) },
-        privateKey: .privateKey(try NIOSSLPrivateKey(file: key, format: .pem)))
-      configuration.minimumTLSVersion = .tlsv12
-      let context = try NIOSSLContext(configuration: configuration)
-      return { ListenerTLS(context: context) { _, _, peer in peer.succeed(.none) } }
+      let context = try Reloading(paths: [certificate, key]) {
+        var configuration = TLSConfiguration.makeServerConfiguration(
+          certificateChain: try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) },
+          privateKey: .privateKey(try NIOSSLPrivateKey(file: key, format: .pem)))
+        configuration.minimumTLSVersion = .tlsv12
+        return try NIOSSLContext(configuration: configuration)
+      }
+      return { ListenerTLS(context: context.current) { _, _, peer in peer.succeed(.none) } }
     } catch {
       throw RecorderError("cannot use \(certificate) and \(key): \(error); both must be PEM files")
     }
+  }
+
+  /// Counts and reports a rejection, without the request's path, which may hold a token.
+  fileprivate func reject(_ status: HTTPResponseStatus, _ text: String) -> HTTPResponse {
+    inbox.countRejection(code: status.code)
+    let isDue = reported.withLock { times in
+      if let last = times[status.code], last + Self.reportInterval > .now { return false }
+      times[status.code] = .now
+      return true
+    }
+    if isDue { report("Rejected audit events with \(status.code): \(text).") }
+    return Self.response(status, text)
   }
 
   fileprivate static func response(_ status: HTTPResponseStatus, _ text: String) -> HTTPResponse {
@@ -81,41 +101,46 @@ extension AuditWebhook: HTTPApplication {
   package func accept(_ head: HTTPRequestHead) -> any PendingRequest {
     let token = head.uri.dropFirst().prefix { $0 != "?" && $0 != "/" }
     let isAllowed = AccessToken.matches(token, options.token) && head.method == .POST
-    return Delivery(inbox: isAllowed ? inbox : nil)
+    return Delivery(to: self, isAllowed: isAllowed)
   }
 
   package func response(to rejection: HTTPRejection) -> HTTPResponse {
     guard case .bodyTooLarge = rejection else {
       return Self.response(.badRequest, "invalid request")
     }
-    return Self.response(.payloadTooLarge, "over 32 MiB; lower --audit-webhook-batch-max-size")
+    return reject(.payloadTooLarge, "over 32 MiB; lower --audit-webhook-batch-max-size")
   }
 }
 
 private final class Delivery: PendingRequest {
   let policy: RequestPolicy = RequestPolicy()
-  /// Nil for a request without the token.
-  private let inbox: AuditInbox?
+  private let webhook: AuditWebhook
+  private let isAllowed: Bool
 
-  init(inbox: AuditInbox?) { self.inbox = inbox }
+  init(to webhook: AuditWebhook, isAllowed: Bool) {
+    self.webhook = webhook
+    self.isAllowed = isAllowed
+  }
 
-  private var rejection: HTTPResponse? {
-    guard let inbox else { return AuditWebhook.response(.unauthorized, "POST to /TOKEN") }
-    return inbox.isFull ? AuditWebhook.response(.tooManyRequests, "the recorder is busy") : nil
+  private func rejection() -> HTTPResponse? {
+    guard isAllowed else {
+      return webhook.reject(.unauthorized, "POST to /TOKEN, with that of --audit-token-file")
+    }
+    return webhook.inbox.isFull ? webhook.reject(.tooManyRequests, "the recorder is busy") : nil
   }
 
   func timeout() -> RequestTimeout { .milliseconds(30_000) }
 
   func decideEarly(peer: PeerIdentity) -> EarlyDecision {
-    rejection.map(EarlyDecision.answer) ?? .takeBody(of: "audit")
+    rejection().map(EarlyDecision.answer) ?? .takeBody(of: "audit")
   }
 
   func respond(body: ByteBuffer, streamed: StreamedRequest?, peer: PeerIdentity) async
     -> HTTPResponse
   {
-    if let rejection { return rejection }
-    guard let list = try? JSONValue(parsing: Array(buffer: body)), inbox?.add(list) == true else {
-      return AuditWebhook.response(.badRequest, "expected an EventList of audit.k8s.io/v1 in JSON")
+    if let rejection = rejection() { return rejection }
+    guard body.withUnsafeReadableBytes(webhook.inbox.add) else {
+      return webhook.reject(.badRequest, "expected an EventList of audit.k8s.io/v1 in JSON")
     }
     return AuditWebhook.response(.ok, "")
   }

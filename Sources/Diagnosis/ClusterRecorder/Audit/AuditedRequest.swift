@@ -30,7 +30,7 @@ struct AuditedRequest: Sendable, Equatable {
 extension AuditedRequest {
   /// Returns nil for a read, a failure, a dry run or an earlier stage.
   init?(_ event: JSONValue) {
-    // The catalogue has no typed view of audit events.
+    // The catalogue has no typed view of audit events. `AuditEventScanner` lists these members.
     func text(_ path: String...) -> String {
       String((event.at(path: path)?.stringValue ?? "").unicodeScalars.prefix(512))
     }

@@ -18,6 +18,8 @@ struct Observation: Sendable {
   var sighting: Evidence.Sighting = .watched
   /// The start of the gap in which it happened.
   var unseenSince: UInt64?
+  /// The `Feed.partition` of its watch.
+  var partition: String?
 }
 
 extension Observation {

@@ -5,9 +5,9 @@ import KubernetesCore
 import LogHistory
 import LogTools
 
-/// The differences between a list of one resource and its objects in the recording.
+/// The differences between a list of one feed and its objects in the recording.
 struct Relisting: Sendable {
-  let request: ListRequest
+  let feed: Feed
   /// The resource version from which to watch.
   var position: UInt64 = 0
   /// Set if the list failed, as in `RecordedCluster.withheld`.
@@ -16,8 +16,9 @@ struct Relisting: Sendable {
   private var removals: [(observation: Observation, metadata: MetaV1.ObjectMeta)] = []
   private var seen: Set<Key> = []
 
-  init(_ request: ListRequest) { self.request = request }
+  init(_ feed: Feed) { self.feed = feed }
 
+  var request: ListRequest { feed.request }
   var isEmpty: Bool { puts.isEmpty && removals.isEmpty }
 
   /// - Parameter wasRecorded: Whether an object that the recording lacks is known to be new.
@@ -45,9 +46,12 @@ struct Relisting: Sendable {
     }
   }
 
-  /// Adds the removal of each recorded object that no page had.
-  mutating func finish(with state: any KeyspaceReader, coder: ObjectCoder) throws {
-    for entry in state.entries(prefix: Key(request.name + "/")) where !seen.contains(entry.key) {
+  /// Adds the removal of each recorded object that no page had, except in some namespaces.
+  mutating func finish(
+    with state: any KeyspaceReader, coder: ObjectCoder, keeping namespaces: [String] = []
+  ) throws {
+    for entry in state.entries(prefix: Key(feed.name + "/"))
+    where !seen.contains(entry.key) && !namespaces.contains(where: entry.key.belongs) {
       var object: JSONValue = [:]
       let metadata = try coder.object(of: entry).meta
       (object.meta.name, object.meta.namespace) = (metadata.name, metadata.namespace)

@@ -25,7 +25,9 @@ struct ReorderBuffer: Sendable {
       .filter { $0.request.source != .events }.map(\.version).max()
     // Everything before a due observation of a resource is due too, also if the clock went back.
     var limits: [GroupVersionResource: UInt64] = [:]
-    for each in held where each.time <= time { limits[each.request.source] = each.version }
+    for each in held where each.time <= time {
+      limits[each.request.source] = max(each.version, limits[each.request.source] ?? 0)
+    }
     func isDue(_ each: Observation) -> Bool {
       each.time <= time || each.version <= max(newest ?? 0, limits[each.request.source] ?? 0)
     }

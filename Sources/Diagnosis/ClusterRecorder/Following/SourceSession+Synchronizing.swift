@@ -23,10 +23,10 @@ extension SourceSession {
     try await awaitReadiness()
     let (previous, progress, began) = await (writer.cluster, writer.progress, unixTime())
     if let previous { try await requireSource(previous) }
-    let survey = try await survey()
-    await writer.follow(survey)
+    let survey = try await survey(checksExclusions: true)
+    await writer.follow(survey, in: scope)
     if previous != nil { try await replay(survey, progress) }
-    let lists = try await ClusterReader.map(survey.requests) {
+    let lists = try await ClusterReader.map(scope.feeds(of: survey.requests)) {
       try await self.relist($0, with: survey.lister)
     }
     let present = try await revision(in: survey.lister.namespace)
@@ -42,9 +42,9 @@ extension SourceSession {
   }
 
   /// Returns the resources to follow. The others are among the omissions.
-  func survey() async throws -> ClusterSurvey {
+  func survey(checksExclusions: Bool = false) async throws -> ClusterSurvey {
     let recorded = await writer.cluster
-    let wanted = recorded?.namespace ?? options.namespace
+    let wanted = (recorded?.namespaces ?? scope.namespaces).first
     var survey = try await ClusterReader(
       client: client, scope: wanted ?? client.configuration.namespace
     ).survey()
@@ -53,6 +53,23 @@ extension SourceSession {
       Omission(resource: $0.name, cause: .unavailable("Taffrail does not have this resource"))
     }
     survey.requests = survey.requests.filter { $0.storage != nil } + [.builtIn(.events)]
+    let (excluded, unmatched) = scope.excluded(among: survey.requests)
+    guard !excluded.contains(ClusterReader.definitions.description) else {
+      throw RecorderError(
+        "custom resources cannot be read without their CRDs; exclude those resources instead")
+    }
+    for name in unmatched where checksExclusions {
+      // A name with a group may be that of a CRD which is installed later.
+      guard recorded != nil || name.contains(".") else {
+        throw RecorderError(
+          "--exclude \(name) matches no resource; use a NAME from `kubectl api-resources`")
+      }
+      report("--exclude \(name) matches no resource yet.")
+    }
+    survey.requests.removeAll { excluded.contains($0.name) }
+    survey.omissions += excluded.map {
+      Omission(resource: $0, cause: .unavailable(RecordedCluster.excluded))
+    }
     return survey
   }
 
@@ -71,11 +88,12 @@ extension SourceSession {
         missing[resource.description] = Self.error(of: api)
         continue
       }
-      var gone = Relisting(.builtIn(resource))
+      var gone = Relisting(Feed(request: .builtIn(resource)))
       try gone.finish(with: state, coder: writer.directory.coder)
       all.append(gone)
     }
-    var outlines = Relisting(.builtIn(ClusterReader.definitions))
+    if await writer.cluster == nil { all += try finishFirstList(lists, of: survey) }
+    var outlines = Relisting(Feed(request: .builtIn(ClusterReader.definitions)))
     try outlines.compare(
       survey.outlines.filter {
         state.get(ClusterReader.definitions.key(name: $0.meta.name)) == nil
@@ -84,43 +102,63 @@ extension SourceSession {
     try await writer.append { [all = all + [outlines]] in
       Relisting.ordered(all, unseenSince: unseenSince, time: unixTime())
     }
-    if await writer.cluster == nil,
-      lists.allSatisfy({ $0.error != nil || !$0.request.isNamespaced })
-    {
-      throw RecorderError(
-        "this user may not list anything in namespace \(survey.lister.namespace ?? "default"); grant "
-          + "it get, list and watch, or pass --namespace")
-    }
+    let namespaces =
+      scope.namespaces.isEmpty ? survey.lister.namespace.map { [$0] } ?? [] : scope.namespaces
     try await writer.describe { [missing, client] cluster in
       cluster.locate(at: client.configuration)
       // Objects that are not written again stay as an earlier release recorded them.
       if cluster.minor <= ServerVersion.ownMinor { cluster.keepsUnknownFields = true }
       (cluster.gitVersion, cluster.minor) = (survey.version.gitVersion, survey.version.minor)
-      cluster.namespace = survey.lister.namespace
+      cluster.namespaces = namespaces
       cluster.served = survey.served.map { "\($0.group)/\($0.version)/\($0.resource)" }.sorted()
-      cluster.withheld = cluster.withheld.filter { planned.contains($0.key) }.merging(missing) {
-        $1
+      for name in Set(cluster.withheld.keys).subtracting(planned).union(missing.keys) {
+        cluster.setError(missing[name], of: name, in: nil)
       }
-      for list in lists { cluster.withheld[list.request.name] = list.error }
+      for list in lists {
+        cluster.setError(list.error, of: list.request.name, in: list.feed.partition)
+      }
     }
     for list in lists where list.error == nil {
-      await writer.setPosition(list.position, of: list.request.name)
+      await writer.setPosition(list.position, of: list.feed)
     }
   }
 
-  /// Lists a resource, which no watch may write meanwhile.
-  func relist(_ request: ListRequest, with lister: ResourceLister) async throws -> Relisting {
+  /// Requires access to each namespace, and returns the removal of the objects that an unfinished
+  /// start has left in others.
+  private func finishFirstList(_ lists: [Relisting], of survey: ClusterSurvey) throws -> [Relisting]
+  {
+    let byNamespace = Dictionary(grouping: lists.filter(\.request.isNamespaced)) {
+      $0.feed.namespace(with: survey.lister) ?? "default"
+    }
+    if let name = byNamespace.filter({ $0.value.allSatisfy { $0.error != nil } }).keys.min() {
+      throw RecorderError(
+        "this user may not list anything in namespace \(name); grant it get, list and watch, or "
+          + "pass --namespace")
+    }
+    guard scope.namespaces.count > 1 else { return [] }
+    return try survey.requests.filter(\.isNamespaced).map { request in
+      var others = Relisting(Feed(request: request))
+      try others.finish(
+        with: writer.state, coder: writer.directory.coder, keeping: scope.namespaces)
+      return others
+    }
+  }
+
+  /// Lists a feed, which no watch may write meanwhile.
+  func relist(_ feed: Feed, with lister: ResourceLister) async throws -> Relisting {
     let (cluster, coder) = (await writer.cluster, writer.directory.coder)
-    var (result, lister) = (Relisting(request), lister)
+    let (request, isWithheld) = (feed.request, await writer.isWithheld(feed))
+    var (result, lister) = (Relisting(feed), lister)
+    lister.namespace = feed.namespace(with: lister)
     // Events often have an etcd of their own.
     if request.source == .events { lister.revision = nil }
     let error: String
     do {
       let outcome = try await lister.list(request) { [self, minor = lister.minor] items, isFirst in
-        if isFirst { result = Relisting(request) }
+        if isFirst { result = Relisting(feed) }
         try result.compare(
           items, with: writer.state, coder: coder, minor: minor,
-          wasRecorded: cluster != nil && cluster?.withheld[request.name] == nil)
+          wasRecorded: cluster != nil && !isWithheld)
         guard cluster == nil else { return }
         // The first list needs no order, so it is never in memory as a whole.
         try await writer.append { [result] in
@@ -136,10 +174,10 @@ extension SourceSession {
       error = Self.error(of: omission)
     } catch let failure as ClusterReadError {
       // One resource may fail alone, as Secrets do without their KMS plugin.
-      try await probe()
+      try await probe.confirm()
       error = failure.description
     }
-    result = Relisting(request)
+    result = Relisting(feed)
     result.error = String(error.prefix(300))
     return result
   }
@@ -154,8 +192,8 @@ extension SourceSession {
 
   private func requireSource(_ recorded: RecordedCluster) async throws {
     let path = writer.directory.files.directory
-    guard options.namespace == nil || options.namespace == recorded.namespace else {
-      let scope = recorded.namespace.map { "namespace \($0)" } ?? "all namespaces"
+    guard scope.namespaces == recorded.namespaces else {
+      let scope = recorded.scope ?? "all namespaces"
       throw RecorderError("\(path) records \(scope); name a new directory, or omit --namespace")
     }
     let isSource = try await recorded.isReached(by: client, namespace: "default") {
@@ -169,17 +207,19 @@ extension SourceSession {
 
   private func replay(_ survey: ClusterSurvey, _ progress: RecordingProgress) async throws {
     let limit = survey.lister.revision ?? .max
+    // The watches of a distant server need some time to connect.
+    let dialTime = try await ContinuousClock().measure { try await probe.confirm() }
     await withTaskGroup(of: Void.self) { group in
-      for request in survey.requests {
-        guard let position = progress.positions[request.name], position > 0, position < limit
+      for feed in scope.feeds(of: survey.requests) {
+        guard let position = progress.positions[feed.name], position > 0, position < limit
         else { continue }
         group.addTask {
           _ = await self.watch(
-            request, in: survey.lister.namespace, after: position,
+            feed, with: survey.lister, after: position,
             late: (limit, progress.seenThrough))
         }
       }
-      try? await Task.sleep(for: Self.replayTime)
+      try? await Task.sleep(for: Self.replayTime + min(dialTime * 4, .seconds(5)))
       group.cancelAll()
     }
     try await writer.append { self.buffer.withLock { $0.take() }.filter { $0.sighting == .late } }

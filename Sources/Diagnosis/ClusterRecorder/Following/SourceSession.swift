@@ -15,36 +15,30 @@ final class SourceSession: Sendable {
   /// The time for which an event waits for earlier ones on other watches, and between two writes.
   private static let holdMilliseconds: UInt64 = 250
   private static let probeInterval: Duration = .seconds(5)
-  /// Longer delays make the times of the next events wrong enough to be a gap.
-  private static let pauseMilliseconds: UInt64 = 5_000
-  private static let probeMilliseconds: UInt64 = 10_000
 
   let client: HTTPSClient
   let writer: RecordingWriter
-  let options: Recorder.Options
+  let scope: RecordingScope
   let report: @Sendable (String) -> Void
   let buffer: Mutex<ReorderBuffer> = Mutex(ReorderBuffer())
   /// Set when a CRD or an APIService changes.
   let needsSurvey: Atomic<Bool> = Atomic(false)
   /// The first error of a task that follows a resource.
   let failure: Mutex<(any Error)?> = Mutex(nil)
-  /// The start of each delay that keeps writes from arriving, by resource or probe.
+  /// The start of each delay that keeps writes from arriving, by feed or probe.
   let delays: Mutex<[String: UInt64]> = Mutex([:])
-  /// Slow lists must not delay a probe.
-  private let prober: HTTPSClient
+  let probe: SourceProbe
 
   init(
-    _ configuration: KubeConfiguration, writer: RecordingWriter, options: Recorder.Options,
+    _ configuration: KubeConfiguration, writer: RecordingWriter, scope: RecordingScope,
     report: @escaping @Sendable (String) -> Void
   ) throws {
     var settings = ClusterReader.clientOptions(userAgent: Recorder.userAgent)
     settings.retryBudgetMilliseconds = 1_000
-    client = try HTTPSClient(configuration: configuration, options: settings)
-    // A server that restarts listens again within a second, possibly on a restored store.
-    (settings.requestTimeoutSeconds, settings.retryBudgetMilliseconds) = (20, 1)
-    prober = client.withSeparateConnection(options: settings)
+    client = try HTTPSClient(configuration: configuration, options: settings, rules: .clientGo())
+    probe = try SourceProbe(configuration)
     self.writer = writer
-    self.options = options
+    self.scope = scope
     self.report = report
   }
 
@@ -54,10 +48,10 @@ final class SourceSession: Sendable {
   ///   - gapCause: The reason why the last session ended.
   ///   - started: Called once the recording equals the source.
   func run(gapCause: String, audit: AuditInbox, started: () -> Void) async throws {
-    defer { for each in [client, prober] { each.shutDown() } }
+    defer { client.shutDown() }
     let start = try await synchronize(gapCause: gapCause)
     // Only a connection that is already open shows a silent drop.
-    try await probe()
+    try await probe.confirm()
     started()
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -78,27 +72,16 @@ final class SourceSession: Sendable {
     try await writer.append { self.buffer.withLock { $0.take(arrivedBy: time) } }
   }
 
-  /// Throws unless the server responds and accepts the credentials.
-  func probe() async throws {
-    do { _ = try await prober.read(path: "/api") } catch let status as APIStatus
-      where status.code == 403 || status.code == 429
-    {
-      return
-    }
-  }
-
   private func confirmConnection() async throws {
     while true {
       let asleep = unixTime()
       try await Task.sleep(for: Self.probeInterval)
       let start = unixTime()
-      try Self.requireAwake(since: asleep + UInt64(Self.probeInterval / .milliseconds(1)))
+      try Self.limit(.timer, since: asleep + UInt64(Self.probeInterval / .milliseconds(1)))
       delays.withLock { $0[""] = start }
-      try await probe()
+      try await probe.confirm()
       delays.withLock { $0[""] = nil }
-      guard unixTime() < start + Self.probeMilliseconds else {
-        throw Interruption(description: "the API server did not respond in time")
-      }
+      try Self.limit(.probe, since: start)
       try await writer.saveProgress(seenThrough: delays.withLock { $0.values.min() } ?? start)
     }
   }
@@ -107,7 +90,7 @@ final class SourceSession: Sendable {
     while true {
       let asleep = unixTime()
       try await Task.sleep(for: .milliseconds(Self.holdMilliseconds))
-      try Self.requireAwake(since: asleep)
+      try Self.limit(.timer, since: asleep)
       if let error = failure.withLock({ $0 }) { throw error }
       let due = unixTime() - Self.holdMilliseconds
       let complete = min(due, delays.withLock { $0.values.min() } ?? due)
@@ -117,8 +100,8 @@ final class SourceSession: Sendable {
     }
   }
 
-  private static func requireAwake(since time: UInt64) throws {
-    guard unixTime() > time + pauseMilliseconds else { return }
-    throw Interruption(description: "the recorder was suspended, or its clock jumped")
+  static func limit(_ delay: SessionRecovery.Delay, since start: UInt64) throws {
+    guard let cause = delay.interruption(since: start, now: unixTime()) else { return }
+    throw Interruption(description: cause)
   }
 }

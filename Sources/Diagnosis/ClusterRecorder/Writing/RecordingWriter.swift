@@ -13,13 +13,14 @@ actor RecordingWriter {
   /// Nil until the first list is complete.
   private(set) var cluster: RecordedCluster?
   private(set) var progress: RecordingProgress
+  private(set) var counters: RecorderStatus.Counters = RecorderStatus.Counters()
 
   private let report: @Sendable (String) -> Void
   private var transcriber: Transcriber
-  private var requests: [ListRequest] = []
+  private var feeds: [Feed] = []
   private var matcher: AuditMatcher?
   private var isBusy: Bool = false
-  /// At most one per followed resource, and those of the session.
+  /// At most one per feed, and those of the session.
   private var waiters: [CheckedContinuation<Void, Never>] = []
 
   nonisolated var state: any KeyspaceReader { directory.replica.current() }
@@ -32,16 +33,18 @@ actor RecordingWriter {
     self.directory = directory
     self.report = report
     transcriber = Transcriber(coder: directory.coder)
-    cluster = try directory.replica.current().get(RecordedCluster.key).map {
+    let recorded = try directory.replica.current().get(RecordedCluster.key).map {
       try RecordedCluster(stored: $0.value)
     }
-    let resumption = try await Resumption(directory, isAudited: isAudited)
+    cluster = recorded
+    let resumption = try await Resumption(
+      directory, isAudited: isAudited, isPartitioned: recorded?.namespaces.count ?? 0 > 1)
     (progress, matcher) = (resumption.progress, resumption.matcher)
   }
 
-  func follow(_ survey: ClusterSurvey) {
-    (requests, transcriber.minor) = (survey.requests, survey.version.minor)
-    let names = Set(requests.map(\.name))
+  func follow(_ survey: ClusterSurvey, in scope: RecordingScope) {
+    (feeds, transcriber.minor) = (scope.feeds(of: survey.requests), survey.version.minor)
+    let names = Set(feeds.map(\.name))
     progress.positions = progress.positions.filter { names.contains($0.key) }
     updateKinds()
   }
@@ -54,6 +57,7 @@ actor RecordingWriter {
       while !pending.isEmpty {
         let batch = try transcriber.next(from: &pending, in: state)
         try await commit(batch.transactions)
+        counters.writes += batch.transactions.count
         for write in batch.writes { matcher?.add(write, now: write.time) }
         for (resource, objects) in Dictionary(grouping: batch.rejected, by: \.resource) {
           let more = objects.count > 1 ? " and \(objects.count - 1) more" : ""
@@ -63,7 +67,8 @@ actor RecordingWriter {
         }
       }
       for each in observations where each.sighting == .watched || each.sighting == .late {
-        progress.positions[each.request.name] = each.version
+        progress.positions[Feed.name(of: each.request.name, partition: each.partition)] =
+          each.version
         if each.sighting == .watched { progress.seenThrough = max(progress.seenThrough, each.time) }
       }
     }
@@ -79,7 +84,7 @@ actor RecordingWriter {
       guard changed != cluster else { return }
       try await put([RecordedCluster.key: try changed.stored()])
       cluster = changed
-      for name in changed.withheld.keys { progress.positions[name] = nil }
+      for feed in feeds where isWithheld(feed) { progress.positions[feed.name] = nil }
       updateKinds()
     }
   }
@@ -94,8 +99,10 @@ actor RecordingWriter {
     try await inTurn { try await put(buckets.mapValues { try ObservedAuthors($0).stored() }) }
   }
 
-  func setPosition(_ position: UInt64, of resource: String) {
-    progress.positions[resource] = position
+  func setPosition(_ position: UInt64, of feed: Feed) { progress.positions[feed.name] = position }
+
+  func isWithheld(_ feed: Feed) -> Bool {
+    cluster?.error(of: feed.request.name, in: feed.partition) != nil
   }
 
   /// Saves the positions, with a time at which the source responded or the reason why it does not.
@@ -114,11 +121,13 @@ actor RecordingWriter {
   }
 
   private func updateKinds() {
-    transcriber.inference.setRecorded(requests.filter { cluster?.withheld[$0.name] == nil })
+    transcriber.inference.setRecorded(
+      feeds.map(\.request).filter { cluster?.withheld[$0.name] == nil })
   }
 
   private func put(_ gap: RecordingGap) async throws {
     try await put([RecordingGap.key: try gap.stored()])
+    counters.gaps += 1
     report(gap.text)
   }
 

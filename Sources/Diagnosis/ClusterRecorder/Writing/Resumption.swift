@@ -12,8 +12,11 @@ struct Resumption: Sendable {
   var progress: RecordingProgress
   /// Has the writes whose audit events may still come.
   var matcher: AuditMatcher?
+  /// Whether several namespaces are recorded, each with positions of its own.
+  private let isPartitioned: Bool
 
-  init(_ directory: RecordingDirectory, isAudited: Bool) async throws {
+  init(_ directory: RecordingDirectory, isAudited: Bool, isPartitioned: Bool) async throws {
+    self.isPartitioned = isPartitioned
     let session = RecordingSession(
       try await ReplicaHistory(directory.replica).openHistory(), start: 0)
     let newest = session.newestRevision
@@ -37,12 +40,13 @@ struct Resumption: Sendable {
   }
 
   private mutating func add(_ event: LoggedEvent) {
-    guard let evidence = event.evidence, let resource = ObjectReference(key: event.key)?.resource
+    guard let evidence = event.evidence, let object = ObjectReference(key: event.key)
     else { return }
     if event.revision > progress.revision {
       // A list that may be unfinished leaves no position.
       let isFromWatch = evidence.sighting == .watched || evidence.sighting == .late
-      progress.positions[resource] = isFromWatch ? evidence.sourceVersion : nil
+      let feed = Feed.name(of: object.resource, partition: isPartitioned ? object.namespace : nil)
+      progress.positions[feed] = isFromWatch ? evidence.sourceVersion : nil
     }
     guard evidence.sighting == .watched else { return }
     progress.seenThrough = max(progress.seenThrough, event.timeMilliseconds)

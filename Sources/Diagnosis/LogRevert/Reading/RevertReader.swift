@@ -46,7 +46,7 @@ struct RevertReader: Sendable {
   func requireRecorded(_ reference: ObjectReference, at revision: Revision) async throws {
     guard let recording = source.recording,
       try await [recording.cluster, recording.cluster(at: revision)]
-        .contains(where: { $0.withheld[reference.resource] != nil })
+        .contains(where: { $0.error(of: reference.resource, in: reference.namespace) != nil })
     else { return }
     throw LogToolError(
       "the recorder could not read \(reference.resource) at revision \(revision), or cannot now, so "

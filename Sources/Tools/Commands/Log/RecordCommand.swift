@@ -28,8 +28,14 @@ struct RecordCommand: AsyncParsableCommand {
   var data: String
   @Option(
     name: .shortAndLong,
-    help: "Record only this namespace (default: all, or the context's if you may not read all).")
-  var namespace: String?
+    help:
+      "Record only this namespace. Repeatable. (default: all, or the context's if you may not read all)"
+  )
+  var namespace: [String] = []
+  @Option(
+    help: ArgumentHelp(
+      "Leave out a resource, such as events or jobs.batch. Repeatable.", valueName: "resource"))
+  var exclude: [String] = []
   @Flag(help: "Store Secret values, encrypted with a key in the directory, instead of digests.")
   var secretValues: Bool = false
   @Option(help: ArgumentHelp("Age at which history is compacted.", valueName: "duration"))
@@ -46,16 +52,27 @@ struct RecordCommand: AsyncParsableCommand {
   var auditTlsCert: String?
   @Option(help: ArgumentHelp("The key of that certificate.", valueName: "file"))
   var auditTlsKey: String?
+  @Option(
+    help: ArgumentHelp("Serve /livez, /readyz and /metrics over HTTP.", valueName: "address:port"))
+  var metricsListen: String?
 
   func validate() throws {
     guard !data.isEmpty else { throw ValidationError("--data is empty; name a directory") }
-    if let namespace { try LogCommand.validate(namespace: namespace) }
+    for name in Self.items(namespace) { try LogCommand.validate(namespace: name) }
+    guard !Self.items(exclude).contains("") else {
+      throw ValidationError("--exclude has an empty name; name a resource, such as events")
+    }
+    if let metricsListen, HostPort(metricsListen) == nil {
+      throw ValidationError("--metrics-listen needs ADDRESS:PORT, such as 0.0.0.0:9090")
+    }
     _ = try (limits(), auditAddress())
   }
 
   func run() async throws {
     var options = Recorder.Options(directory: data)
-    (options.namespace, options.storesSecretValues) = (namespace, secretValues)
+    (options.namespaces, options.exclusions) = (Self.items(namespace), Self.items(exclude))
+    options.storesSecretValues = secretValues
+    options.monitoring = metricsListen.flatMap { HostPort($0) }.map { ($0.host, $0.port) }
     (options.retentionMilliseconds, options.retentionBytes) = try limits()
     options.auditLogs = auditLog
     if let address = try auditAddress(), let auditTokenFile {
@@ -72,6 +89,10 @@ struct RecordCommand: AsyncParsableCommand {
       LogOutput.note("\(Timestamp.now.rfc3339()) \($0)")
     }
     try await Signals.untilStopped(withinMilliseconds: 10_000) { try await recorder.run() }
+  }
+
+  private static func items(_ values: [String]) -> [String] {
+    values.flatMap { $0.components(separatedBy: ",") }
   }
 
   private func limits() throws -> (milliseconds: UInt64, bytes: UInt64) {
