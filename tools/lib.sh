@@ -261,7 +261,11 @@ package_of() {
     kubectl | kubectl.1.33) echo kubernetes-client=1.33.4 ;;
     kubectl.1.30) echo kubernetes-client=1.30.3 ;;
     kube-apiserver | kube-controller-manager | kube-scheduler) echo kubernetes-server=1.34.3 ;;
+    kube-apiserver.1.25) echo kubernetes-server=1.25.3 ;;
+    kube-apiserver.1.30) echo kubernetes-server=1.30.3 ;;
+    kube-apiserver.1.33) echo kubernetes-server=1.33.4 ;;
     kube-proxy | kubeadm | kubelet) echo kubernetes-node=1.34.3 ;;
+    nginx) echo nginx=1.31.1 ;;
     node) echo nodejs=22.22.3 ;;
     prometheus) echo prometheus=2.34.0 ;;
     redis-server) echo redis-server=8.8.0 ;;
