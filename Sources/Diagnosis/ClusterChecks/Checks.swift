@@ -106,7 +106,7 @@ public enum Checks {
   static func gaps(in reader: StateReader, namespace: String?) -> [Finding] {
     let state = reader.state
     return reader.unreadable.filter { resource in
-      !state.coverage.includes(Subject(resource: resource, namespace: namespace ?? "", name: ""))
+      !state.coverage.includes(resource, throughout: namespace)
     }.map { resource in
       let hasFailed = state.failedLists.contains(resource)
       return Finding(
