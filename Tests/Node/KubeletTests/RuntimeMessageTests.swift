@@ -51,6 +51,12 @@ struct RuntimeMessageTests {
     #expect((context.hasRunAsUser ? context.runAsUser.value : nil) == (isLeft ? nil : 1234))
   }
 
+  @Test(arguments: [("[]", true), (#"[{"name":"read"}]"#, true), (#"[{"names":["read"]}]"#, false)])
+  func aProfileThatDockerWouldDropIsRecognized(rules: String, isDropped: Bool) {
+    #expect(
+      SecurityStep.lacksRules(seccompProfile: Array(#"{"syscalls":\#(rules)}"#.utf8)) == isDropped)
+  }
+
   @Test func theAppArmorAnnotationApplies() {
     var pod = Self.pod.view
     pod.metadata.annotations["container.apparmor.security.beta.kubernetes.io/c"] = "localhost/p"

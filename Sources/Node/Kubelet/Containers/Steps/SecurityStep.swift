@@ -1,4 +1,6 @@
 import ContainerRuntime
+import Foundation
+import JSONDocument
 import KubernetesCore
 
 /// Adds the security settings that depend on the image and on the node.
@@ -10,6 +12,16 @@ struct SecurityStep: ContainerConfigurationStep {
       // CRI-O would write USER:GROUP to /etc/passwd as a name.
       leavesUserToRuntime: context.snapshot.observed.runtimeName == "containerd"
     ).complete(&config.linux.securityContext)
+    let seccomp = config.linux.securityContext.seccomp
+    if context.snapshot.observed.runtimeName == "docker", seccomp.profileType == .localhost,
+      let profile = FileManager.default.contents(atPath: seccomp.localhostRef),
+      Self.lacksRules(seccompProfile: Array(profile))
+    {
+      throw PodError(
+        "CreateContainerConfigError",
+        "cri-dockerd would ignore the seccomp profile \(seccomp.localhostRef); add a rule with names to its syscalls"
+      )
+    }
     guard context.pod.view.spec.securityContext.supplementalGroupsPolicy == "Strict" else { return }
     // The runtime may have changed since admission, and one without the feature ignores the field.
     guard try await context.node.runtime.features().hasSupplementalGroupsPolicy == true else {
@@ -18,6 +30,14 @@ struct SecurityStep: ContainerConfigurationStep {
         "the runtime does not support supplementalGroupsPolicy Strict; use containerd 2.0 or later")
     }
     config.linux.securityContext.supplementalGroupsPolicy = .strict
+  }
+
+  /// The runtime itself rejects a file that is not JSON.
+  static func lacksRules(seccompProfile bytes: [UInt8]) -> Bool {
+    guard let profile = try? JSONValue(parsing: bytes) else { return false }
+    return (profile["syscalls"]?.arrayValue ?? []).allSatisfy {
+      $0["names"]?.arrayValue?.isEmpty != false
+    }
   }
 }
 
