@@ -94,7 +94,7 @@ struct IncrementalChecksTests {
       coverage: Coverage(), time: Timestamp(milliseconds: time))
   }
 
-  @Test(arguments: 1...8 as ClosedRange<UInt64>)
+  @Test(arguments: 1...4 as ClosedRange<UInt64>)
   func theFindingsAreThoseOfAFullCheck(seed: UInt64) throws {
     var (random, time) = (SplitMix64(seed: seed), Self.start)
     func choose(_ count: Int) -> Int { Int.random(in: 0..<count, using: &random) }

@@ -33,7 +33,9 @@ enum ConditionMeaning {
     // Some operators list the states that an object has passed through, without a status.
     case "": return nil
     case "True" where isNegative || isAbnormal:
-      if type.namesFailure || reason.namesFailure {
+      if reason.namesSuccess {
+        self = .doubt
+      } else if type.namesFailure || reason.namesFailure {
         self = .failure
       } else if type.namesImpairment || isNegated {
         self = .impairment

@@ -72,7 +72,7 @@ struct StatusView {
   var isAtRest: Bool {
     let spec = object["spec"] ?? .null
     return ["paused", "pause", "suspend", "suspended"].contains { spec[$0]?.boolValue == true }
-      || spec["running"]?.boolValue == false || spec["replicas"]?.intValue == 0
+      || spec["running"]?.boolValue == false || wantsNoReplicas
       || top.conditions.contains {
         ["Paused", "Suspended"].contains($0.type) && $0.status == "True"
       }
@@ -80,6 +80,13 @@ struct StatusView {
         ["paused", "suspended", "stopped", "hibernated"].contains(value.lowercased())
           || key == "phase" && ["Succeeded", "Completed"].contains(value)
       }
+  }
+
+  /// A spec may omit its zero. The status then has no replicas, and misses none.
+  private var wantsNoReplicas: Bool {
+    let scaled = AppsV1.Deployment(object)
+    return scaled.spec.replicas.map { $0 == 0 }
+      ?? (scaled.status.replicas == 0 && scaled.status.unavailableReplicas == 0)
   }
 
   /// Whether it stands for one run, which is often kept as a record after a failure.

@@ -46,6 +46,11 @@ struct StatusWords {
   var namesImpairment: Bool { affirms(Self.impairments) }
   /// Whether it names a failure, an impairment, or a state that may be harmless.
   var namesTrouble: Bool { namesFailure || namesImpairment || affirms(Self.doubts) }
+  /// Whether it names a good state, which as a reason contradicts a failure.
+  var namesSuccess: Bool {
+    ends(with: ["available", "healthy", "succeeded"]) && !namesTrouble
+      && !has(["no", "not", "none", "non", "un", "zero", "never", "waiting"])
+  }
   /// Whether it names a state that a user has asked for.
   var namesIntent: Bool { has(Self.intents) && !namesFailure }
 
