@@ -10,7 +10,7 @@ CLUSTER_TARGETS = ("ProcessTests", "EndToEndTests")
 DIVIDED = re.compile(r"\.(Cluster|Corpus|DualStack|Node|Recorder)Tests$")
 # Jobs that keep a core busy take two slots, as the unit tests do.
 BUSY = re.compile(
-    r"^EndToEndTests|\.(Corpus|ImportRehearsal|OutboundTwin|Owners|Plan|Recorder|TimelinePage|Torture)Tests"
+    r"^EndToEndTests|\.(Corpus|ImportRehearsal|Incident|OutboundTwin|Owners|Plan|Recorder|TimelinePage|Torture)Tests"
 )
 # These run two busy clusters, and take three.
 TWINS = re.compile(r"\.(Controller|Kubelet)TwinTests")
