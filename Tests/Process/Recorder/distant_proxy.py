@@ -18,7 +18,7 @@ def start_distant_proxy(cluster):
     data, port, far_port = cluster.upstream.data, allocate_port(), allocate_port()
     kinds = "client_body", "proxy", "fastcgi", "uwsgi", "scgi"
     configuration = cluster.write(f"""
-        daemon off; master_process off; pid {data}/nginx.pid; error_log stderr crit;
+        user root; daemon off; master_process off; pid {data}/nginx.pid; error_log stderr crit;
         worker_rlimit_nofile 4096; events {{ worker_connections 4096; }}
         http {{
           access_log off; gzip on; gzip_types application/json;

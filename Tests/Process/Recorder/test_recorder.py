@@ -239,7 +239,7 @@ class RecorderTests(unittest.TestCase):
         report = recording.run("check -A").stdout
         self.assertIn("secrets", report)
         self.assertNotIn("login", report)
-        self.assertIn("only namespaces cart, shop", recording.run("check -n default", 1).stderr)
+        self.assertIn("cannot be ruled out", recording.run("check -n default", 2).stdout)
         recording.stop()
         shop.do("delete configmap old")
         recording.flags = ()
