@@ -80,7 +80,9 @@ package struct ResourceLister: Sendable {
       case .failure(let status): return .failure(status)
       }
       let token = page.at("metadata", "continue")?.stringValue ?? ""
-      guard page["items"] != nil, token != position.first?.1 else {
+      // Kubernetes 1.30 omits the items of an empty list of admission policies.
+      let isList = page["items"] != nil || page["kind"]?.stringValue == request.kind + "List"
+      guard isList, token != position.first?.1 else {
         throw ClusterReadError("\(api.address) returned an invalid list of \(request.name)")
       }
       let items = page["items"]?.arrayValue ?? []
