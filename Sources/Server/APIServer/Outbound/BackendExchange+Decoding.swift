@@ -1,4 +1,5 @@
 import HTTPRelay
+import Outbound
 
 extension BackendExchange {
   /// A body that claims to be compressed and cannot be decompressed.
