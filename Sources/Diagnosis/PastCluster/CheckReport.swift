@@ -12,7 +12,7 @@ public struct CheckReport: Sendable {
 
   private let findings: [Finding]
   private let revision: Revision
-  private let namespace: String?
+  private let place: String
   private let hasHistory: Bool
   private let historyFlags: String
   private let gaps: [RecordingGap]?
@@ -23,8 +23,11 @@ public struct CheckReport: Sendable {
   /// - Parameter namespace: Limits the subjects; nil for the whole cluster.
   public init(_ state: PastState, namespace: String?, gate: FindingGate = FindingGate()) {
     self.gate = gate
-    self.namespace = namespace ?? state.namespace
-    findings = Checks.findings(in: state.checked, namespace: self.namespace)
+    let (namespace, read) = (namespace ?? state.namespace, state.coverage.namespaces.sorted())
+    place =
+      namespace.map { "namespace \($0)" }
+      ?? (read.isEmpty ? "all namespaces" : "namespaces \(listed(read))")
+    findings = Checks.findings(in: state.checked, namespace: namespace)
     revision = state.revision
     let hasFailedLists = state.foreign?.unavailable.isEmpty == false
     unreadableCause =
@@ -78,7 +81,7 @@ public struct CheckReport: Sendable {
     let accepted = findings.count(where: gate.accepts)
     let scope =
       (accepted == 0 ? "" : ", besides \(counted(accepted, "accepted finding"))")
-      + " (\(namespace.map { "namespace \($0)" } ?? "all namespaces"), revision \(revision))"
+      + " (\(place), revision \(revision))"
     let broken = findings.filter { $0.severity == .harm && !gate.accepts($0) }
     if let first = broken.first?.subject {
       let command = "taffrail log why \(ShellWord.quoted(first.description))\(historyFlags)"

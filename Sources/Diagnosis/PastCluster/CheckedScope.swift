@@ -12,8 +12,13 @@ public struct CheckedScope: Sendable {
 
   /// Whether the absence of an earlier finding means that its fault has ended.
   public func covers(_ finding: Finding) -> Bool {
-    finding.kind == .unreadable
-      || coverage.includes(finding.subject.collection)
+    let subject = finding.subject
+    // A recording of some namespaces has the cluster-scoped objects too.
+    let isRead =
+      subject.namespace.isEmpty
+      ? !coverage.withheld.contains(subject.resource) : coverage.includes(subject.collection)
+    return finding.kind == .unreadable
+      || isRead
         && !finding.reads.contains { failedLists.contains($0.resource) }
   }
 }

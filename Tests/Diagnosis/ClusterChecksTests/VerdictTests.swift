@@ -160,6 +160,8 @@ struct VerdictTests {
     ("Synced", "False", "SecretSyncedError", 10, ["harm"]), ("Stalled", "True", "", 10, ["harm"]),
     ("Reconciling", "False", "", 600, []), ("Succeeded", "False", "NoTask", 600, ["warning"]),
     ("NotReady", "True", "TimeoutException", 10, ["harm"]), ("NotReady", "False", "", 600, []),
+    ("FailedScale", "True", "ReplicasAvailable", 600, ["warning"]),
+    ("Degraded", "True", "NoReplicasAvailable", 600, ["harm"]),
     ("Archiving", "False", "ArchivingFailing", 10, ["harm"]),
     ("Conflicted", "False", "NoConflicts", 600, []), ("Degraded", "False", "NoErrors", 600, []),
   ])
@@ -170,6 +172,16 @@ struct VerdictTests {
     let widget = """
       kind: Widget, metadata: {name: a}, status: {conditions:
         [{type: \(type), status: '\(status)', reason: '\(reason)', lastTransitionTime: '\(since)'}]}
+      """
+    #expect(
+      try severities([Self.definition("Widget", "example.com"), widget], .statusFailed) == expected)
+  }
+
+  @Test(arguments: [("ReconcilePaused", []), ("NotPaused", ["harm"])])
+  func aPausedObjectNeedNotBeReady(reason: String, expected: [String]) throws {
+    let widget = """
+      kind: Widget, metadata: {name: a}, status: {conditions: [{type: Synced, status: 'False', reason: \(reason)},
+        {type: Ready, status: 'False', lastTransitionTime: '2020-01-01T00:00:00Z'}]}
       """
     #expect(
       try severities([Self.definition("Widget", "example.com"), widget], .statusFailed) == expected)

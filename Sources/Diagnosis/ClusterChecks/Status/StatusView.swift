@@ -72,21 +72,15 @@ struct StatusView {
   var isAtRest: Bool {
     let spec = object["spec"] ?? .null
     return ["paused", "pause", "suspend", "suspended"].contains { spec[$0]?.boolValue == true }
-      || spec["running"]?.boolValue == false || wantsNoReplicas
-      || top.conditions.contains {
-        ["Paused", "Suspended"].contains($0.type) && $0.status == "True"
+      || spec["running"]?.boolValue == false || spec["replicas"]?.intValue == 0
+      || top.conditions.contains { condition in
+        let name = StatusWords(condition.status == "True" ? condition.type : condition.reason)
+        return name.ends(with: ["paused", "suspended"]) && !name.has(["not", "no", "un"])
       }
       || top.states.contains { key, value in
         ["paused", "suspended", "stopped", "hibernated"].contains(value.lowercased())
           || key == "phase" && ["Succeeded", "Completed"].contains(value)
       }
-  }
-
-  /// A spec may omit its zero. The status then has no replicas, and misses none.
-  private var wantsNoReplicas: Bool {
-    let scaled = AppsV1.Deployment(object)
-    return scaled.spec.replicas.map { $0 == 0 }
-      ?? (scaled.status.replicas == 0 && scaled.status.unavailableReplicas == 0)
   }
 
   /// Whether it stands for one run, which is often kept as a record after a failure.
