@@ -13,8 +13,10 @@ import unittest
 import urllib.request
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
-for directory in "Corpus", "Owners", "Recorder", "TimelinePage":
-    sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / directory))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Corpus"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Owners"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Recorder"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "TimelinePage"))
 
 from Harness.cluster import Cluster
 from Harness.ports import allocate_port
@@ -149,14 +151,19 @@ class OnTaffrail(unittest.TestCase):
         install_crd(self.cluster, "prometheuses", "Prometheus", MONITORING, has_status=False)
         self.monitoring = Namespace(self.cluster, "monitoring")
         self.monitoring.do(
-            [deployment("operator"), deployment("exporter", kind="DaemonSet", nodeSelector={"kubernetes.io/os": "linux"})]
+            [
+                deployment("operator"),
+                deployment("exporter", kind="DaemonSet", nodeSelector={"kubernetes.io/os": "linux"}),
+            ]
             + [deployment("server", kind="StatefulSet"), *map(service, ("operator", "exporter", "server"))]
             + [self.prometheus("True")]
         )
         ports = [{"name": "http-metrics", "port": 10257}]
         Namespace(self.cluster, "kube-system").do(
             [
-                with_metadata(service(name, ports, clusterIP="None", selector={"component": name}), labels={"jobLabel": name})
+                with_metadata(
+                    service(name, ports, clusterIP="None", selector={"component": name}), labels={"jobLabel": name}
+                )
                 for name in ("etcd", "kube-controller-manager", "kube-scheduler", "kube-proxy", "coredns")
             ]
         )
