@@ -171,7 +171,9 @@ export function renderLists() {
     const filters = { namespace, selector, search, status, limit };
     const { since, until } = buckets();
     const subject = [tab, view.at, view.span, view.end, filters];
-    loader.load(subject, `${until} ${last}`, async (signal) => {
+    // An incident opens and closes without a write.
+    const tick = Math.floor(cluster.range.now / 5000);
+    loader.load(subject, `${until} ${last} ${tick}`, async (signal) => {
       const lanes = await fetchLanes({ ...filters, since, until, at, live: view.at ? 0 : 1 }, signal);
       offerNamespaces(lanes.rows);
       return { ...lanes, tab };
