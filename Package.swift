@@ -726,8 +726,8 @@ let testTargets: [Target] = [
       logging, nio, nioLocks, nioPosix,
     ],
     exclude: [
-      "Clients", "Corpus", "KubectlTour", "Monitoring", "Outbound", "Owners", "Recorder",
-      "Releases", "TimelinePage", "Twin",
+      "Clients", "Corpus", "Incidents", "KubectlTour", "Monitoring", "Outbound", "Owners",
+      "Recorder", "Releases", "TimelinePage", "Twin",
     ]),
   tests(
     "EndToEnd", ["ChildProcesses", "ClusterHarness", "TestSupport"],
