@@ -22,6 +22,7 @@ def pod_status(pod):
     )
     return {
         "phase": "Running" if ready else "Pending",
+        "podIPs": [{"ip": "192.0.2.1"}],
         "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": now()}],
         "containerStatuses": [
             {
