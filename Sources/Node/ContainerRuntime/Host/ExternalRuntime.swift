@@ -102,7 +102,7 @@ public struct ExternalRuntime: Sendable, Hashable {
     do { _ = try await version.value } catch {
       throw Unusable(
         description: "\(socketPath) does not serve CRI (\(error)); start the container runtime "
-          + "with its CRI plugin enabled")
+          + "with its CRI plugin enabled, or for Docker pass the socket of cri-dockerd")
     }
     return try await body(client)
   }

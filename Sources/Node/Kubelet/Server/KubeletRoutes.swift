@@ -93,6 +93,11 @@ struct KubeletRoutes: Sendable {
           ? "previous terminated container \"\(container)\" in pod \"\(pod)\" not found\n"
           : "container \"\(container)\" in pod \"\(pod)\" is waiting to start - no logs yet\n")
     }
+    if ContainerLog(path: location.path).open().isEmpty, await location.isRunning() {
+      return await responder.answer(
+        .badRequest,
+        "container \"\(container)\" has no log file; with Docker, use the log driver json-file\n")
+    }
     do {
       try await responder.begin(.ok, contentType: "text/plain")
       try await LogStreamer(query: query, location: location, write: responder.write).run()
