@@ -22,7 +22,7 @@ struct PolicyEnforcerTests {
   /// Returns the findings about a pod and its new egress policy.
   private func plan(
     _ rule: String = usualRule, disable: String, others: [String] = [builtInDNS],
-    unreadable: [String] = []
+    unreadable: [String] = [], isApplied: Bool = false
   ) throws -> [String] {
     let objects =
       others + [
@@ -39,10 +39,10 @@ struct PolicyEnforcerTests {
       kind: NetworkPolicy, metadata: {name: a},
         spec: {podSelector: {}, policyTypes: [Egress], egress: [\(rule)]}
       """
-    return try Checks.findings(
-      from: VerdictTests.state(objects, unreadable: unreadable),
-      to: VerdictTests.state(objects + [policy], unreadable: unreadable)
-    ).filter { !$0.message.contains("outside the cluster") }.map { "\($0.severity) \($0.kind)" }
+    let after = try VerdictTests.state(objects + [policy], unreadable: unreadable)
+    let before = try VerdictTests.state(objects, unreadable: unreadable)
+    return (isApplied ? Checks.findings(in: after) : Checks.findings(from: before, to: after))
+      .filter { !$0.message.contains("outside the cluster") }.map { "\($0.severity) \($0.kind)" }
   }
 
   @Test(arguments: [
@@ -71,6 +71,10 @@ struct PolicyEnforcerTests {
   ])
   func daemonSetsShowTheEnforcer(disable: String, daemonSet: String, expected: String) throws {
     #expect(try plan(disable: disable, others: [Self.builtInDNS, daemonSet]) == [expected])
+  }
+
+  @Test func theUsualRuleIsAFaultAlsoOnceItIsApplied() throws {
+    #expect(try plan(disable: Self.addOn, isApplied: true) == ["harm connectionDenied"])
   }
 
   @Test func hiddenSettingsLeaveTheVerdictUnknown() throws {

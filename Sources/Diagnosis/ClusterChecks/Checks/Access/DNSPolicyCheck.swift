@@ -24,8 +24,10 @@ enum DNSPolicyCheck: WorkloadCheck {
         ?? denialOfPods(to: workload, in: state)
     else { return [] }
     // A pod that may open no connection needs no names, and one that runs without them may use none.
+    // A rule for the usual DNS pods shows that it does.
     let needsNames =
       !state.connections(from: workload).isEmpty
+      || !state.state.isForeign && state.hasPolicyAddOn && !isAssumedDenied(workload, in: state)
       || state.existed(workload.subject) && state.network.evaluator.admitsEgress(of: index)
     return [
       Finding(
