@@ -21,7 +21,7 @@ public enum UndoAdvice: Sendable, Hashable {
   private static let replacementSeconds: Double = 3_600
 
   /// Offers to undo the whole change of a write, or else the write alone.
-  init(undoing change: Change, isSuspect: Bool, in source: any LogSource) async throws {
+  package init(undoing change: Change, isSuspect: Bool, in source: any LogSource) async throws {
     let write = change.event
     let command = "taffrail log revert "
     if let target = try await Self.predecessor(of: write, in: source) {

@@ -130,7 +130,8 @@ public struct Recording: Sendable {
   }
 
   package func cluster(at revision: Revision) async throws -> RecordedCluster {
-    try await session.lastEvent(of: RecordedCluster.key, notAfter: revision)
+    guard revision < session.newestRevision else { return cluster }
+    return try await session.lastEvent(of: RecordedCluster.key, notAfter: revision)
       .map { try RecordedCluster(stored: $0.value) } ?? cluster
   }
 }

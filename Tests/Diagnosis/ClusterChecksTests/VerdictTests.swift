@@ -17,7 +17,7 @@ struct VerdictTests {
     "EndpointSlice": "discovery.k8s.io/v1", "Role": "rbac.authorization.k8s.io/v1",
     "RoleBinding": "rbac.authorization.k8s.io/v1", "Gateway": "gateway.networking.k8s.io/v1",
     "HTTPRoute": "gateway.networking.k8s.io/v1", "Widget": "example.com/v1",
-    "ReplicaSet": "apps/v1", "DaemonSet": "apps/v1", "Job": "batch/v1", "CronJob": "batch/v1",
+    "ReplicaSet": "apps/v1", "Job": "batch/v1", "CronJob": "batch/v1",
     "CustomResourceDefinition": "apiextensions.k8s.io/v1",
   ]
 
@@ -205,6 +205,7 @@ struct VerdictTests {
         "parents: [{conditions: [{type: ResolvedRefs, status: 'False', reason: RefNotPermitted}]}]",
         "harm"
       ),
+      ("health: {status: Degraded}", "harm"),
       ("listeners: [{conditions: [{type: Conflicted, status: 'True'}]}]", "harm"),
     ] as [(String, String?)])
   func theStatusOfAnyKindIsRead(status: String, expected: String?) throws {

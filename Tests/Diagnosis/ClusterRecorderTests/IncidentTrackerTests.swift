@@ -51,6 +51,9 @@ struct IncidentTrackerTests {
     #expect(opens(Self.fault("web", .podsNotReady), at: 61) == [["web"]])
     #expect(opens(Self.fault("x"), Self.fault("y"), at: 62, cause: 7) == [["x", "y"]])
     #expect(opens(Self.fault("p", on: "q"), Self.fault("q", on: "p"), at: 63) == [["p", "q"]])
+    #expect(opens(Self.fault("risk", .podRejected), at: 64, cause: 8) == [["risk"]])
+    #expect(opens(Self.fault("user", on: "risk"), at: 65, cause: 8) == [["user"]])
+    #expect(opens(Self.fault("risk", .podsNotReady), at: 66).isEmpty)
   }
 
   @Test func aJournalOfVersionOneContinuesAndAnotherFileIsLeftAlone() throws {

@@ -450,6 +450,9 @@ class Rollout(BrowserTest):
         browser.until("one('#list .rows .row:nth-child(2) .segment').className", "segment absent")
         cluster.api.call("DELETE", f"{services}/public")
         browser.until("one('.mark.harmful')?.title.includes('no longer reached from outside')", True)
+        backend = {"service": {"name": "absent", "port": {"number": 80}}}
+        create("/apis/networking.k8s.io/v1/namespaces/mall/ingresses", "blog", spec={"defaultBackend": backend})
+        browser.until("texts('#open-incidents strong')", ["services/mall/stray", "ingresses/mall/blog"])
         cluster.api.call("PATCH", f"{services}/stray", {"spec": spec})
         browser.shows("#open-incidents", "recovering")
         # Another process finds it again in the log.

@@ -37,6 +37,7 @@ export async function fetchLanes(parameters, signal) {
     rows: rows.length ? [{ key: "", segments: [], marks, area }, ...rows] : [],
     groups: counts.map(({ state, size }) => ({ status: stateNames[state], tone: state, size })),
     countText: (hasMore ? `First ${lanes.length} of ` : "") + dom.count(total, noun) +
+      (incidents ? "" : " · looking for incidents") +
       (isPartial ? ` · read back to ${when(knownSince)}…` : ""),
     emptyText: isPartial ? "Reading the history…" : "No matching workloads in this period.",
     hasMore, isPartial, notice, incidents,

@@ -36,6 +36,7 @@ enum ConditionCheck: Check {
     }
     // The summary lasts while the failing step changes.
     if findings.contains(where: { $0.aspect == "Ready" }) { worst.aspect = "Ready" }
+    worst.dependencies = parts.compactMap { $0.reference(from: subject.namespace) }
     return [worst]
   }
 
@@ -86,7 +87,9 @@ enum ConditionCheck: Check {
     let states = part.states.compactMap { key, value -> Finding? in
       let name = StatusWords(value)
       guard name.namesTrouble else { return nil }
-      let isOverall = part.path.isEmpty && ["phase", "state", "status", "health"].contains(key)
+      let isOverall =
+        [[], ["health"]].contains(part.path)
+        && ["phase", "state", "status", "health"].contains(key)
       // These also end the runs of kinds that are not recognized as runs.
       let isRecord = status.isRun || name.has(["failed", "aborted"])
       let isBroken = name.namesImpairment || name.namesFailure && !status.isReady

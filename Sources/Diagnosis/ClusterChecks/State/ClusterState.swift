@@ -56,6 +56,10 @@ public struct ClusterState: Sendable {
     return reader.services(selecting: reader.workload(of: workload))
   }
 
+  package func isTerminating(namespace: String) -> Bool {
+    StateReader(self).object(Subject(.namespaces, name: namespace))?.meta.isBeingDeleted == true
+  }
+
   package func objects(in collection: Subject) -> [JSONValue] {
     StateReader(self).list(collection).map(\.value)
   }

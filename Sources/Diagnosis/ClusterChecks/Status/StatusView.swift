@@ -14,6 +14,16 @@ struct StatusView {
     }
     var message: String { members["message"]?.stringValue ?? "" }
 
+    /// The built-in object that it names, as in a list of managed resources.
+    func reference(from namespace: String) -> Subject? {
+      let view = ReferenceView(.object(members))
+      guard !view.name.isEmpty,
+        let resource = BuiltInResources.all.first(where: { $0.kind == view.kind && $0.namespaced })
+      else { return nil }
+      return Subject(
+        resource: resource.groupResource, namespace: view.namespace(or: namespace), name: view.name)
+    }
+
     /// The fields that hold a state's name, such as `phase` or `clusterHealth`.
     var states: [(key: String, value: String)] {
       fields { $0.ends(with: ["phase", "state", "status", "health"]) }

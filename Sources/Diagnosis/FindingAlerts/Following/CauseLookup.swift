@@ -34,8 +34,11 @@ struct CauseLookup {
       (alert.undoCommand, alert.undoNotes) = (answer.lastingCommand, answer.undoNotes)
       alert.isSuspect = answer.verdict == .likely
       if !answer.limits.isEmpty {
-        alert.detail =
-          "The search for its cause was cut short. " + answer.limits.joined(separator: " ")
+        let lead =
+          seeksStart && answer.change == nil
+          ? "It was broken at the start, and no cause was found. "
+          : "The search for its cause was cut short. "
+        alert.detail = lead + answer.limits.joined(separator: " ")
       }
       if let write = answer.change?.event {
         alert.change =
@@ -66,19 +69,33 @@ struct CauseLookup {
 
   func alert(for incident: Incident) -> Alert {
     var alert = alerts[incident.root.identity] ?? Alert(.appeared, incident)
+    if alert.undoCommand != nil, alert.incidents.first?.findings.count != incident.findings.count {
+      alert.undoNotes.append("If the other objects stay broken, `taffrail why` has their undo.")
+    }
     alert.incidents = [incident]
     return alert
   }
 
   /// Returns one notice for the losses of each type and author.
   func notices(of losses: [LossTracker.Loss]) async -> [Alert] {
-    let groups = Dictionary(grouping: losses) { [$0.finding.kind.rawValue, $0.change.event.who] }
+    let groups = Dictionary(grouping: losses) { [$0.finding.kind.rawValue, $0.write.who] }
     var notices: [Alert] = []
     for group in groups.values.sorted(by: { $0[0].finding.subject < $1[0].finding.subject }) {
-      var alert = Alert(state: .notice, finding: group[0].finding, change: group[0].change)
+      let (finding, write) = (group[0].finding, group[0].write)
+      var alert = Alert(state: .notice, finding: finding)
       alert.others = group.dropFirst().map(\.finding.subject)
-      alert.origin = try? await Ownership(in: source).origin(of: group[0].change)
-      notices.append(alert)
+      defer { notices.append(alert) }
+      alert.change = try? await source.lastChange(of: write.key, notAfter: write.revision)
+      guard let change = alert.change else { continue }
+      alert.origin = try? await Ownership(in: source).origin(of: change)
+      // No revert brings data back, and an owner would repeat the change.
+      guard ![.claimDeleted, .volumeDeleted, .fieldsPruned].contains(finding.kind),
+        write.isExternal,
+        alert.origin?.author != .owner
+      else { continue }
+      alert.revertCommand = try? await UndoAdvice(undoing: change, isSuspect: false, in: source)
+        .command
+      alert.undoCommand = alert.revertCommand
     }
     return notices
   }

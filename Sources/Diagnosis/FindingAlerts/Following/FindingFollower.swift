@@ -3,6 +3,7 @@ import Keyspace
 import KubernetesCore
 import LogTools
 import PastCluster
+import RecordedLog
 
 /// Applies the changes of a history to a kept state, and turns its findings into incidents. The
 /// alerts and the page are views of it.
@@ -26,7 +27,7 @@ public struct FindingFollower {
   /// The most revisions that are replayed.
   public static let replayLimit: Revision = 20_000
   /// Changes within this many milliseconds are applied together.
-  private static let stepMilliseconds: UInt64 = 2_000
+  private static let stepMilliseconds: UInt64 = 5_000
   private static let markLimit: Int = 2_000
 
   /// The findings that each edit has brought.
@@ -77,24 +78,28 @@ public struct FindingFollower {
     while true {
       let from = try await prepare(toward: present, retained: latest.retained, in: source)
       guard from.revision < present.revision else { break }
-      var query = ChangeQuery(after: from.revision, through: present.revision, includesValues: true)
-      query.filter.includesLeaseRenewals = false
       var began = ContinuousClock.now
-      let page = try await source.changes(query)
-      for changes in Self.steps(of: page.changes) {
+      let page = try await source.nextWrites(after: from.revision, through: present.revision)
+      for changes in Self.steps(of: page.events) {
         try await step(changes, notAfter: now, in: source, emit: emit)
         replayTime += .now - began
         began = .now
         if let deadline, began > deadline { return false }
       }
-      position?.revision = page.next.map { $0 - 1 } ?? present.revision
+      position?.revision = page.through
     }
     replayTime = .zero
     try await judge([], at: present, in: source, emit: emit)
     return true
   }
 
-  private var failing: [Finding] { state?.checks.findings.filter(options.gate.fails) ?? [] }
+  private var failing: [Finding] {
+    guard let checks = state?.checks else { return [] }
+    let all = checks.findings.filter(options.gate.fails)
+    // Everything in a namespace fails on its way out.
+    let leaving = Set(all.map(\.subject.namespace)).filter(checks.state.isTerminating)
+    return all.filter { !leaving.contains($0.subject.namespace) }
+  }
 
   /// Reads the state if the changes cannot keep it up to date, and returns its moment.
   private mutating func prepare(
@@ -116,10 +121,10 @@ public struct FindingFollower {
     return moment
   }
 
-  private static func steps(of changes: [Change]) -> [[Change]] {
-    var (steps, start): ([[Change]], UInt64) = ([], 0)
+  private static func steps(of changes: [LoggedEvent]) -> [[LoggedEvent]] {
+    var (steps, start): ([[LoggedEvent]], UInt64) = ([], 0)
     for change in changes {
-      let time = change.event.timeMilliseconds
+      let time = change.timeMilliseconds
       if steps.isEmpty || time - min(time, start) >= stepMilliseconds {
         steps.append([])
         start = time
@@ -130,14 +135,14 @@ public struct FindingFollower {
   }
 
   private mutating func step(
-    _ changes: [Change], notAfter now: Int64, in source: any LogSource, emit: (Alert) -> Void
+    _ changes: [LoggedEvent], notAfter now: Int64, in source: any LogSource, emit: (Alert) -> Void
   ) async throws {
-    guard var moment = position, let first = changes.first?.event, let last = changes.last?.event
+    guard var moment = position, let first = changes.first, let last = changes.last
     else { return }
     let begin = min(Int64(clamping: first.timeMilliseconds), now)
     // The state before these changes has lasted until them.
     if moment == beginning { try await judge([], at: moment, in: source, emit: emit) }
-    if begin - moment.time > Self.stepMilliseconds {
+    if begin - moment.time > 1_000 {
       moment.time = begin
       try await judge([], at: moment, in: source, emit: emit)
     }
@@ -147,7 +152,8 @@ public struct FindingFollower {
   }
 
   private mutating func judge(
-    _ changes: [Change], at now: Incident.Moment, in source: any LogSource, emit: (Alert) -> Void
+    _ changes: [LoggedEvent], at now: Incident.Moment, in source: any LogSource,
+    emit: (Alert) -> Void
   ) async throws {
     guard let checks = state?.checks, let scope = state?.scope, let previous = position else {
       return
@@ -184,24 +190,26 @@ public struct FindingFollower {
   }
 
   private mutating func compare(
-    _ changes: [Change], from before: ClusterState, of previous: Incident.Moment,
+    _ changes: [LoggedEvent], from before: ClusterState, of previous: Incident.Moment,
     to after: ClusterState, at now: Incident.Moment
   ) {
     let comparison = StateComparison(from: before, to: after)
-    func isEdit(_ change: Change) -> Bool { change.event.isExternal && !change.isRoutine }
-    var lost: [LossTracker.Loss] = []
-    let writes = Dictionary(grouping: changes, by: \.event.key).values.compactMap {
-      $0.first(where: \.event.isDeletion) ?? $0.last(where: isEdit) ?? $0.last
+    func isEdit(_ write: LoggedEvent) -> Bool {
+      write.isExternal && write.provenance.subresource != "status"
     }
-    for change in writes.sorted(by: { $0.event.revision < $1.event.revision }) {
-      guard let object = Subject(change.event.key) else { continue }
+    var lost: [LossTracker.Loss] = []
+    let writes = Dictionary(grouping: changes, by: \.key).values.compactMap {
+      $0.first(where: \.isDeletion) ?? $0.last(where: isEdit) ?? $0.last
+    }
+    for change in writes.sorted(by: { $0.revision < $1.revision }) {
+      guard let object = Subject(change.key) else { continue }
       var found = comparison.losses(through: object).filter(isWanted)
-      lost += found.filter(options.gate.fails).map { LossTracker.Loss(finding: $0, change: change) }
+      lost += found.filter(options.gate.fails).map { LossTracker.Loss(finding: $0, write: change) }
       guard options.marksChanges, isEdit(change) else { continue }
       found += comparison.findings(through: object).filter { finding in
         isWanted(finding) && !found.contains(where: finding.isSameFault)
       }
-      if !found.isEmpty { marks[change.event.version] = Array(found.prefix(10)) }
+      if !found.isEmpty { marks[change.version] = Array(found.prefix(10)) }
     }
     if !options.marksChanges { losses.add(lost, from: before, of: previous, at: now.time) }
     guard marks.count > Self.markLimit else { return }

@@ -37,9 +37,9 @@ struct FollowedState {
     return try await view.isUnchanged(at: revision, in: source, checksPermissions: isDue)
   }
 
-  mutating func apply(_ changes: [Change], at moment: Incident.Moment) {
+  mutating func apply(_ events: [LoggedEvent], at moment: Incident.Moment) {
     var values: [Key: [UInt8]?] = [:]
-    for event in changes.map(\.event) {
+    for event in events {
       values.updateValue(view.value(of: event), forKey: event.key)
     }
     checks.apply(values, at: moment.timestamp)

@@ -36,13 +36,19 @@ public struct Incident: Sendable, Equatable {
   /// Whether clients are cut off.
   public var isOutage: Bool { findings.contains { $0.kind.has(.outage) && $0.severity == .harm } }
 
+  /// Whether something fails now, and not only once a pod is replaced.
+  var isManifest: Bool { findings.contains(where: \.isManifest) }
+
   /// Outages come first, then failures that a status shows, then larger and newer incidents.
   public static func isWorse(_ left: Incident, than right: Incident) -> Bool {
     func rank(_ incident: Incident) -> (Int, Int, Int64, String) {
-      let isSeen = incident.findings.contains { $0.isSymptom || $0.kind.has(.repeatsStatus) }
-      let level = incident.end != nil ? 0 : incident.isOutage ? 3 : isSeen ? 2 : 1
+      let level = incident.end != nil ? 0 : incident.isOutage ? 3 : incident.isManifest ? 2 : 1
       return (level, incident.findings.count, incident.start.time, incident.id)
     }
     return rank(left) > rank(right)
   }
+}
+
+extension Finding {
+  var isManifest: Bool { isSymptom || kind.has(.outage) || kind.has(.repeatsStatus) }
 }

@@ -20,6 +20,8 @@ struct IncidentTracker: Sendable {
   static let startupPatience: Int64 = 300_000
   /// For this long, any further fault of an incident's objects is taken for a part of it.
   private static let spread: Int64 = 600_000
+  /// The time that statuses take to show a fault which the checks have predicted.
+  private static let statusLag: Int64 = 30_000
   /// A fault that has come back within this time must stay away `relapseFactor` times as long.
   private static let relapseWindow: Int64 = 3_600_000
   private static let relapseFactor: Int64 = 10
@@ -54,7 +56,11 @@ struct IncidentTracker: Sendable {
   mutating func add(_ candidates: [Incident]) -> [Incident] {
     let count = open.count
     for var incident in candidates {
-      if incident.cause != nil, let index = open.firstIndex(where: { $0.cause == incident.cause }) {
+      if incident.cause != nil,
+        let index = open.firstIndex(where: {
+          $0.cause == incident.cause && !Self.hides($0, incident.findings, at: incident.opened)
+        })
+      {
         open[index].findings += incident.findings
         continue
       }
@@ -99,7 +105,9 @@ struct IncidentTracker: Sendable {
       guard members.contains(where: { due.contains($0.identity) }) else { return nil }
       let members = members.sorted(by: Finding.isOrdered)
       let own = members.filter { $0.subject == subject || $0.missing?.object == subject }
-      if let index = related[subject], Self.continues(open[index], with: own, at: now) {
+      if let index = related[subject], Self.continues(open[index], with: own, at: now),
+        !Self.hides(open[index], members, at: now)
+      {
         open[index].findings += members
         return nil
       }
@@ -108,6 +116,13 @@ struct IncidentTracker: Sendable {
         root: own.first { !$0.isSymptom } ?? own.first ?? members[0], findings: members,
         start: starts.min { $0.time < $1.time } ?? now, opened: now)
     }
+  }
+
+  /// Whether an incident that was posted as a risk would keep a later failure from being posted.
+  private static func hides(_ incident: Incident, _ new: [Finding], at now: Incident.Moment) -> Bool
+  {
+    !incident.isManifest && new.contains(where: \.isManifest)
+      && now.time - incident.opened.time > statusLag
   }
 
   /// Whether new findings at the root of an incident are a part of it, and no second fault.

@@ -5,7 +5,7 @@ import LogHistory
 struct LossTracker {
   struct Loss: Sendable {
     var finding: Finding
-    var change: Change
+    var write: LoggedEvent
   }
 
   private struct Batch {
@@ -38,10 +38,10 @@ struct LossTracker {
     while let batch = batches.first, batch.time <= time || batches.count > Self.capacity {
       batches.removeFirst()
       let comparison = StateComparison(from: batch.before, to: present)
-      let objects = Set(batch.losses.compactMap { Subject($0.change.event.key) })
+      let objects = Set(batch.losses.compactMap { Subject($0.write.key) })
       let lasting = Dictionary(objects.flatMap(comparison.losses).map { ($0.identity, $0) }) { $1 }
       confirmed += batch.losses.compactMap { loss in
-        lasting[loss.finding.identity].map { Loss(finding: $0, change: loss.change) }
+        lasting[loss.finding.identity].map { Loss(finding: $0, write: loss.write) }
       }
     }
     return confirmed

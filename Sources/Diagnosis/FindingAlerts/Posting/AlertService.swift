@@ -107,7 +107,7 @@ public final class AlertService: Sendable {
         publish(alerts, of: follower).forEach(emit)
         saved = .now
       }
-      try await Task.sleep(for: min(max(.seconds(1), (.now - start) * 4), .seconds(5)))
+      try await Task.sleep(for: min(max(.seconds(1), (.now - start) * 40), .seconds(4)))
     }
   }
 

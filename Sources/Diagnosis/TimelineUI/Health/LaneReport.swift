@@ -63,7 +63,9 @@ struct LaneReport: Sendable {
       let current = lane.segment(at: revision).health.state
       counts[current, default: 0] += 1
       guard state == nil || state == current else { continue }
-      let (rank, time) = order(of: lane)
+      var (rank, time) = order(of: lane)
+      // A failed Job is a record of the past.
+      if workload.kind == "Job", lane.segments.last?.health.state == .down { rank = max(rank, 2) }
       entries.append(Entry(key: key, workload: workload, lane: lane, rank: rank, time: time))
     }
     entries.sort { ($0.rank, $1.time, $0.key) < ($1.rank, $0.time, $1.key) }

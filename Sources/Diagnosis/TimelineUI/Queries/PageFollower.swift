@@ -31,7 +31,7 @@ actor PageFollower {
     if follower == nil {
       var options = FindingFollower.Options(namespace: namespace, gate: FindingGate())
       options.marksChanges = true
-      (options.diagnosisBudget, options.replayBudget) = (budget, .seconds(10))
+      (options.diagnosisBudget, options.replayBudget) = (.seconds(3), .seconds(30))
       follower = FindingFollower(options, resuming: try await Self.past(of: namespace, in: history))
     }
     // `isBusy` keeps all other uses out until it is put back.

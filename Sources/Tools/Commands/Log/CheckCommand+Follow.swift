@@ -124,6 +124,9 @@ extension CheckCommand {
     let opened = try await source.log.open(showsSecrets: true, namespace: scope.namespace)
     let namespace = namespace(inContext: opened.contextNamespace)
     if let namespace {
+      // A recording rejects a query for a namespace that it lacks.
+      _ = try await opened.source.recording?.objects(
+        ObjectQuery(resource: "serviceaccounts", namespace: namespace))
       let revision = try await opened.source.moment(.latest).revision
       try require(
         namespace, in: await PastState(reading: opened.source, at: revision, namespace: nil))
