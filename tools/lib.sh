@@ -303,7 +303,7 @@ long_tests=(
   scenariosReportARatioAndRemoveTheirFiles theBenchmarkReportsItsRatios
   theRecordBenchmarkReportsItsTargets
   # Longer forms of tests that tools/test runs.
-  outagesOfTheCorpus kubectlVersions
+  outagesOfTheCorpus kubectlVersions theAdvisedUndoLastsOnARecordingOfUpstream
 )
 # Tests that try a sample of their cases in tools/test, and all in tools/release-check.
 sampled_tests=(
