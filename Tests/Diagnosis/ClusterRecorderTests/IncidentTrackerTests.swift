@@ -54,6 +54,7 @@ struct IncidentTrackerTests {
     #expect(opens(Self.fault("risk", .podRejected), at: 64, cause: 8) == [["risk"]])
     #expect(opens(Self.fault("user", on: "risk"), at: 65, cause: 8) == [["user"]])
     #expect(opens(Self.fault("risk", .podsNotReady), at: 66).isEmpty)
+    #expect(opens(Self.fault("nightly"), at: 600, cause: 7) == [["nightly"]])
   }
 
   @Test func aJournalOfVersionOneContinuesAndAnotherFileIsLeftAlone() throws {

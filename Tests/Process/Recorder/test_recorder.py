@@ -419,6 +419,19 @@ class RecorderTests(unittest.TestCase):
             self.assertEqual(re.findall(r"Z (\w+):", follower.standard_output()), ["Broken", "Cleared"])
             self.assertNotIn("secret", follower.standard_error())
 
+    def test_c_follow_offers_no_revert_of_unrecorded_values(self):
+        ns = Namespace(cluster, "values")
+        ns.do(WEB, "create secret generic db --from-literal A=a --from-literal B=b")
+        ns.do("set env deployment/web --from secret/db")
+        ns.settle()
+        ns.do("""patch secret db -p '{"data": {"A": null}}'""")
+        main.catch_up()
+        with cluster.start("taffrail", *f"check -f --for 1s -o json -n values --data {main.data}".split()) as follower:
+            alert = json.loads(follower.printed(r"(?m)^\{.*referenceMissing.*\n"))
+        ns.do("delete deployment/web service/web")
+        self.assertIn("The recording has no Secret values", alert["text"])
+        self.assertNotIn("undo", alert)
+
     def test_d_audit_events_name_the_users(self):
         ns = Namespace(cluster, "audit")
         address, server = f"127.0.0.1:{allocate_port()}", cluster.upstream.data

@@ -65,13 +65,16 @@ extension StateReader {
   }
 
   /// Returns the active pods of a workload. Each is parsed when the sequence reaches it.
-  func pods(of workload: PodSource, includesTerminating: Bool = false) -> some Sequence<CoreV1.Pod>
-  {
+  func pods(of workload: PodSource) -> some Sequence<CoreV1.Pod> {
     storedPods(of: workload).lazy.map { CoreV1.Pod((try? JSONValue(parsing: $0.value)) ?? .null) }
-      .filter {
-        (includesTerminating ? !$0.isTerminal : $0.isActive)
-          && (workload.isPod || workload.owns($0))
-      }
+      .filter { $0.isActive && (workload.isPod || workload.owns($0)) }
+  }
+
+  /// As `pods(of:)`, and faster for a caller that needs them all.
+  func allPods(of workload: PodSource, includesTerminating: Bool) -> [CoreV1.Pod] {
+    parsed(storedPods(of: workload)).map { CoreV1.Pod($0.value) }.filter {
+      (includesTerminating ? !$0.isTerminal : $0.isActive) && (workload.isPod || workload.owns($0))
+    }
   }
 
   /// Returns the pods of a workload in which a container has restarted, and parses no others.

@@ -43,8 +43,19 @@ struct CauseLookup {
       if let write = answer.change?.event {
         alert.change =
           (try? await source.lastChange(of: write.key, notAfter: write.revision)) ?? answer.change
-        let run = try? await source.changeSet(containing: write.revision)
-        incident.cause = run?.firstRevision ?? write.revision
+        incident.cause = write.revision
+        // Other runs are delimited by time, and may join unrelated commands.
+        if answer.origin?.author == .owner,
+          let run = try? await source.changeSet(containing: write.revision)
+        {
+          incident.cause = run.firstRevision
+        }
+        if source.recording != nil, alert.change?.previous?.isRedacted == true,
+          alert.undoCommand == alert.revertCommand
+        {
+          (alert.undoCommand, alert.revertCommand) = (nil, nil)
+          alert.undoNotes = ["The recording has no Secret values; restore it from its source."]
+        }
       }
       if seeksStart, let onset = try? await source.onset(of: root, at: moment.revision),
         let time = try? await source.moment(.revision(onset)).timeMilliseconds,

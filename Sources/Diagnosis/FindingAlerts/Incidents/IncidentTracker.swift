@@ -18,7 +18,7 @@ struct IncidentTracker: Sendable {
 
   /// The milliseconds that starting pods get, after which the checks report the pods themselves.
   static let startupPatience: Int64 = 300_000
-  /// For this long, any further fault of an incident's objects is taken for a part of it.
+  /// For this long, any further fault of an incident's objects or cause is a part of it.
   private static let spread: Int64 = 600_000
   /// The time that statuses take to show a fault which the checks have predicted.
   private static let statusLag: Int64 = 30_000
@@ -58,7 +58,8 @@ struct IncidentTracker: Sendable {
     for var incident in candidates {
       if incident.cause != nil,
         let index = open.firstIndex(where: {
-          $0.cause == incident.cause && !Self.hides($0, incident.findings, at: incident.opened)
+          $0.cause == incident.cause && incident.opened.time - $0.opened.time < Self.spread
+            && !Self.hides($0, incident.findings, at: incident.opened)
         })
       {
         open[index].findings += incident.findings
@@ -113,7 +114,8 @@ struct IncidentTracker: Sendable {
       }
       let starts = members.compactMap { waits[$0.identity]?.since }
       return Incident(
-        root: own.first { !$0.isSymptom } ?? own.first ?? members[0], findings: members,
+        root: own.first { !$0.isSymptom } ?? own.first ?? members.first(where: \.isSymptom)
+          ?? members[0], findings: members,
         start: starts.min { $0.time < $1.time } ?? now, opened: now)
     }
   }
