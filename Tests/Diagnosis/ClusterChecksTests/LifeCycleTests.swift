@@ -104,6 +104,35 @@ struct LifeCycleTests {
     #expect(planned.first { $0.kind == .podUnschedulable }?.severity == .harm)
   }
 
+  @Test func aCordonedNodeThatDiesUndrainedIsLost() throws {
+    let found = try findings(
+      [
+        "kind: Node, metadata: {name: a}, spec: {unschedulable: true}, "
+          + "status: {conditions: [{type: Ready, status: Unknown}]}",
+        workload("ReplicaSet", ready: 0), pod(of: "ReplicaSet", "phase: Running"),
+      ], .podsNotReady, .nodeDegraded)
+    #expect(found.map(\.severity) == [.harm, .harm])
+    #expect(found.flatMap(\.dependencies).map(\.description) == ["nodes/a"])
+  }
+
+  @Test(arguments: [(2, .harm), (1, .warning)] as [(Int, Finding.Severity)])
+  func antiAffinityBlocksARolloutButMayWaitForADrain(ready: Int, severity: Finding.Severity) throws
+  {
+    let objects = [
+      """
+      kind: Deployment, metadata: {name: web}, spec: {replicas: 2, template: {spec: {affinity:
+        {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: a}]}}}}},
+        status: {replicas: \(ready + 1), updatedReplicas: 1, readyReplicas: \(ready),
+        availableReplicas: \(ready)}
+      """,
+      pod(
+        of: "ReplicaSet", node: "",
+        "conditions: [{type: PodScheduled, reason: Unschedulable, lastTransitionTime: \(ago(5))}]"
+      ).replacing("name: web,", with: "name: web-1,"),
+    ]
+    #expect(try findings(objects, .podsNotReady).map(\.severity) == [severity])
+  }
+
   @Test func aRunningWorkloadReadsOnlyItsOwnNode() throws {
     let state = try VerdictTests.state([
       "kind: Node, metadata: {name: a}, status: {allocatable: {pods: '9'}}",

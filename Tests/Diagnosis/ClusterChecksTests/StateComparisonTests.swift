@@ -9,12 +9,15 @@ struct StateComparisonTests {
   private static let role: String = "roles.rbac.authorization.k8s.io/a/reader"
   private static let balancer: String =
     "spec: {type: LoadBalancer}, status: {loadBalancer: {ingress: "
+  private static let local: String = "spec: {type: LoadBalancer, externalTrafficPolicy: Local}"
   private static let cluster: [String: String] = [
     "persistentvolumeclaims/a/data": "spec: {volumeName: one}",
     "persistentvolumeclaims/a/kept": "spec: {volumeName: two}",
     "persistentvolumes//one": "spec: {persistentVolumeReclaimPolicy: Delete}",
     "persistentvolumes//two": "spec: {persistentVolumeReclaimPolicy: Retain}",
     "services/a/web": balancer + "[{ip: 192.0.2.1}, {ip: 192.0.2.2}]}}",
+    "services/a/down": balancer + "[{ip: 192.0.2.9}]}}",
+    "services/a/local": local + ", status: {loadBalancer: {ingress: [{ip: 192.0.2.8}]}}",
     "endpointslices.discovery.k8s.io/a/web":
       "metadata: {labels: {kubernetes.io/service-name: web}}, endpoints: [{}]",
     "deployments.apps/a/web": "spec: {template: {spec: {containers: []}}}, status: {replicas: 1}",
@@ -31,6 +34,7 @@ struct StateComparisonTests {
       ("services/a/web", nil, [.portRemoved]),
       ("services/a/web", balancer + "[{ip: 192.0.2.3}]}}", [.portRemoved]),
       ("services/a/web", balancer + "[{ip: 192.0.2.2}]}}", []),
+      ("services/a/down", nil, [.portRemoved]), ("services/a/local", local, []),
       (role, nil, [.permissionLost]),
       (role, "rules: [{apiGroups: [''], resources: [pods], verbs: [get]}]", []),
     ] as [(String, String?, [Finding.Kind])])

@@ -52,6 +52,23 @@ struct FindingAlertTests {
     #expect(isStarting == (reason == "ContainerCreating"))
   }
 
+  @Test func faultsOfTheAlertsFailTheProbeAndAreReportedOnce() throws {
+    let store = try AlertStore(path: nil, scope: "all") { _ in }
+    store.update { $0.unsent = (0...AlertStore.capacity).map(String.init) }
+    store.remove("1", isDelivered: false)
+    var health = AlertHealth()
+    func notices(_ saveFailure: String? = nil) -> String {
+      health.notices(saveFailure: saveFailure, dropped: store.dropped).joined()
+    }
+    (health.isChecking, health.isDelivering) = (true, false)
+    #expect(notices().isEmpty && health.unreadiness != nil)
+    health.isDelivering = true
+    #expect(notices().contains("missed 2 messages") && health.unreadiness == nil)
+    #expect(notices("disk full").contains("disk full"))
+    #expect(notices("disk full").isEmpty && health.unreadiness != nil)
+    #expect(notices().isEmpty && health.unreadiness == nil)
+  }
+
   @Test func anObjectsTextCannotMentionAChannelOrControlATerminal() {
     let alert = Alert(state: .appeared, cluster: "prod", finding: fault)
     #expect(alert.json["text"]?.stringValue?.contains("&lt;!channel&gt; &amp; ") == true)

@@ -55,6 +55,27 @@ struct IncidentTrackerTests {
     #expect(opens(Self.fault("user", on: "risk"), at: 65, cause: 8) == [["user"]])
     #expect(opens(Self.fault("risk", .podsNotReady), at: 66).isEmpty)
     #expect(opens(Self.fault("nightly"), at: 600, cause: 7) == [["nightly"]])
+    #expect(opens(Self.fault("slow", .podsNotReady), at: 700) == [["slow"]])
+    #expect(opens(Self.fault("front", on: "slow"), at: 701) == [["front"]])
+    #expect(opens(Self.fault("slow", .statusFailed), at: 715).isEmpty)
+    #expect(opens(Self.fault("nightly", .statusFailed), at: 716) == [["nightly"]])
+  }
+
+  @Test func aJournalKeepsItsClusterAndTheResourcesThatItsFindingsRead() throws {
+    let path = NSTemporaryDirectory() + "incidents-\(UUID())"
+    defer { for name in [path, path + ".lock"] { unlink(name) } }
+    var finding = Self.fault("web")
+    finding.reads = [Subject(.secrets, namespace: "a", name: "tls")]
+    var journal = IncidentJournal()
+    journal.cluster = "one"
+    journal.open = [
+      Incident(root: finding, findings: [finding], start: Self.moment(1), opened: Self.moment(1))
+    ]
+    try journal.write(to: path)
+    let store = try AlertStore(path: path, scope: "all") { _ in }
+    #expect(store.journal.open.first?.root.reads.map(\.resource) == ["secrets"])
+    #expect(throws: (any Error).self) { try store.bind(toCluster: "two") }
+    try store.bind(toCluster: "one")
   }
 
   @Test func aJournalOfVersionOneContinuesAndAnotherFileIsLeftAlone() throws {

@@ -104,9 +104,11 @@ class OnTaffrail(unittest.TestCase):
         self.assertRegex(summary["text"], "(?s)(?=.*services/old/one)(?=.*services/old/two).*Cluster: prod")
         self.do_ordinary_work()
         until("the delivery", self.metrics, lambda text: "taffrail_alerts_unsent 0" in text)
-        self.hook.status = 503
+        self.hook.status = 404
         self.break_five_things()
         until("five incidents", self.follower.standard_output, lambda text: all(name in text for name in self.roots))
+        self.follower.printed("responded with 404")
+        self.assertRaisesRegex(OSError, "503", urllib.request.urlopen, f"http://127.0.0.1:{self.port}/readyz")
         self.follower.stop(signal.SIGKILL)
         self.hook.status = 200
         self.shop.do("delete service/public rolebinding/reader")

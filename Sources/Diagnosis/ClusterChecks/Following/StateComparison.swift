@@ -108,11 +108,12 @@ package struct StateComparison {
     let lost = addresses(in: earlier).subtracting(addresses(in: state)).filter {
       old.spec.type == "NodePort" || !$0.hasPrefix("node port")
     }
-    // A load balancer that publishes the addresses of nodes changes them with the nodes.
+    // A load balancer that publishes nodes' addresses changes them with the nodes and endpoints.
     let follows =
       old.spec == new.spec && !new.metadata.isBeingDeleted
-      && old.status.loadBalancer.ingress.contains(where: new.status.loadBalancer.ingress.contains)
-    guard !lost.isEmpty, !follows, earlier.readyEndpoints(of: object) > 0 else { return [] }
+      && (old.status.loadBalancer.ingress.contains(where: new.status.loadBalancer.ingress.contains)
+        || old.spec.externalTrafficPolicy == "Local" && state.readyEndpoints(of: object) == 0)
+    guard !lost.isEmpty, !follows else { return [] }
     return [
       Finding(
         .harm, .portRemoved, object, aspect: "external",

@@ -294,7 +294,7 @@ extension Finding.Kind {
         scope: .state, severities: [.harm, .warning],
         meaning: """
           A node is not ready, is under pressure, or has a failed component. Not being ready is a \
-          warning while it joins or is cordoned.
+          warning while it joins or is drained.
           """,
         remedy: "Read the node's conditions and its kubelet's log.",
         traits: [.repeatsStatus])

@@ -4,7 +4,7 @@ import KubernetesCore
 /// The place of a node in its life cycle.
 enum NodeStage {
   case joining, serving
-  /// Shut down after a cordon or an autoscaler's taint, or deleted.
+  /// Shut down after a drain or an autoscaler's taint, or deleted.
   case leaving
   /// Not ready, although it is neither joining nor leaving.
   case lost
@@ -25,8 +25,9 @@ extension StateReader {
     guard let ready = node.status.conditions.first(where: { $0.type == "Ready" }),
       ready.status != "True"
     else { return .serving }
-    if node.spec.unschedulable == true || node.metadata.isBeingDeleted
+    if node.metadata.isBeingDeleted
       || node.spec.taints.contains(where: { Self.removalTaints.contains($0.key) })
+      || node.spec.unschedulable == true && !undrainedNodes.contains(name)
     {
       return .leaving
     }
@@ -34,6 +35,14 @@ extension StateReader {
     return hasGoneSilent
       || hasWaited(since: node.metadata.creationTimestamp, seconds: Self.joinSeconds)
       ? .lost : .joining
+  }
+
+  /// The nodes with a pod that a drain would remove.
+  private var undrainedNodes: Set<String> {
+    shared("undrained", for: Subject(.pods)) {
+      let pods = list(Subject(.pods)).lazy.map { CoreV1.Pod($0.value) }
+      return Set(pods.filter { !$0.isTerminal && !$0.belongsToNode }.map(\.spec.nodeName))
+    }
   }
 
   /// Returns the lost nodes that have one of the pods, sorted.
@@ -63,4 +72,9 @@ extension StateReader {
     let all = backends(of: service).flatMap { pods(of: $0) }
     return !all.isEmpty && all.allSatisfy(awaitsNode) && hasNodeAutoscaler
   }
+}
+
+extension CoreV1.Pod {
+  /// Whether it comes and goes with its node.
+  var belongsToNode: Bool { ["DaemonSet", "Node"].contains(metadata.controller?.kind) }
 }

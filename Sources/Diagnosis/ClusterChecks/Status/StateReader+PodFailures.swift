@@ -13,11 +13,9 @@ extension StateReader {
   func failure(of pod: CoreV1.Pod) -> String? {
     guard !pod.isTerminal else { return nil }
     guard !pod.isReady else { return pod.isActive ? relapse(of: pod) : nil }
-    let controller = pod.metadata.controller?.kind ?? ""
     switch stage(ofNode: pod.spec.nodeName) {
     case .lost: return "NotReady on the lost node \(pod.spec.nodeName)"
-    // These pods come and go with their node.
-    case .joining, .leaving: if ["DaemonSet", "Node"].contains(controller) { return nil }
+    case .joining, .leaving: if pod.belongsToNode { return nil }
     case .serving: break
     }
     guard pod.isActive else { return nil }

@@ -34,21 +34,31 @@ public struct Incident: Sendable, Equatable {
     [root.subject] + Set(findings.map(\.subject)).subtracting([root.subject]).sorted()
   }
   /// Whether clients are cut off.
-  public var isOutage: Bool { findings.contains { $0.kind.has(.outage) && $0.severity == .harm } }
-
-  /// Whether something fails now, and not only once a pod is replaced.
-  var isManifest: Bool { findings.contains(where: \.isManifest) }
+  public var isOutage: Bool { Impact(of: findings) == .outage }
 
   /// Outages come first, then failures that a status shows, then larger and newer incidents.
   public static func isWorse(_ left: Incident, than right: Incident) -> Bool {
     func rank(_ incident: Incident) -> (Int, Int, Int64, String) {
-      let level = incident.end != nil ? 0 : incident.isOutage ? 3 : incident.isManifest ? 2 : 1
+      let level = incident.end != nil ? 0 : Impact(of: incident.findings).rawValue
       return (level, incident.findings.count, incident.start.time, incident.id)
     }
     return rank(left) > rank(right)
   }
 }
 
-extension Finding {
-  var isManifest: Bool { isSymptom || kind.has(.outage) || kind.has(.repeatsStatus) }
+/// The worst effect of some findings.
+enum Impact: Int {
+  /// Something fails once a pod is replaced.
+  case risk = 1
+  case failure
+  /// Clients are cut off.
+  case outage
+
+  init(of findings: [Finding]) {
+    let isOutage = findings.contains { $0.kind.has(.outage) && $0.severity == .harm }
+    let isFailure = findings.contains {
+      $0.isSymptom || $0.kind.has(.outage) || $0.kind.has(.repeatsStatus)
+    }
+    self = isOutage ? .outage : isFailure ? .failure : .risk
+  }
 }

@@ -14,6 +14,8 @@ public struct IncidentJournal: Sendable, Equatable, Codable {
   var version: Int = Self.currentVersion
   /// The namespaces that it is about.
   var scope: String = ""
+  /// The UID of the cluster's `kube-system`, once it could be read.
+  var cluster: String?
   /// The moment up to which all changes were judged.
   var position: Incident.Moment?
   var open: [Incident] = []
@@ -75,19 +77,24 @@ extension Incident: Codable {
     var count: Int
     var aspect: String
     var message: String
+    /// The resources without which its absence proves nothing.
+    var reads: [String]?
 
     init(_ finding: Finding) {
       (severity, type, count) = (finding.severity.rawValue, finding.kind.rawValue, finding.count)
       (resource, namespace) = (finding.subject.resource, finding.subject.namespace)
       (name, aspect, message) = (finding.subject.name, finding.aspect, finding.disclosed.message)
+      reads = Set(finding.reads.map(\.resource)).sorted()
     }
 
     var finding: Finding {
-      Finding(
+      var finding = Finding(
         Finding.Severity(rawValue: severity) ?? .harm,
         Finding.Kind(rawValue: type) ?? .statusFailed,
         Subject(resource: resource, namespace: namespace, name: name), count: count,
         aspect: aspect, message)
+      finding.reads = (reads ?? []).map { Subject(resource: $0, namespace: "", name: "") }
+      return finding
     }
   }
 

@@ -20,6 +20,8 @@ struct IncidentTracker: Sendable {
   static let startupPatience: Int64 = 300_000
   /// For this long, any further fault of an incident's objects or cause is a part of it.
   private static let spread: Int64 = 600_000
+  /// The time that an operator may take to report the failure of its pods.
+  private static let operatorDeadline: Int64 = 1_800_000
   /// The time that statuses take to show a fault which the checks have predicted.
   private static let statusLag: Int64 = 30_000
   /// A fault that has come back within this time must stay away `relapseFactor` times as long.
@@ -120,10 +122,10 @@ struct IncidentTracker: Sendable {
     }
   }
 
-  /// Whether an incident that was posted as a risk would keep a later failure from being posted.
+  /// Whether an incident would keep a later, worse effect from being posted.
   private static func hides(_ incident: Incident, _ new: [Finding], at now: Incident.Moment) -> Bool
   {
-    !incident.isManifest && new.contains(where: \.isManifest)
+    Impact(of: new).rawValue > Impact(of: incident.findings).rawValue
       && now.time - incident.opened.time > statusLag
   }
 
@@ -131,12 +133,13 @@ struct IncidentTracker: Sendable {
   private static func continues(_ incident: Incident, with own: [Finding], at now: Incident.Moment)
     -> Bool
   {
-    // An operator may report the failure of its pods only after a deadline.
-    if own.allSatisfy({ $0.kind == .statusFailed }) { return true }
+    let age = now.time - incident.opened.time
+    if own.isEmpty { return true }
+    if own.allSatisfy({ $0.kind == .statusFailed }) { return age < operatorDeadline }
     let isWider = own.contains {
       $0.subject.namespace.isEmpty && $0.subject != incident.root.subject
     }
-    return !isWider && now.time - incident.opened.time < spread
+    return !isWider && age < spread
   }
 
   private mutating func close(

@@ -70,6 +70,7 @@ extension Alert {
     lines += further.prefix(Self.summaryLimit).map {
       "  \($0.root.subject): \($0.root.disclosed.message)"
     }
-    return lines + (further.count > Self.summaryLimit ? ["  …"] : [])
+    if further.count > Self.summaryLimit { lines.append("  …") }
+    return lines + (state == .cleared ? [] : ["  `taffrail why` has the cause and undo of each."])
   }
 }

@@ -11,7 +11,7 @@ import UserText
 public struct Alert: Sendable {
   enum State: String, Sendable, CaseIterable {
     case appeared, cleared
-    /// A loss, which has no end.
+    /// A loss, or a fault of the alerts themselves. It has no end.
     case notice
     /// The checks cannot see the present, so silence means nothing.
     case interrupted, resumed
@@ -106,6 +106,7 @@ public struct Alert: Sendable {
           "objects": .array(
             incident.subjects.prefix(Self.listLimit).map { .string($0.description) }),
         ]
+        member["objectCount"] = .int(Int64(incident.subjects.count))
         member["end"] = incident.end.map { .string($0.timestamp.rfc3339()) }
         return member
       })

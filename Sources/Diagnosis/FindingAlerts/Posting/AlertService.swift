@@ -17,7 +17,7 @@ public final class AlertService: Sendable {
   }
 
   private struct Status {
-    var isChecking: Bool = false
+    var health: AlertHealth = AlertHealth()
     var messages: [Alert.State: Int] = [:]
     var failures: Int = 0
   }
@@ -40,7 +40,8 @@ public final class AlertService: Sendable {
     store = try AlertStore(path: settings.statePath, scope: scope, note: note)
   }
 
-  public var isChecking: Bool { status.withLock(\.isChecking) }
+  /// The reason why a fault might go unreported.
+  public var unreadiness: String? { status.withLock(\.health.unreadiness) }
 
   public var metrics: [MetricFamily] {
     let (status, journal) = (status.withLock(\.self), store.journal)
@@ -52,13 +53,16 @@ public final class AlertService: Sendable {
       messages,
       MetricFamily(
         "taffrail_alerts_checking", .gauge, "Whether the checks see the cluster's present.",
-        value: status.isChecking ? 1 : 0),
+        value: status.health.isChecking ? 1 : 0),
       MetricFamily(
         "taffrail_alerts_unsent", .gauge, "Alerts that wait for the webhook.",
         value: journal.unsent.count),
       MetricFamily(
         "taffrail_alerts_webhook_failures_total", .counter, "Failed requests to the webhook.",
         value: status.failures),
+      MetricFamily(
+        "taffrail_alerts_dropped_total", .counter, "Alerts that the webhook never got.",
+        value: store.dropped),
       MetricFamily("taffrail_incidents_open", .gauge, "Open incidents.", value: journal.open.count),
     ]
   }
@@ -71,6 +75,7 @@ public final class AlertService: Sendable {
   public func run(
     open: () async throws -> any LogSource, started: () -> Void, emit: (Alert) -> Void
   ) async throws {
+    try await bindStore(to: open)
     let posting = Task { try await post() }
     defer { posting.cancel() }
     var follower = FindingFollower(options, resuming: store.journal)
@@ -99,16 +104,31 @@ public final class AlertService: Sendable {
         outage = (since, isDue)
       }
       if let since, follower.completeSince ?? since > since {
-        note("Skipped to the present; losses and short faults in between were not checked.")
+        let text = "Skipped to the present; losses and short faults in between were not checked."
+        alerts.append(Alert(state: .notice, detail: text))
       }
-      status.withLock { $0.isChecking = outage == nil }
+      let (saveFailure, dropped) = (store.saveFailure, store.dropped)
+      alerts += status.withLock {
+        $0.health.isChecking = outage == nil
+        return $0.health.notices(saveFailure: saveFailure, dropped: dropped)
+      }.map { Alert(state: .notice, detail: $0) }
       if saved == nil { started() }
       if !alerts.isEmpty || saved.map({ .now - $0 >= Self.saveInterval }) ?? true {
+        if outage == nil { try await bindStore(to: open) }
         publish(alerts, of: follower).forEach(emit)
         saved = .now
       }
       try await Task.sleep(for: min(max(.seconds(1), (.now - start) * 40), .seconds(4)))
     }
+  }
+
+  /// Does nothing while `kube-system` cannot be read, as for a tenant or in a new recording.
+  private func bindStore(to open: () async throws -> any LogSource) async throws {
+    let query = ObjectQuery(resource: "namespaces", namespace: "kube-system")
+    guard settings.statePath != nil,
+      let uid = try? await open().objects(query).objects.first?.object?.meta.uid
+    else { return }
+    try store.bind(toCluster: uid)
   }
 
   /// Saves the incidents together with their messages, so that a crash loses neither.
@@ -133,11 +153,12 @@ public final class AlertService: Sendable {
       // Slack accepts one message per second.
       try await Task.sleep(for: .seconds(1))
       guard let body = store.journal.unsent.first else { continue }
-      try await webhook.deliver(body) { failure in
-        status.withLock { $0.failures += 1 }
+      let isDelivered = try await webhook.deliver(body) { failure in
+        status.withLock { ($0.failures, $0.health.isDelivering) = ($0.failures + 1, false) }
         note(failure)
       }
-      store.update { if $0.unsent.first == body { $0.unsent.removeFirst() } }
+      status.withLock { $0.health.isDelivering = isDelivered }
+      store.remove(body, isDelivered: isDelivered)
     }
   }
 }

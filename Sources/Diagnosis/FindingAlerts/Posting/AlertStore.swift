@@ -4,14 +4,24 @@ import Synchronization
 
 /// Keeps the journal, whose unsent messages are the webhook's queue.
 final class AlertStore: Sendable {
+  private struct State {
+    var journal: IncidentJournal
+    var saveFailure: String?
+    var dropped: Int = 0
+  }
+
   static let capacity: Int = 1_000
 
   private let path: String?
   private let lock: FileLock?
   private let note: @Sendable (String) -> Void
-  private let state: Mutex<(journal: IncidentJournal, hasFailed: Bool)>
+  private let state: Mutex<State>
 
   var journal: IncidentJournal { state.withLock(\.journal) }
+  /// The error of the last write, if it failed.
+  var saveFailure: String? { state.withLock(\.saveFailure) }
+  /// The number of messages that left the queue undelivered.
+  var dropped: Int { state.withLock(\.dropped) }
 
   /// - Parameter path: Nil to keep it in memory.
   init(path: String?, scope: String, note: @escaping @Sendable (String) -> Void) throws {
@@ -31,25 +41,41 @@ final class AlertStore: Sendable {
     }
     journal.scope = scope
     (self.path, self.lock, self.note) = (path, lock, note)
-    state = Mutex((journal, false))
+    state = Mutex(State(journal: journal))
   }
 
-  /// A failure to write is reported once, and the alerts continue.
+  /// Ties the file to a cluster, and throws if it belongs to another.
+  func bind(toCluster uid: String) throws {
+    guard let path else { return }
+    try state.withLock { state in
+      guard state.journal.cluster ?? uid == uid else {
+        throw LogToolError(
+          "\(path) has the incidents of another cluster; pass another file with --state")
+      }
+      state.journal.cluster = uid
+    }
+  }
+
+  /// Takes a message off the head of the queue.
+  func remove(_ body: String, isDelivered: Bool) {
+    update { if $0.unsent.first == body { $0.unsent.removeFirst() } }
+    if !isDelivered { state.withLock { $0.dropped += 1 } }
+  }
+
+  /// The alerts continue after a failure to write.
   func update(_ change: (inout IncidentJournal) -> Void) {
     state.withLock { state in
       change(&state.journal)
       if state.journal.unsent.count > Self.capacity {
+        state.dropped += state.journal.unsent.count - Self.capacity
         state.journal.unsent = state.journal.unsent.suffix(Self.capacity)
         note("\(Self.capacity) messages wait for the webhook; dropped the oldest.")
       }
       do {
         try path.map(state.journal.write)
-        state.hasFailed = false
+        state.saveFailure = nil
       } catch {
-        if !state.hasFailed {
-          note("Cannot save the incidents: \(error). A restart may repeat alerts.")
-        }
-        state.hasFailed = true
+        state.saveFailure = "\(error)"
       }
     }
   }

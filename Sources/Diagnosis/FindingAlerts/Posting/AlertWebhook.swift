@@ -48,18 +48,24 @@ public struct AlertWebhook: Sendable {
   /// Retries until the message is accepted, or rejected for good.
   ///
   /// - Parameter note: Receives each failure.
-  func deliver(_ body: String, note: (String) -> Void) async throws {
+  /// - Returns: Whether it was accepted.
+  func deliver(_ body: String, note: (String) -> Void) async throws -> Bool {
     var backoff = Backoff(initialMilliseconds: 1_000, maximumMilliseconds: 60_000)
     while true {
       var delay = Duration.milliseconds(backoff.next())
       do {
         let (status, retryAfter) = try await URLClient.post(json: Array(body.utf8), to: url)
-        if (200..<300).contains(status) { return }
-        guard status >= 500 || status == 408 || status == 429 else {
-          return note("The webhook at \(host) rejected a message with \(status); check --webhook.")
+        if (200..<300).contains(status) { return true }
+        // The message waits for a restart with the right URL. A 403 may be about its content.
+        let isWrongURL = status < 400 || [401, 404, 405, 410].contains(status)
+        guard isWrongURL || status >= 500 || status == 408 || status == 429 else {
+          note("The webhook at \(host) rejected a message with \(status); check --webhook.")
+          return false
         }
         delay = max(delay, .seconds(min(retryAfter ?? 0, 600)))
-        note("The webhook at \(host) responded with \(status); retrying.")
+        note(
+          "The webhook at \(host) responded with \(status); retrying."
+            + (isWrongURL ? " Check --webhook." : ""))
       } catch {
         try Task.checkCancellation()
         note("Cannot reach the webhook at \(host): \(error); retrying.")

@@ -110,7 +110,7 @@ extension CheckCommand {
     }
     try await MonitoringServer(
       host: address.host, port: address.port,
-      unreadiness: { service.isChecking ? nil : "the checks cannot see the cluster's present" },
+      unreadiness: { service.unreadiness },
       metrics: { service.metrics }
     ).serve(during: run)
   }
