@@ -732,7 +732,8 @@ let testTargets: [Target] = [
   tests(
     "EndToEnd", ["ChildProcesses", "ClusterHarness", "TestSupport"],
     exclude: [
-      "Clients", "Emulation", "Guest", "Host", "Plugins", "Registry", "Reports", "Tooling", "Twin",
+      "Clients", "Emulation", "Guest", "Host", "Plugins", "Registry", "Reports", "Soak", "Tooling",
+      "Twin",
     ]),
 ]
 

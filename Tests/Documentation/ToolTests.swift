@@ -59,6 +59,20 @@ struct ToolTests {
     #expect(seeds[0] == seeds[1] && seeds[1] != seeds[2])
   }
 
+  @Test func aResultCountsOnlyForTheSourcesThatItRanOn() throws {
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let script = #"""
+      source "$0/tools/lib.sh"; source "$0/tools/testing/results.sh"
+      root=$1; cd "$root"; mkdir -p Sources tools/{build,packaging}; touch Package.swift tools/package
+      passed() { open_results; for name in a b c; do has_passed $name && printf $name; done; echo .; }
+      open_results; record_check a true; record_check b false; passed
+      (record_check c touch Sources/New.swift) 2>/dev/null; passed
+      rm Sources/New.swift; passed
+      """#
+    #expect(try bash(script, directory.path).outputText == "a.\n.\na.\n")
+  }
+
   private static let outputs: [(line: String, skipNothing: String, status: Int)] = [
     ("➜ Test a() skipped: \"needs helm\"", "1", 1), ("➜ Suite S skipped.", "1", 1),
     ("➜ Test a() skipped.", "", 0), ("✔ Test skipped() passed after 1 seconds.", "1", 0),

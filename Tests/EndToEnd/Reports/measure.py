@@ -9,7 +9,6 @@ import argparse
 import os
 import pathlib
 import signal
-import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -20,7 +19,7 @@ from cases import CASES
 from Harness.wait import LIMIT
 from incidents import INCIDENTS
 from scores import THRESHOLDS, report_proofs, report_scores
-from testbed import Testbed, run
+from testbed import Testbed, enter_network_namespace, run
 from trial import Trial
 
 BUILD = pathlib.Path(__file__).resolve().parents[3] / ".build"
@@ -39,16 +38,6 @@ def parse_arguments():
         help="Save a server's data directory and the recording with the output, for `why --data DIR --at REVISION`.",
     )
     return parser.parse_intermixed_args()
-
-
-def enter_network_namespace():
-    if not os.environ.pop("REPORTS_UNSHARED", None):
-        os.execvpe(
-            "unshare",
-            ["unshare", "-n", sys.executable, "-B", os.path.abspath(__file__), *sys.argv[1:]],
-            {**os.environ, "REPORTS_UNSHARED": "1"},
-        )
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 def measure_all(testbed, cases, prove_only):

@@ -17,6 +17,17 @@ from Harness.wait import LIMIT, until
 from manifests import cm
 
 WRITES_PER_SECOND = 4
+CONFIGURATION = os.path.join(os.path.dirname(__file__), "cluster.conf")
+
+
+def enter_network_namespace():
+    if not os.environ.pop("REPORTS_UNSHARED", None):
+        os.execvpe(
+            "unshare",
+            ["unshare", "-n", sys.executable, "-B", *sys.argv],
+            {**os.environ, "REPORTS_UNSHARED": "1"},
+        )
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 def run(command):
@@ -108,7 +119,8 @@ class EditLock:
 class Testbed:
     """Runs in a temporary working directory. With `keep`, leaves the directories `server` and `recording` in `out`."""
 
-    def __init__(self, binary, out, keep):
+    def __init__(self, binary, out, keep=False, configuration=CONFIGURATION, recorder_flags=()):
+        self.configuration, self.recorder_flags = configuration, recorder_flags
         self.binary, self.out, self.keep = binary, out, keep
         self.edits = EditLock()
 
@@ -116,7 +128,7 @@ class Testbed:
         self.directory = tempfile.mkdtemp(prefix="taffrail-reports-")
         self.home, self.recording = self.directory + "/.taffrail", self.directory + "/recording"
         os.chdir(self.directory)
-        shutil.copy(os.path.join(os.path.dirname(__file__), "cluster.conf"), self.directory)
+        shutil.copy(self.configuration, self.directory)
         os.environ.update(KUBECONFIG=self.home + "/kubeconfig", KUBECACHEDIR=self.directory + "/cache")
         with contextlib.ExitStack() as stack:
             stack.callback(self._wipe)
@@ -127,7 +139,8 @@ class Testbed:
                 stack.callback(self._save)
             url, pki = output("kubectl", "config", "view", "-o", "jsonpath={..server}"), self.home + "/pki"
             self.api = Client(url, pki + "/ca.crt", (pki + "/admin.crt", pki + "/admin.key"))
-            self.recorder = Process([self.binary, "record", "--data", self.recording], self.out + "/recorder")
+            record = [self.binary, "record", "--data", self.recording, *self.recorder_flags]
+            self.recorder = Process(record, self.out + "/recorder")
             stack.callback(self.recorder.stop, signal.SIGTERM)
             self.recorder.printed("Recording")
             self.writer = BusyWriter(self.api)
