@@ -58,6 +58,11 @@ struct LogOptions: ParsableArguments {
       return OpenedLog(source: source, restrictedNamespace: source.restrictedNamespace)
     }
     if let data {
+      guard FileManager.default.isReadableFile(atPath: data) else {
+        throw LogToolError(
+          "\(data) does not exist, or you may not read it; --data takes the directory of "
+            + "`taffrail record`, or a server's")
+      }
       guard try EtcdDirectory.record(in: data) == nil else {
         throw LogToolError(
           "\(data) has no history, because its server runs on etcd; start a server and pass its "

@@ -20,11 +20,11 @@ struct ClusterTarget: ParsableArguments {
     KUBECONFIG, the cluster of `taffrail up`, this server host's cluster, and ~/.kube/config.
     """
 
-  @OptionGroup var options: ConfigurationOptions
   @Option(help: ArgumentHelp("Path to a kubeconfig.", valueName: "file"))
   var kubeconfig: String?
   @Option(help: ArgumentHelp("Kubeconfig context (default: the current one).", valueName: "name"))
   var context: String?
+  @OptionGroup var options: ConfigurationOptions
 
   /// Whether the user gave a kubeconfig flag.
   var namesKubeconfig: Bool { kubeconfig != nil || context != nil }
