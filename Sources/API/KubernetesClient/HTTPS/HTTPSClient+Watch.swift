@@ -103,7 +103,9 @@ extension HTTPSClient {
       }
       guard (200..<300).contains(answer.status) else {
         var status = Self.status(of: answer, parsed: try? JSONValue(parsing: answer.body))
-        if rules != .failover, let wait = answer.retryAfterSeconds { status.retryAfterSeconds = wait }
+        if rules != .failover, let wait = answer.retryAfterSeconds {
+          status.retryAfterSeconds = wait
+        }
         throw status
       }
     } catch let failure as HTTPFailure {
