@@ -463,7 +463,7 @@ let modules: [Target] = [
   module(
     "Tools/DevelopmentTools",
     [
-      "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EtcdStore",
+      "CZlib", "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EtcdStore",
       "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
       "KubernetesRules", "KubernetesSchema", "Linearizability", "Raft", "ServiceProxy",
       "StoreSimulation", logging, nio, nioLocks, nioPosix, nioSSL, protobuf,
@@ -555,7 +555,7 @@ let testTargets: [Target] = [
     [
       "APIRegistry", "APIServer", "Admission", "CZlib", "ChildProcesses", "ClusterConfiguration",
       "EventStore", "HTTPRelay", "HTTPServing", "HostEnrollment", "JSONDocument", "Keyspace",
-      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory", "PeerViews",
+      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory", "Outbound", "PeerViews",
       "TestSupport", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio, nioEmbedded,
       nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
     ]),

@@ -358,7 +358,11 @@ private func logFile(_ path: String, bytes: Int = 100 << 20, backups: Int = 2, a
         _ = try await admin.get("/api")
         return try await !admin.get("/metrics").text.contains("level_total{level=\"None\"} 0")
       }
-      for index in 0..<5 {
+      try await admin.create(Self.maps, Self.map("m0", bytes: 1_000_000))
+      let compressed = try await admin.with("Accept-Encoding", "gzip").get(Self.maps)
+      #expect(compressed.headers["Content-Encoding"] == ["gzip"])
+      #expect(try await log.event(compressed).at("responseObject", "items")?.arrayValue?.count == 2)
+      for index in 1..<5 {
         try await admin.create(Self.maps, Self.map("m\(index)", bytes: 1_000_000))
       }
       let large = try await admin.get(Self.maps)

@@ -38,7 +38,7 @@ final class RequestAudit: Sendable {
     state = Mutex(State(event: event))
   }
 
-  private var level: AuditLevel { state.withLock { $0.decision?.level ?? .off } }
+  var level: AuditLevel { state.withLock { $0.decision?.level ?? .off } }
 
   /// Nil if the policy excludes the request.
   var annotations: AuditAnnotations? { level == .off ? nil : collected }

@@ -15,11 +15,12 @@ final class GzipStream: Sendable {
   /// zlib keeps the address, so it must not change.
   private let state: Mutex<UnsafeMutablePointer<z_stream>>
 
-  init() {
+  /// - Parameter window: zlib's `windowBits`, which also selects the wrapper.
+  init(level: Int32 = Z_BEST_SPEED, window: Int32 = windowBits + gzip) {
     let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
     stream.initialize(to: z_stream())
     let result = deflateInit2_(
-      stream, Z_BEST_SPEED, Z_DEFLATED, Self.windowBits + Self.gzip, Self.memoryLevel,
+      stream, level, Z_DEFLATED, window, Self.memoryLevel,
       Z_DEFAULT_STRATEGY, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size))
     precondition(result == Z_OK, "zlib is out of memory or has an incompatible version")
     state = Mutex(stream)
@@ -35,6 +36,11 @@ final class GzipStream: Sendable {
   /// Appends what there is so far of the form of `piece` and those before.
   func compress(_ piece: ByteBuffer, to output: inout ByteBuffer) {
     run(piece, Z_NO_FLUSH, to: &output)
+  }
+
+  /// Compresses `chunk`, and appends all pending output up to a byte boundary.
+  func flush(_ chunk: ByteBuffer, to output: inout ByteBuffer) {
+    run(chunk, Z_SYNC_FLUSH, to: &output)
   }
 
   /// Appends what is left. Nothing may follow.

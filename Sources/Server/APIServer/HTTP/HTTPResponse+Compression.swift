@@ -31,13 +31,13 @@ final class Compressions: Sendable {
 
 extension HTTPResponse {
   /// What is shorter goes as it is. As upstream.
-  private static let shortBytes = 128 * 1024
+  static let shortBytes: Int = 128 * 1024
 
   /// The response in gzip's form, where it is long and the client takes that.
   func compressed(for request: APIRequest, among compressions: Compressions) -> HTTPResponse {
     if case .bytes(let bytes) = body, bytes.count <= Self.shortBytes { return self }
     guard status == .ok, request.method != .HEAD, request.streamed == nil,
-      Self.takesGzip(request.headers)
+      Self.takesGzip(request.headers), !headers.contains(name: "Content-Encoding")
     else { return self }
     var first: [ByteBuffer] = []
     let rest: ResponsePieces
@@ -59,10 +59,15 @@ extension HTTPResponse {
       }
     case .stream, .upgraded: return self
     }
+    return withGzipBody(Self.compressed(first, then: rest, share))
+  }
+
+  /// Returns the response with an already compressed body, and the headers for it.
+  func withGzipBody(_ body: ResponsePieces) -> HTTPResponse {
     var response = self
     response.headers.replaceOrAdd(name: "Content-Encoding", value: "gzip")
     response.headers.add(name: "Vary", value: "Accept-Encoding")
-    response.body = .pieces(Self.compressed(first, then: rest, share))
+    response.body = .pieces(body)
     return response
   }
 
@@ -76,7 +81,7 @@ extension HTTPResponse {
   }
 
   /// Whether `gzip` stands in the list, as upstream reads it: who gives it a weight does not get it.
-  private static func takesGzip(_ headers: HTTPHeaders) -> Bool {
+  static func takesGzip(_ headers: HTTPHeaders) -> Bool {
     guard let accepted = headers.first(name: "accept-encoding") else { return false }
     return accepted.utf8.split(separator: UInt8(ascii: ",")).contains {
       Substring($0).trimmed == "gzip"

@@ -10,6 +10,11 @@ import YAMLDocument
 struct ListLayout: Sendable {
   typealias ItemWriter = @Sendable (Entry, inout ByteBuffer) throws -> Void
 
+  /// Ends a list that fails after its status is sent. No format accepts a body that ends so.
+  static let invalidTail: [UInt8] = [0]
+  /// The time after which a chunk ends, so that the event loop can move on.
+  static let chunkTime: TimeAmount = .milliseconds(1)
+
   var head: [UInt8]
   var separator: UInt8?
   var tail: [UInt8]
@@ -39,6 +44,25 @@ struct ListLayout: Sendable {
     }
   }
 
+  /// Returns whether the items exceed `limit` bytes both as stored and as encoded.
+  func exceeds(_ limit: Int, _ items: ListCursor) -> Bool {
+    func sumExceeds(_ size: (Entry) -> Int?) -> Bool {
+      var (items, total) = (items, 0)
+      while total <= limit, let bytes = items.current.flatMap(size) {
+        total += bytes
+        items.advance()
+      }
+      return total > limit
+    }
+    guard sumExceeds(\.valueCount) else { return false }
+    var item = ByteBuffer()
+    return sumExceeds { entry in
+      item.clear()
+      // The body meets the same error, and reports it.
+      return (try? write(entry, &item)).map { item.readableBytes }
+    }
+  }
+
   /// Returns a body that encodes the items as the client reads them.
   ///
   /// A chunk ends by the bytes read, or after a millisecond, because YAML is slow to write.
@@ -51,7 +75,7 @@ struct ListLayout: Sendable {
         output.reserveCapacity(share.bytes)
         if state.isFirst { output.writeBytes(head) }
         var read = 0
-        let deadline = NIODeadline.now() + .milliseconds(1)
+        let deadline = NIODeadline.now() + Self.chunkTime
         while let entry = state.items.current {
           let size = entry.valueCount
           if share.isFull(read, objectBytes: size) || read > 0 && .now() >= deadline {
@@ -59,9 +83,8 @@ struct ListLayout: Sendable {
           }
           if let separator, !state.isFirst { output.writeInteger(separator) }
           do { try write(entry, &output) } catch {
-            // The status is sent already. No format accepts a body that ends in this byte.
             state.isEnded = true
-            return ByteBuffer(bytes: [0])
+            return ByteBuffer(bytes: Self.invalidTail)
           }
           (read, state.isFirst) = (read + size, false)
           state.items.advance()

@@ -6,7 +6,7 @@ import UserText
 /// Serves resources over HTTP: decodes a request, calls its handler and encodes the result.
 final class RESTHandler: Sendable {
   private let decoder: RequestDecoder
-  private let encoder: ResponseEncoder
+  let encoder: ResponseEncoder
   private let resources: ResourceHandler
   private let watches: WatchHandler
   private let logs: PodLogHandler

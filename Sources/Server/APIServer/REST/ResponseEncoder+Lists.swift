@@ -68,8 +68,29 @@ extension ResponseEncoder {
       }
     }
     var response = HTTPResponse(contentType: representation.contentType, bytes: [])
+    if Self.reusesSegments(call), layout.exceeds(HTTPResponse.shortBytes, items),
+      let seat = compressions.begin()
+    {
+      let list = CompressedList(items, layout: layout, format: representation.format, cache: segments)
+      return response.withGzipBody(list.body(share: listPieces.begin(), seat: seat))
+    }
     response.body = .pieces(layout.body(items, share: listPieces.begin()))
     return response
+  }
+
+  /// Whether a long list is a `CompressedList`. The dispatcher compresses the others, after it has
+  /// audited and indented them.
+  private static func reusesSegments(_ call: ResourceCall) -> Bool {
+    let (request, format) = (call.request, call.representation.format)
+    return request.method == .GET && HTTPResponse.takesGzip(request.headers)
+      && isCacheable(call.resource) && call.representation.transform == .none
+      && (format == .protobuf || format == .json && !request.wantsLines)
+      && request.audit?.level != .requestResponse
+  }
+
+  /// Decrypted and converted objects are copies, which no later list would find.
+  private static func isCacheable(_ resource: ResourceInfo) -> Bool {
+    resource.custom == nil && !resource.isEncryptedAtRest && resource.gvr == resource.storageGVR
   }
 
   /// The envelope begins with its length, so a first pass encodes every item and keeps none.
@@ -78,9 +99,7 @@ extension ResponseEncoder {
     _ transcoder: ObjectTranscoder?, served: @escaping @Sendable (Entry) -> [UInt8]
   ) async throws(APIStatus) -> ListLayout {
     guard let transcoder, let kind = transcoder.protobuf else { throw .notAcceptable }
-    // Decrypted and converted objects are copies, which no later list would find.
-    let isCached =
-      resource.custom == nil && !resource.isEncryptedAtRest && resource.gvr == resource.storageGVR
+    let isCached = Self.isCacheable(resource)
     @Sendable func item(_ entry: Entry) throws(APIStatus) -> [UInt8] {
       func encode() throws(APIStatus) -> [UInt8] { try transcoder.item(served(entry)) }
       return try isCached

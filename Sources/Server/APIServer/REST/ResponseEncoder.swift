@@ -12,6 +12,8 @@ struct ResponseEncoder: Sendable {
   let registry: Registry
   let listPieces: ListPieces = ListPieces()
   let protobufItems: ProtobufCache = ProtobufCache()
+  let segments: SegmentCache = SegmentCache()
+  let compressions: Compressions = Compressions()
 
   func respond(_ result: ResourceResult, _ call: ResourceCall) async throws(APIStatus)
     -> HTTPResponse

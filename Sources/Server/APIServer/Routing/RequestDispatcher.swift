@@ -9,7 +9,6 @@ final class RequestDispatcher: Sendable {
   let handlers: Handlers
   /// Nil if auditing is off.
   let auditor: Auditor?
-  private let compressions: Compressions = Compressions()
 
   init(filters: FilterChain, routes: RouteTable, handlers: Handlers, auditor: Auditor?) {
     self.filters = filters
@@ -101,7 +100,8 @@ final class RequestDispatcher: Sendable {
     if !response.headers.contains(name: "Cache-Control") {
       response.headers.add(name: "Cache-Control", value: "no-cache, private")
     }
-    return response.laidOut(for: request).compressed(for: request, among: compressions)
+    return response.laidOut(for: request)
+      .compressed(for: request, among: handlers.rest.encoder.compressions)
   }
 
   private func count(
