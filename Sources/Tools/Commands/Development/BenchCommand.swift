@@ -41,7 +41,7 @@ struct BenchCommand: AsyncParsableCommand {
     var pods = 5_000
     @Option(help: "Number of leader failovers to measure.")
     var failovers = 10
-    @Option(help: "Duration of each store benchmark, in seconds.")
+    @Option(help: "Duration of each store benchmark and each timed API read, in seconds.")
     var seconds = 5
     @Option(help: "Cluster size for the API benchmarks.")
     var servers: Servers = .both
@@ -85,6 +85,19 @@ struct BenchCommand: AsyncParsableCommand {
     var kubeApiserver = false
     @Flag(help: "In the API suite, only create pods and read them, on one server with its own store.")
     var readsOnly: Bool = false
+    @Flag(help: "In the API suite, accept gzip only where a result's name says so.")
+    var disableCompression: Bool = false
+    @Flag(help: "In the API suite, use protobuf only where a result's name says so.")
+    var disableProtobuf: Bool = false
+
+    private var apiOptions: APIBench.Options {
+      var options = APIBench.Options()
+      options.readsOnly = readsOnly
+      options.seconds = Double(seconds)
+      options.encoding = ClientEncoding(
+        usesProtobuf: !disableProtobuf, acceptsGzip: !disableCompression)
+      return options
+    }
 
     func validate() throws {
       guard (1...1_000_000).contains(pods), (0...1_000).contains(failovers),
@@ -160,18 +173,19 @@ struct BenchCommand: AsyncParsableCommand {
         var bench = StandaloneBench(
           binary: Self.binary, folder: home, pods: pods, connections: connections,
           objects: readsOnly ? 0 : objects, informers: informers, informedPods: informedPods)
-        bench.readsOnly = readsOnly
+        bench.options = apiOptions
         try await bench.run(into: &report, progress: { progress($0) })
       }
       if part != .store, !readsOnly, etcd || kubeApiserver {
-        try await ServerOnEtcdBench(
-          binary: Self.binary, directory: home + "/on-etcd", pods: pods, connections: connections
-        ).run(into: &report, progress: { progress($0) })
+        var bench = ServerOnEtcdBench(
+          binary: Self.binary, directory: home + "/on-etcd", pods: pods, connections: connections)
+        bench.options = apiOptions
+        try await bench.run(into: &report, progress: { progress($0) })
       }
       if part != .store, kubeApiserver {
         var bench = KubeAPIServerBench(
           folder: home + "/kube-apiserver", pods: pods, connections: connections)
-        bench.readsOnly = readsOnly
+        bench.options = apiOptions
         try await bench.run(into: &report, progress: { progress($0) })
       }
       if part != .store, !readsOnly, servers != .one {
@@ -180,17 +194,22 @@ struct BenchCommand: AsyncParsableCommand {
         let clients = try ClusterClients(
           configuration: configuration, home: clusterHome, userAgent: "taffrail-bench")
         defer { clients.shutDown() }
-        try await APIBench(
+        var bench = try APIBench(
           part: "three servers", kubeconfig: KubeConfiguration.load(path: clusterHome.kubeconfig),
           servers: configuration.servers.map { ($0.apiAddress.host, $0.apiAddress.port) },
           processes: await clients.status().replicas.compactMap { $0.pid.map { [Int32($0)] } },
-          pods: pods, connections: connections
-        ).run(into: &report, progress: { progress($0) })
+          pods: pods, connections: connections)
+        bench.options = apiOptions
+        try await bench.run(into: &report, progress: { progress($0) })
         try await FailoverBench(clients: clients, failovers: failovers).run(
           into: &report, progress: { progress($0) })
       }
       let table = report.table(comparedWith: earlier)
       print(ColumnText.render(header: table.header, rows: table.rows))
+      let targets = APIBench.targets(in: report)
+      if !targets.isEmpty {
+        print("\n" + ColumnText.render(header: BenchTarget.header, rows: targets.map(\.cells)))
+      }
       if let json {
         try (report.json.text + "\n").write(toFile: json, atomically: true, encoding: .utf8)
       }

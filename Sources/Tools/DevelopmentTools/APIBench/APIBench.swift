@@ -1,8 +1,20 @@
 import KubernetesClient
+import NIOCore
 
 /// Measures API servers as clients see them: over HTTP/2 with TLS, from one thread of this
 /// process, and what the servers' processes take meanwhile.
 public struct APIBench: Sendable {
+  /// Settings that all servers of a comparison share.
+  public struct Options: Sendable {
+    /// Whether the run ends after the reads, and leaves its pods.
+    public var readsOnly: Bool = false
+    public var encoding: ClientEncoding = ClientEncoding()
+    /// The duration of each measurement of an encoding.
+    public var seconds: Double = 5
+
+    public init() {}
+  }
+
   /// What is measured; the name of the report's part.
   public var part: String
   public var kubeconfig: KubeConfiguration
@@ -16,8 +28,7 @@ public struct APIBench: Sendable {
   /// Lists, watched writes and who makes these are this many times fewer: for a server that takes minutes for
   /// them, and ends watches that fall behind.
   var patience = 1
-  /// Whether the run ends after the reads, and leaves its pods.
-  public var readsOnly: Bool = false
+  public var options: Options = Options()
 
   public init(
     part: String, kubeconfig: KubeConfiguration, servers: [(host: String, port: Int)],
@@ -56,7 +67,7 @@ public struct APIBench: Sendable {
     let objects = BenchObjects(
       namespace: "bench-\(String(UInt32.random(in: 0 ... .max), radix: 36))")
     try await makeNamespace(objects, connections)
-    let pods = self.pods
+    let (pods, readsOnly, encoding) = (self.pods, options.readsOnly, options.encoding)
     func requests(
       _ name: String, count: Int, status: Int,
       _ request: @escaping @Sendable (Int) -> LoadRequest
@@ -64,15 +75,20 @@ public struct APIBench: Sendable {
       progress("\(part): \(name)")
       let meter = CPUMeter(processes.joined())
       let threads = processes.map { ThreadMeter($0) }
-      let result = try await connections.run(
-        workers: workers, count: count, status: status, request: request)
+      let result = try await connections.run(workers: workers, count: count, status: status) {
+        encoding.accepting(request($0))
+      }
       report.add(part, "\(name), \(workers) clients", result.latency, per: "requests")
       meter.add(name, count: count, to: &report, part: part)
       for (number, meter) in threads.enumerated() where ["create", "get"].contains(name) {
         meter.add("\(name), server \(number + 1)", count: count, to: &report, part: part)
       }
     }
-    try await requests("create", count: pods, status: 201) { objects.pod($0) }
+    func creates(_ name: String, _ request: (Int) throws -> LoadRequest) async throws {
+      let bodies = try (0..<pods).map(request)
+      try await requests(name, count: pods, status: 201) { bodies[$0] }
+    }
+    try await creates("create") { try encoding.encoded(objects.pod($0)) }
     try await requests("get", count: pods * 4, status: 200) {
       .get("\(objects.podsPath)/pod-\($0 % pods)")
     }
@@ -82,6 +98,7 @@ public struct APIBench: Sendable {
     try await requests("status patch", count: readsOnly ? pods : pods * 2, status: 200) {
       objects.statusPatch($0, of: pods)
     }
+    try await firstList(objects, connections, into: &report)
     try await lists(objects, connections, into: &report, progress: progress)
     for (number, processes) in processes.enumerated() {
       report.add(
@@ -92,11 +109,8 @@ public struct APIBench: Sendable {
     if readsOnly { return try await connections.close() }
     try await watches(objects, generator, connections, into: &report, progress: progress)
     try await requests("delete", count: pods, status: 200) { objects.delete($0) }
-    try await requests("create pods unlike each other", count: pods, status: 201) {
-      objects.unlikePod($0)
-    }
-    let bodies = try (0..<pods).map { try objects.pod($0).inProtobuf() }
-    try await requests("create, protobuf", count: pods, status: 201) { bodies[$0] }
+    try await creates("create pods unlike each other") { try encoding.encoded(objects.unlikePod($0)) }
+    try await creates("create, protobuf") { try objects.pod($0).inProtobuf() }
     _ = try await connections.one(LoadRequest(method: "DELETE", path: objects.podsPath))
     _ = try await connections.one(
       LoadRequest(method: "DELETE", path: "/api/v1/namespaces/\(objects.namespace)"))
@@ -137,12 +151,12 @@ public struct APIBench: Sendable {
       ("full list of \(pods) pods", "", 40), ("list by label", "?labelSelector=shard%3D7", 400),
     ] {
       progress("\(part): \(name)")
-      let path = objects.podsPath + query
+      let request = options.encoding.accepting(.get(objects.podsPath + query))
       let count = count / patience
-      _ = try await connections.one(.get(path))
+      _ = try await connections.one(request)
       let meter = CPUMeter(processes.joined())
       let result = try await connections.run(workers: 4, count: count, status: 200) { _ in
-        .get(path)
+        request
       }
       report.add(part, name, result.megabytesPerSecond, "MB/s")
       report.add(part, "\(name), each", Double(result.bytes) / 1e6 / Double(count), "MB")
@@ -157,15 +171,16 @@ public struct APIBench: Sendable {
     for _ in 0..<(10 / patience) {
       var token = ""
       repeat {
-        let answer = try await connections.one(
-          .get("\(objects.podsPath)?limit=500" + (token.isEmpty ? "" : "&continue=\(token)")),
-          keptBytes: 2048)
+        let path = "\(objects.podsPath)?limit=500" + (token.isEmpty ? "" : "&continue=\(token)")
+        let answer = try await connections.response(
+          to: options.encoding.accepting(.get(path)), keptBytes: 2048)
         guard answer.status == 200 else {
-          throw LoadGenerator.Failure(description: "a page request returned \(answer)")
+          throw LoadGenerator.Failure(
+            description: "a page request returned \(answer.status): \(String(buffer: answer.beginning))")
         }
         bytes += answer.bytes
         pages += 1
-        token = Self.continueToken(answer.beginning)
+        token = options.encoding.continueToken(Array(buffer: answer.beginning))
       } while !token.isEmpty
     }
     let seconds = Double(nanoseconds(ContinuousClock.now - start)) / 1e9
@@ -197,7 +212,7 @@ public struct APIBench: Sendable {
       let result = try await watching.watch(
         "\(path)?watch=1&resourceVersion=\(Self.resourceVersion(version.beginning))",
         writing: writing, writers: max(1, workers / patience), writes: writes, status: 200,
-        marker: BenchObjects.marker
+        encoding: options.encoding
       ) { number, time in
         name == "pods"
           ? objects.touchPod(number, of: pods, at: time)

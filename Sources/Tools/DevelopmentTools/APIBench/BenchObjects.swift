@@ -101,6 +101,8 @@ struct BenchObjects: Sendable {
 
   /// In JSON what stands before those digits.
   static let marker = #""t":""#
+  /// The same in protobuf: the key's length, the key, and the value's tag and length.
+  static let protobufMarker: String = "\u{1}t\u{12}\u{10}"
 
   private static func digits(_ nanoseconds: UInt64) -> String {
     let text = String(nanoseconds)

@@ -10,7 +10,7 @@ public struct KubeAPIServerBench: Sendable {
   public var folder: String
   public var pods: Int
   public var connections: Int
-  public var readsOnly: Bool = false
+  public var options: APIBench.Options = APIBench.Options()
 
   /// It lists and sends events at a tenth of the rate and less.
   private static let patience = 10
@@ -33,7 +33,7 @@ public struct KubeAPIServerBench: Sendable {
       part: part, kubeconfig: server.kubeconfig, servers: [(server.host, server.port)],
       processes: [server.processes], pods: pods, connections: connections)
     bench.patience = Self.patience
-    bench.readsOnly = readsOnly
+    bench.options = options
     try await bench.run(into: &report, progress: progress)
   }
 }

@@ -1,7 +1,7 @@
 import NIOCore
 
 /// One HTTP/2 connection of the load generator, on its event loop alone. It decodes no more than
-/// frame headers and statuses, so that what is measured is the server.
+/// frame headers, statuses and gzip, so that what is measured is the server.
 final class LoadConnection: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -16,6 +16,8 @@ final class LoadConnection: ChannelInboundHandler {
   private struct Stream {
     var answer = Answer()
     var keptBytes: Int
+    var acceptsGzip: Bool
+    var inflater: ResponseInflater?
     /// Bytes taken since the stream's window was last opened.
     var consumed = 0
     var onData: ((ByteBuffer) -> Void)?
@@ -46,7 +48,8 @@ final class LoadConnection: ChannelInboundHandler {
     guard context != nil else { return onEnd(Answer()) }
     let id = nextStream
     nextStream += 2
-    streams[id] = Stream(keptBytes: keptBytes, onData: onData, onEnd: onEnd)
+    streams[id] = Stream(
+      keptBytes: keptBytes, acceptsGzip: request.acceptsGzip, onData: onData, onEnd: onEnd)
     LoadFrames.write(
       request, authority: authority, stream: id, maximumFrame: 16_384, into: &output)
     if !isReading { flush() }
@@ -141,7 +144,8 @@ final class LoadConnection: ChannelInboundHandler {
     if kind == LoadFrames.Kind.data || kind == LoadFrames.Kind.headers,
       flags & LoadFrames.Flag.endStream != 0, let stream = streams.removeValue(forKey: id)
     {
-      stream.onEnd(stream.answer)
+      guard let inflater = stream.inflater else { return stream.onEnd(stream.answer) }
+      inflater.finish(on: ready.futureResult.eventLoop).assumeIsolated().whenSuccess(stream.onEnd)
     }
   }
 
@@ -153,6 +157,14 @@ final class LoadConnection: ChannelInboundHandler {
       consumed = 0
     }
     guard let index = streams.index(forKey: id) else { return }
+    if streams.values[index].acceptsGzip, streams.values[index].answer.bytes == 0,
+      payload.readableBytesView.first == ResponseInflater.magic
+    {
+      let stream = streams.values[index]
+      streams.values[index].inflater = ResponseInflater(
+        status: stream.answer.status, keptBytes: stream.keptBytes)
+    }
+    streams.values[index].inflater?.append(payload)
     streams.values[index].answer.bytes += length
     streams.values[index].consumed += length
     let kept = streams.values[index].answer.beginning.readableBytes

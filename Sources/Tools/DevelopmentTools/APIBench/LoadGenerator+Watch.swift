@@ -17,18 +17,18 @@ struct WatchResult: Sendable {
 extension LoadGenerator.Connections {
   /// Watches `path` on every connection while `writers` on connections of their own make `writes`
   /// writes. `write` gets a number and the present time in nanoseconds, which stands in the object
-  /// behind `marker` as 16 digits; one watcher in eight reads it.
+  /// behind `BenchObjects.marker` as 16 digits; one watcher in eight reads it.
   ///
   /// Returns when every watcher has seen every write.
   func watch(
     _ path: String, writing connections: LoadGenerator.Connections, writers: Int, writes: Int,
-    status: Int, marker: String,
+    status: Int, encoding: ClientEncoding,
     write: @escaping @Sendable (_ number: Int, _ nanoseconds: UInt64) -> LoadRequest
   ) async throws -> WatchResult {
     try await loop.flatSubmit { () -> EventLoopFuture<WatchResult> in
       let run = WatchRun(
         loop: loop, watchers: bound.count, writes: writes, status: status,
-        marker: Array(marker.utf8), write: write)
+        encoding: encoding, write: write)
       for (number, connection) in bound.enumerated() {
         run.watch(path, on: connection.value, looks: number % 8 == 0)
       }
@@ -52,6 +52,7 @@ private final class WatchRun {
   private let watchers: Int
   private let writes: Int
   private let status: Int
+  private let encoding: ClientEncoding
   private let marker: [UInt8]
   private let write: (Int, UInt64) -> LoadRequest
   private var begun = 0
@@ -64,22 +65,25 @@ private final class WatchRun {
   private var isDone = false
 
   init(
-    loop: any EventLoop, watchers: Int, writes: Int, status: Int, marker: [UInt8],
+    loop: any EventLoop, watchers: Int, writes: Int, status: Int, encoding: ClientEncoding,
     write: @escaping (Int, UInt64) -> LoadRequest
   ) {
     self.loop = loop
     self.watchers = watchers
     self.writes = writes
     self.status = status
-    self.marker = marker
+    self.encoding = encoding
+    marker = Array((encoding.usesProtobuf ? BenchObjects.protobufMarker : BenchObjects.marker).utf8)
     self.write = write
     started = loop.makePromise()
     done = loop.makePromise()
   }
 
   func watch(_ path: String, on connection: LoadConnection, looks: Bool) {
-    connection.send(.get(path)) { [self] part in
-      count(part, looks: looks)
+    var frames = FrameCounter()
+    connection.send(encoding.accepting(.get(path))) { [self] part in
+      let found = encoding.usesProtobuf ? frames.count(part) : Self.lines(in: part)
+      count(found, in: part, looks: looks)
     } onEnd: { [self] _ in
       fail("a watch ended early")
     }
@@ -107,8 +111,8 @@ private final class WatchRun {
     guard begun < writes, !isDone else { return }
     let number = begun
     begun += 1
-    connection.send(write(number, NIODeadline.now().uptimeNanoseconds), keptBytes: 300) {
-      [self] answer in
+    let request = encoding.accepting(write(number, NIODeadline.now().uptimeNanoseconds))
+    connection.send(request, keptBytes: 300) { [self] answer in
       guard answer.status == status else {
         return fail(
           "a write returned \(answer.status): \(String(buffer: answer.beginning))")
@@ -118,9 +122,7 @@ private final class WatchRun {
     }
   }
 
-  private func count(_ part: ByteBuffer, looks: Bool) {
-    guard begins > 0 else { return }
-    bytes += part.readableBytes
+  private static func lines(in part: ByteBuffer) -> Int {
     var found = 0
     part.withUnsafeReadableBytes { raw in
       // Events are long and ends of lines few: the C library looks for them faster than a loop.
@@ -132,6 +134,12 @@ private final class WatchRun {
         rest = rest.dropFirst(base.distance(to: UnsafeRawPointer(end)) + 1)
       }
     }
+    return found
+  }
+
+  private func count(_ found: Int, in part: ByteBuffer, looks: Bool) {
+    guard begins > 0 else { return }
+    bytes += part.readableBytes
     events += found
     if looks { part.withUnsafeReadableBytes { look($0) } }
     if events >= watchers * writes { finish() }

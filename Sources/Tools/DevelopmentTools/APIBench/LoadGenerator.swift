@@ -114,11 +114,15 @@ final class LoadGenerator: Sendable {
     func one(_ request: LoadRequest, keptBytes: Int = 4096) async throws
       -> (status: Int, bytes: Int, beginning: String)
     {
+      let response = try await response(to: request, keptBytes: keptBytes)
+      return (response.status, response.bytes, String(buffer: response.beginning))
+    }
+
+    /// Sends one request whose response need not be text.
+    func response(to request: LoadRequest, keptBytes: Int) async throws -> LoadConnection.Answer {
       try await loop.flatSubmit {
-        let done = loop.makePromise(of: (status: Int, bytes: Int, beginning: String).self)
-        bound[0].value.send(request, keptBytes: keptBytes) { answer in
-          done.succeed((answer.status, answer.bytes, String(buffer: answer.beginning)))
-        }
+        let done = loop.makePromise(of: LoadConnection.Answer.self)
+        bound[0].value.send(request, keptBytes: keptBytes, onEnd: { done.succeed($0) })
         return done.futureResult
       }.get()
     }

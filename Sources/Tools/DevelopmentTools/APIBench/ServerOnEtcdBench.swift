@@ -8,6 +8,7 @@ public struct ServerOnEtcdBench: Sendable {
   public var directory: String
   public var pods: Int
   public var connections: Int
+  public var options: APIBench.Options = APIBench.Options()
 
   public init(binary: String, directory: String, pods: Int, connections: Int) {
     self.binary = binary
@@ -27,10 +28,11 @@ public struct ServerOnEtcdBench: Sendable {
     let server = try await BenchedServer.start(
       binary: binary, data: directory + "/server", arguments: ["--etcd-servers", etcd.urls[0]])
     defer { server.stop() }
-    try await APIBench(
+    var bench = APIBench(
       part: part, kubeconfig: server.kubeconfig,
       servers: [(server.kubeconfig.host, server.kubeconfig.port)],
-      processes: [[server.pid] + etcd.processes], pods: pods, connections: connections
-    ).run(into: &report, progress: progress)
+      processes: [[server.pid] + etcd.processes], pods: pods, connections: connections)
+    bench.options = options
+    try await bench.run(into: &report, progress: progress)
   }
 }

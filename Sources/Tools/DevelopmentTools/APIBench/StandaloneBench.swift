@@ -12,7 +12,7 @@ public struct StandaloneBench: Sendable {
   /// Informers that list and watch at one time; 0 leaves that out.
   public var informers: Int
   public var informedPods: Int
-  public var readsOnly: Bool = false
+  public var options: APIBench.Options = APIBench.Options()
 
   public init(
     binary: String, folder: String, pods: Int, connections: Int, objects: Int, informers: Int,
@@ -49,7 +49,7 @@ public struct StandaloneBench: Sendable {
       part: Self.part, kubeconfig: server.kubeconfig,
       servers: [(server.kubeconfig.host, server.kubeconfig.port)], processes: [[server.pid]],
       pods: pods, connections: connections)
-    bench.readsOnly = readsOnly
+    bench.options = options
     return bench
   }
 
@@ -107,7 +107,7 @@ public struct StandaloneBench: Sendable {
     }
     let listed = try await connections.run(
       workers: informers, count: informers, status: 200
-    ) { _ in .get(objects.podsPath + "?resourceVersion=0") }
+    ) { _ in options.encoding.accepting(.get(objects.podsPath + "?resourceVersion=0")) }
     report.add(
       Self.part, "\(informers) informers' lists at once", listed.latency.elapsedSeconds, "s")
     report.add(
@@ -117,7 +117,7 @@ public struct StandaloneBench: Sendable {
     let watched = try await connections.watch(
       "\(objects.podsPath)?watch=1&resourceVersion="
         + APIBench.resourceVersion(version.beginning),
-      writing: writing, writers: 4, writes: 100, status: 200, marker: BenchObjects.marker
+      writing: writing, writers: 4, writes: 100, status: 200, encoding: options.encoding
     ) { objects.touchPod($0, of: pods, at: $1) }
     report.add(
       Self.part, "\(informers) informers' watches", watched.eventsPerSecond, "events/s")
