@@ -331,7 +331,7 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterConfiguration", "ComponentHealth", "ContainerRuntime",
       "HostEnrollment", "KubernetesClient", "KubernetesCore", "NodeSettings", "PodNetwork",
-      "Supervision", "UserText",
+      "Supervision", "UserText", argumentParser,
     ]),
   module(
     "Launch/LocalCluster",
@@ -628,7 +628,7 @@ let testTargets: [Target] = [
     "Launch/HostAgentTests",
     [
       "ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment", "KubernetesCore",
-      "NodeSettings", "Supervision", "TestSupport",
+      "NodeSettings", "Supervision", "TestSupport", argumentParser,
     ]),
   tests(
     "Launch/LocalClusterTests",

@@ -24,6 +24,11 @@ public struct HostRecord: Sendable, Hashable, Codable {
   public var joined: Date
   /// True once the node's certificates carry `enrollment`. Until then, one without any is accepted.
   public var isCertified: Bool?
+  /// True if another host has moved to one of its addresses, until this one repeats its join.
+  public var isDisplaced: Bool?
+
+  /// The cluster addresses that no other host may have.
+  public var heldAddresses: [String] { isDisplaced == true ? [] : host.addresses.cluster }
 
   public var enrollment: EnrollmentID { EnrollmentID(secretHash: secretHash) }
 

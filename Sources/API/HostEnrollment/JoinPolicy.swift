@@ -75,7 +75,8 @@ public struct JoinPolicy: Sendable {
   /// Admits an authenticated request, or throws the reason to reject it.
   public func admit(_ request: JoinRequest) throws(EnrollmentError) -> Admission {
     var host = request.host
-    if let error = host.validationError ?? host.familyError(in: configuration.podRanges.families) {
+    if let error = host.validationError ?? host.familyError(in: configuration.podRanges.families)
+      ?? host.addresses.externalError(in: configuration.cluster) {
       throw EnrollmentError(400, error)
     }
     guard request.hostSecret.utf8.count >= 32, request.isServer || request.keys?.isValid == true
@@ -85,7 +86,7 @@ public struct JoinPolicy: Sendable {
       return try readmit(
         host, isServer: request.isServer, from: request.clusterID, routes: request.routes, own)
     }
-    if !request.isServer { host.alternativeNames = [] }
+    if !request.isServer { host.addresses.alternativeNames = [] }
     if own == nil, let secret = request.formerSecret,
       let former = records.first(where: { $0.host.name == host.name }),
       former.isOwned(bySecret: secret)
@@ -145,9 +146,9 @@ public struct JoinPolicy: Sendable {
   {
     var recorded = own.host
     recorded.serverID = host.serverID
-    guard recorded.addresses == host.addresses, recorded.server == host.server else {
+    guard recorded.addresses.cluster == host.addresses.cluster, recorded.server == host.server else {
       throw EnrollmentError(
-        409, "the cluster knows this host at \(own.host.addressList); repeat `taffrail join`")
+        409, "the cluster knows this host at \(own.host.addresses.clusterList); repeat `taffrail join`")
     }
     return try readmit(recorded, isServer: host.serverID != nil, from: cluster.id, routes: [], own)
   }
@@ -169,11 +170,9 @@ public struct JoinPolicy: Sendable {
     var record = own
     record.host = requested
     record.host.serverID = own.host.serverID
-    if !isServer { record.host.alternativeNames = [] }
+    if !isServer { record.host.addresses.alternativeNames = [] }
     var released: [HostRecord] = []
-    if (record.host.addresses, record.host.alternativeNames)
-      != (own.host.addresses, own.host.alternativeNames)
-    {
+    if record.host.addresses != own.host.addresses {
       released = try claim(record.host, isServer: isServer, routes: routes, own: own, hasNode: true)
     }
     guard isServer else { return Admission(record: record, released: released) }
@@ -217,7 +216,7 @@ public struct JoinPolicy: Sendable {
     }
     try checkAddress(of: host, holder: holders.first)
     if let overlap = HostRoute.overlap(
-      addresses: host.addresses, routes: routes, with: configuration.cluster)
+      addresses: host.addresses.cluster, routes: routes, with: configuration.cluster)
     {
       throw EnrollmentError(409, "\(overlap); remove or renumber that network, then join again")
     }
@@ -253,27 +252,29 @@ public struct JoinPolicy: Sendable {
     if let holder {
       throw EnrollmentError(
         409,
-        "duplicate address: host \(holder.host.name) already uses \(host.addressList) or an "
-          + "address given with --san; choose another. If that host is gone for good, run "
+        "duplicate address: host \(holder.host.name) already uses \(host.addresses.clusterList) or an "
+          + "address given with --san or --node-external-ip; choose another. If that host is gone for good, run "
           + release(holder.host.name, holder))
     }
     // Every API server's certificate has 127.0.0.1, so no kubelet's may.
-    let isLocalCluster = configuration.host.ipAddresses?.primary.isLoopback == true
-    for address in host.addresses.compactMap({ IPAddress($0) })
+    let isLocalCluster = configuration.host.addresses.clusterIPs?.primary.isLoopback == true
+    for address in host.addresses.cluster.compactMap({ IPAddress($0) })
     where address == .loopback || address.isLoopback != isLocalCluster {
       throw EnrollmentError(
         409, "the other hosts cannot reach this one at \(address); give another with --address")
     }
   }
 
-  /// Whether two hosts share an address, or a worker's certificate would be valid for a server.
+  /// Whether a host has or publishes the other's cluster address, or a worker's certificate would
+  /// be valid for a server.
   private func conflicts(_ first: HostConfiguration, isServer: Bool, _ second: HostConfiguration)
     -> Bool
   {
     func share(_ left: [String], _ right: [String]) -> Bool { !Set(left).isDisjoint(with: right) }
-    return share(first.addresses, second.addresses)
-      || !isServer && share(first.addresses, second.alternativeNames)
-      || second.serverID == nil && share(first.alternativeNames, second.addresses)
+    return share(first.addresses.cluster + first.addresses.external, second.addresses.cluster)
+      || share(first.addresses.cluster, second.addresses.external)
+      || !isServer && share(first.addresses.cluster, second.addresses.alternativeNames)
+      || second.serverID == nil && share(first.addresses.alternativeNames, second.addresses.cluster)
   }
 
   /// Whether a join never completed, or the administrator removed the host's server and Node.

@@ -40,6 +40,8 @@ public struct AuthorityResponse: Sendable, Codable {
   public var signature: String?
   /// The server's place, without a signature; nil from an earlier build.
   public var history: HistoryMark?
+  /// Nil from an earlier build, which drops external addresses and denies a Node that has any.
+  public var acceptsExternalAddresses: Bool?
 
   public init(
     certificate: String, time: Date, cluster: ClusterIdentity? = nil,

@@ -17,8 +17,8 @@ extension ConfiguredHost {
   func nodePlan() throws -> NodePlan? {
     guard host.runsNode else { return nil }
     let mismatch = host.familyError(in: configuration.podRanges.families)
-    guard let addresses = host.ipAddresses, mismatch == nil else {
-      throw OperationError(mismatch ?? "\(host.addressList) is not a list of IP addresses")
+    guard let addresses = host.addresses.clusterIPs, mismatch == nil else {
+      throw OperationError(mismatch ?? "\(host.addresses.clusterList) is not a list of IP addresses")
     }
     let credentials = NodeCredentials(host: host, home: home)
     var plan = NodePlan(
@@ -27,15 +27,16 @@ extension ConfiguredHost {
       kubeconfig: credentials.kubeconfig, serving: credentials.serving,
       authority: home.authorityFile)
     plan.configureRegistries(home: home)
+    plan.kubelet.externalAddresses = host.addresses.external
     plan.kubelet.port = host.ports.kubelet
     plan.kubelet.hostHealthFile = home.hostHealthFile
     plan.kubelet.defaults.kubeReserved = try ResourceReservation.standard(
       isServer: host.serverID != nil)
-    plan.kubelet.overrides.kubeReserved = try host.kubeReserved.map { try .init(parsing: $0) }
-    plan.kubelet.overrides.systemReserved = try host.systemReserved.map { try .init(parsing: $0) }
-    plan.kubelet.overrides.evictionThresholds = try host.evictionHard.map { try .init(parsing: $0) }
+    plan.kubelet.overrides.kubeReserved = try host.node.kubeReserved.map { try .init(parsing: $0) }
+    plan.kubelet.overrides.systemReserved = try host.node.systemReserved.map { try .init(parsing: $0) }
+    plan.kubelet.overrides.evictionThresholds = try host.node.evictionHard.map { try .init(parsing: $0) }
     try plan.configure(
-      file: host.kubeletConfig, labels: host.nodeLabels ?? [:], taints: host.nodeTaints ?? [])
+      file: host.node.kubeletConfig, labels: host.node.nodeLabels ?? [:], taints: host.node.nodeTaints ?? [])
     return plan
   }
 }

@@ -6,7 +6,7 @@ extension HostConfiguration {
   ///
   /// - Throws: If the endpoint or the CNI directory is invalid.
   func externalRuntime() throws -> ExternalRuntime? {
-    try containerRuntimeEndpoint.map { try ExternalRuntime(endpoint: $0, cniDirectory: cniConfDir) }
+    try node.containerRuntimeEndpoint.map { try ExternalRuntime(endpoint: $0, cniDirectory: node.cniConfDir) }
   }
 
   /// Returns the runtime of the host's node.

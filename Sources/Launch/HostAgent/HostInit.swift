@@ -81,7 +81,7 @@ public struct HostInit: Sendable {
     let standing = HostStanding(of: current, home: home)
     let host = try options.updating(
       current, isServer: true, on: .current, families: families, hasMoved: standing != .enrolled)
-    for note in try options.node.notes(for: host, isRepeated: true) { progress.note(note) }
+    for note in try options.notes(for: host, isRepeated: true) { progress.note(note) }
     if existing == nil { try JSONFile.write(current, to: home.hostFile) }
     let configured = try repair.load()
     // Without `cluster.json`, the request was made from the defaults, not from the stored settings.
@@ -102,7 +102,7 @@ public struct HostInit: Sendable {
         "the other servers must learn the new address; run `taffrail join https://OTHER:6443 "
           + "--server` with the same options and a token")
     }
-    try await progress.step("Reconfiguring \(host.name) at \(host.addressList)") {
+    try await progress.step("Reconfiguring \(host.name) at \(host.addresses.clusterList)") {
       try await HostPause.perform(home: home) {
         var view = configured.view
         view.servers = view.servers(including: host)
@@ -138,7 +138,7 @@ public struct HostInit: Sendable {
   {
     guard let view = try? ClusterView.load(home: home),
       let stored = try? ClusterSettings.parse(settings: view.settings, path: "")
-    else { return host?.ipAddresses?.families }
+    else { return host?.addresses.clusterIPs?.families }
     if let requested,
       (stored.podRanges, stored.serviceRanges) != (requested.podRanges, requested.serviceRanges)
     {
@@ -157,12 +157,12 @@ public struct HostInit: Sendable {
     var first = try options.resolve(on: machine, families: network.families)
     first.serverID = 1
     let host = first
-    for note in try options.node.notes(for: host, isRepeated: false) { progress.note(note) }
+    for note in try options.notes(for: host, isRepeated: false) { progress.note(note) }
     let view = ClusterView(settings: settings, servers: [host.server].compactMap { $0 })
     let configuration = try HostFiles(host: host, view: view, home: home)
     try await progress.step("Checking this host") {
       if let overlap = HostRoute.overlap(
-        addresses: host.addresses, routes: machine.routes, with: configuration.cluster)
+        addresses: host.addresses.cluster, routes: machine.routes, with: configuration.cluster)
       {
         let remedy =
           restore == nil

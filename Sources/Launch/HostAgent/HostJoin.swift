@@ -50,7 +50,7 @@ public struct HostJoin: Sendable {
     let machine = Machine.current
     let existing = try? HostConfiguration.load(home: home)
     if existing.map({ HostStanding(of: $0, home: home, on: machine) }) == .enrolled,
-      options.name ?? existing?.name == existing?.name
+      options.common.name ?? existing?.name == existing?.name
     {
       try options.node.requireApplicable(in: home)
     }
@@ -83,11 +83,11 @@ public struct HostJoin: Sendable {
         host, isServer: isServer, starts: options.starts, network: network, home: home)
       return host
     }
-    for note in try options.node.notes(for: host, isRepeated: directory != nil) {
+    for note in try options.notes(for: host, isRepeated: directory != nil) {
       progress.note(note)
     }
     let role = isServer ? "server" : "worker"
-    let title = "Joining as the \(role) \(host.name) at \(host.addressList)"
+    let title = "Joining as the \(role) \(host.name) at \(host.addresses.clusterList)"
     let retired = try await progress.step(title) {
       let client = EnrollmentClient(servers: [server], authority: discovered.certificate)
       var retired: [String] = []

@@ -44,7 +44,7 @@ struct HostSession: Sendable {
       preferred: host.server?.apiAddress, inspection: observations.inspection(for: configured),
       log: log)
     let closeListener = try await listen(proxy)
-    log("starting \(host.name) at \(host.addressList); process logs are in \(home.logsFolder)")
+    log("starting \(host.name) at \(host.addresses.clusterList); process logs are in \(home.logsFolder)")
     if let missing = Machine.current.missingAddress(of: host) {
       log(
         "this machine does not have the address \(missing); if it changed, repeat `taffrail "
@@ -54,7 +54,7 @@ struct HostSession: Sendable {
     var plan = try configured.specWithoutNode()
     do { plan.node = try configured.nodePlan() } catch {
       // The server still starts: the cluster's quorum may depend on it.
-      let files = [home.hostFile, host.kubeletConfig].compactMap { $0 }.joined(separator: " or ")
+      let files = [home.hostFile, host.node.kubeletConfig].compactMap { $0 }.joined(separator: " or ")
       let failure = ComponentFailure(
         cause: "the node does not start: \(error)",
         remedy: "correct \(files) and restart the service")

@@ -35,7 +35,7 @@ enum Preflight {
     guard host.runsNode else { return nil }
     let missing =
       NodeRequirements.missing(
-        runsContainerd: host.containerRuntimeEndpoint == nil, plugins: plugins(for: network))
+        runsContainerd: host.node.containerRuntimeEndpoint == nil, plugins: plugins(for: network))
       + (network.usesWireGuard ? NodeRequirements.missingForWireGuard() : [])
     guard !missing.isEmpty else { return nil }
     return "this host \(NodeRequirements.advice(missing))\nTo run no pods on it, use --no-node."

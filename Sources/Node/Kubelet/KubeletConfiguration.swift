@@ -12,6 +12,8 @@ public struct KubeletConfiguration: Sendable {
   public var address: String
   /// The address of the secondary IP family of a dual-stack node.
   public var secondaryAddress: String?
+  /// The Node's ExternalIPs. The kubelet does not listen on them.
+  var externalAddresses: [String] = []
   public var kubeconfig: String
   /// Holds volumes and hosts files; absolute.
   public var rootDirectory: String

@@ -51,6 +51,8 @@ public struct NodeSpec: Sendable, Hashable, Codable {
   public var name: String = ""
   /// One address, or one of each IP family separated by a comma.
   public var address: String = "127.0.0.1"
+  /// The Node's ExternalIPs.
+  public var externalAddresses: [String]?
   public var port: Int = 10_250
   public var kubeconfig: String = ""
   public var rootDirectory: String = ""

@@ -51,7 +51,7 @@ struct DualStackHostTests {
   {
     let parts = addresses.components(separatedBy: ",")
     var host = HostConfiguration(name: name, address: parts[0], serverID: id)
-    host.secondaryAddress = parts.dropFirst().first
+    host.addresses.secondary = parts.dropFirst().first
     return host
   }
 
@@ -79,35 +79,35 @@ struct DualStackHostTests {
       ([.ipv4], "192.0.2.11,198.51.100.11", "is invalid"), ([.ipv4], "", "is invalid"),
     ] as [([IPFamily], String?, String)])
   func aHostGetsOneAddressPerFamily(families: [IPFamily], address: String?, expected: String) {
-    var options = HostOptions()
-    options.address = address
+    var options = try HostOptions()
+    options.common.address = address
     let outcome: String
     do {
-      outcome = "=\(try options.resolve(on: Self.machine, families: families).addressList)."
+      outcome = "=\(try options.resolve(on: Self.machine, families: families).addresses.clusterList)."
     } catch { outcome = "\(error)" }
     #expect(outcome.contains(expected), "\(outcome)")
   }
 
   @Test func onlyANodeNeedsTheSecondaryFamily() throws {
-    var (machine, options) = (Self.machine, HostOptions())
+    var (machine, options) = (Self.machine, try HostOptions())
     machine.addresses.removeAll { $0.address.contains(":") }
     let error = #expect(throws: OperationError.self) {
       try options.resolve(on: machine, families: [.ipv4, .ipv6])
     }
     #expect(String(describing: error).contains("this host has no IPv6 address"))
-    options.runsNode = false
+    options.common.noNode = true
     let host = try options.resolve(on: machine, families: [.ipv4, .ipv6])
-    #expect(host.addresses == ["192.0.2.11"] && host.familyError(in: [.ipv4, .ipv6]) == nil)
+    #expect(host.addresses.cluster == ["192.0.2.11"] && host.familyError(in: [.ipv4, .ipv6]) == nil)
   }
 
   @Test func oneAddressChangesAndNamesBecomeCanonical() throws {
-    var options = HostOptions()
-    (options.address, options.alternativeNames) = ("fd00::11", ["[FD00::0A]", "FD00::B", "api"])
+    var options = try HostOptions()
+    (options.common.address, options.common.san) = ("fd00::11", ["[FD00::0A]", "FD00::B", "api"])
     let host = try options.updating(
       Self.host("one", "198.51.100.11,2001:db8:b::11", id: 1), isServer: true, on: Self.machine,
       families: [.ipv4, .ipv6])
-    #expect(host.addressList == "198.51.100.11,fd00::11")
-    #expect(host.alternativeNames == ["fd00::a", "fd00::b", "api"])
+    #expect(host.addresses.clusterList == "198.51.100.11,fd00::11")
+    #expect(host.addresses.alternativeNames == ["fd00::a", "fd00::b", "api"])
   }
 
   @Test(arguments: [
@@ -123,7 +123,7 @@ struct DualStackHostTests {
   func aJoinIsCheckedInBothFamilies(addresses: String, route: String, expected: String) throws {
     let directory = try TemporaryDirectory()
     var first = Self.host("one", "192.0.2.1,2001:db8::1", id: 1)
-    first.alternativeNames = ["2001:db8::100"]
+    first.addresses.alternativeNames = ["2001:db8::100"]
     try AtomicFile.createFolder(directory.home.pkiFolder)
     let policy = JoinPolicy(
       configuration: try HostFiles(

@@ -161,7 +161,7 @@ struct JoinPolicyTests {
       #expect(try policy.rejoin(record.host, from: old, admitted).record == admitted)
     }
     var moved = Self.records[1].host
-    moved.address = "192.0.2.60"
+    moved.addresses.primary = "192.0.2.60"
     #expect(throws: EnrollmentError.self) { try policy.rejoin(moved, from: old, Self.records[1]) }
   }
 

@@ -28,9 +28,9 @@ struct NodeOptionsTests {
 
   @Test func theSpecHasTheHostsKeysAndTheFile() throws {
     let directory = try TemporaryDirectory()
-    var options = NodeOptions()
+    var options = try HostOptions().node
     options.kubeletConfig = directory.path + "/./kubelet.yaml"
-    (options.labels, options.taints) = (["disk=fast"], ["a=b:NoSchedule"])
+    (options.nodeLabel, options.nodeTaint) = (["disk=fast"], ["a=b:NoSchedule"])
     let file = """
       apiVersion: kubelet.config.k8s.io/v1beta1
       kind: KubeletConfiguration
@@ -42,16 +42,16 @@ struct NodeOptionsTests {
       """
     try AtomicFile.write(file, to: directory.path + "/kubelet.yaml", mode: 0o644)
     var host = try options.applied(to: host)
-    #expect(host.kubeletConfig == directory.path + "/kubelet.yaml")
-    #expect(try NodeOptions().applied(to: host) == host)
+    #expect(host.node.kubeletConfig == directory.path + "/kubelet.yaml")
+    #expect(try HostOptions().node.applied(to: host) == host)
     let notes = try options.notes(for: host, isRepeated: true).joined()
     #expect(notes.contains("cpuManagerPolicy"))
 
-    host.systemReserved = "memory=3Gi"
+    host.node.systemReserved = "memory=3Gi"
     let plan = try #require(try configured(host, in: directory.home).nodePlan())
     let spec = try JSONDecoder().decode(NodeSpec.self, from: JSONEncoder().encode(plan.kubelet))
     #expect(spec == plan.kubelet && spec.cluster.settings.clusterDomain == "corp.example")
-    #expect(spec.configurationFile == host.kubeletConfig)
+    #expect(spec.configurationFile == host.node.kubeletConfig)
     #expect(spec.labels == ["disk": "fast"] && spec.addedTaints == ["a=b:NoSchedule"])
     #expect(try spec.defaults.kubeReserved == ResourceReservation(parsing: "cpu=250m,memory=768Mi"))
     #expect(try spec.overrides.systemReserved == ResourceReservation(parsing: "memory=3Gi"))
@@ -63,17 +63,17 @@ struct NodeOptionsTests {
 
   @Test func aRepeatedCommandRejectsTaintsThatItCannotApply() throws {
     let directory = try TemporaryDirectory()
-    var (options, host) = (NodeOptions(), host)
-    host.nodeTaints = ["a=b:NoSchedule"]
+    var (options, host) = (try HostOptions().node, host)
+    host.node.nodeTaints = ["a=b:NoSchedule"]
     _ = try configured(host, in: directory.home)
-    options.taints = ["c=d:NoSchedule"]
+    options.nodeTaint = ["c=d:NoSchedule"]
     try options.requireApplicable(in: directory.home)
     try AtomicFile.write("", to: directory.home.logFile("kubelet-one"), mode: 0o600)
     let error = #expect(throws: OperationError.self) {
       try options.requireApplicable(in: directory.home)
     }
     #expect(error?.description.contains("kubectl taint node one c=d:") == true)
-    options.taints = ["a=b:NoSchedule"]
+    options.nodeTaint = ["a=b:NoSchedule"]
     try options.requireApplicable(in: directory.home)
   }
 
@@ -85,11 +85,12 @@ struct NodeOptionsTests {
       ([], "unix:///c.sock", nil, true, "cannot change in place; repeat the command without"),
     ] as [([String], String?, String?, Bool, String)])
   func rejections(labels: [String], endpoint: String?, cni: String?, runsNode: Bool, reason: String)
+    throws
   {
-    var (options, host) = (HostOptions(), host)
+    var (options, host) = (try HostOptions(), host)
     host.runsNode = runsNode
-    options.node.labels = labels
-    (options.node.runtimeEndpoint, options.node.cniDirectory) = (endpoint, cni)
+    options.node.nodeLabel = labels
+    (options.node.containerRuntimeEndpoint, options.node.cniConfDir) = (endpoint, cni)
     let error = #expect(throws: (any Error).self) {
       try options.updating(host, isServer: true, on: machine, families: [.ipv4])
     }

@@ -27,10 +27,9 @@ extension HostFiles {
       // Every host's local proxy relays to this server, hence the loopback names.
       let names =
         [
-          ["localhost", "127.0.0.1"], host.addresses,
+          ["localhost", "127.0.0.1"], host.addresses.apiNames,
           [host.name, "\(cluster.kubernetesServiceAddress)"],
           CertificateProfile.kubernetesServiceNames, cluster.settings.customDomainNames,
-          host.alternativeNames,
         ].flatMap { $0 }
       servers.append(
         ClusterPKI.Server(
@@ -80,11 +79,11 @@ extension HostFiles {
 }
 
 extension CertificateProfile {
-  /// The serving certificate of a host's kubelet. It has no DNS name: a worker chooses its own
-  /// name, and must not obtain a certificate for a name of the API servers.
+  /// The serving certificate of a host's kubelet. It has no DNS name and no external address: a
+  /// worker chooses those, and must not obtain a certificate for a name of the API servers.
   static func kubelet(of host: HostConfiguration) -> CertificateProfile {
     CertificateProfile(
-      commonName: "system:node:\(host.name)", organization: "system:nodes", hosts: host.addresses,
+      commonName: "system:node:\(host.name)", organization: "system:nodes", hosts: host.addresses.cluster,
       isServer: true)
   }
 }

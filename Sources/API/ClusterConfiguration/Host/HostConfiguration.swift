@@ -3,7 +3,7 @@ import Foundation
 import KubernetesCore
 
 /// The identity and role of one machine in a multi-host cluster, stored in `host.json`.
-public struct HostConfiguration: Sendable, Hashable, Codable {
+public struct HostConfiguration: Sendable, Hashable {
   public struct Ports: Sendable, Hashable, Codable {
     /// The API server, on the host's address.
     public var api: Int = 6443
@@ -16,52 +16,45 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
     public init() {}
   }
 
+  /// The options of the kubelet and the container runtime.
+  public struct Node: Sendable, Hashable, Codable {
+    /// Values for the kubelet flags of the same names.
+    public var kubeReserved: String?
+    public var systemReserved: String?
+    public var evictionHard: String?
+    public var nodeLabels: [String: String]?
+    /// Each as `KEY[=VALUE]:EFFECT`. They apply when the Node is first registered.
+    public var nodeTaints: [String]?
+    /// The absolute path of a KubeletConfiguration file.
+    public var kubeletConfig: String?
+    /// The CRI socket of an external runtime, as `unix:///PATH`; nil to run containerd.
+    public var containerRuntimeEndpoint: String?
+    /// The directory from which the external runtime reads CNI configuration.
+    public var cniConfDir: String?
+  }
+
   /// The name of the host and of its Node.
   public var name: String
-  /// The address at which other hosts reach this one, of the cluster's primary IP family.
-  public var address: String
-  /// The address of the other family in a dual-stack cluster. Optional on a host without a node.
-  public var secondaryAddress: String?
+  public var addresses: HostAddresses
   /// The Raft ID of the host's server; nil on a worker.
   public var serverID: Int?
   public var runsNode: Bool
-  /// Additional DNS names and IP addresses for the API server's certificate.
-  public var alternativeNames: [String]
   public var ports: Ports
-  /// Values for the kubelet flags of the same names.
-  public var kubeReserved: String?
-  public var systemReserved: String?
-  public var evictionHard: String?
-  public var nodeLabels: [String: String]?
-  /// Each as `KEY[=VALUE]:EFFECT`. They apply when the Node is first registered.
-  public var nodeTaints: [String]?
-  /// The absolute path of a KubeletConfiguration file.
-  public var kubeletConfig: String?
-  /// The CRI socket of an external runtime, as `unix:///PATH`; nil to run containerd.
-  public var containerRuntimeEndpoint: String?
-  /// The directory from which the external runtime reads CNI configuration.
-  public var cniConfDir: String?
+  public var node: Node = Node()
 
   public init(
     name: String, address: String, serverID: Int? = nil, runsNode: Bool = true,
     alternativeNames: [String] = [], ports: Ports = Ports()
   ) {
     self.name = name
-    self.address = address
+    addresses = HostAddresses(primary: address, alternativeNames: alternativeNames)
     self.serverID = serverID
     self.runsNode = runsNode
-    self.alternativeNames = alternativeNames
     self.ports = ports
   }
 
-  /// The primary address, then the secondary one.
-  public var addresses: [String] { [address] + [secondaryAddress].compactMap { $0 } }
-
-  /// The addresses as `--address` takes them.
-  public var addressList: String { addresses.joined(separator: ",") }
-
-  /// Nil if an address is invalid or both have the same family.
-  public var ipAddresses: IPAddresses? { IPAddresses(parsing: addressList) }
+  /// The address of the API server, Raft and the kubelet.
+  public var address: String { addresses.primary }
 
   public var proxyAddress: HostPort { HostPort(host: "127.0.0.1", port: ports.proxy) }
 
@@ -78,19 +71,12 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
       && name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy(DNSLabel.isValid)
   }
 
-  /// Requires the canonical form, because the cluster compares addresses as text.
-  private static func isValidAddress(_ text: String) -> Bool {
-    guard let address = IPAddress(strict: text), address.description == text else { return false }
-    return address.isIPv6
-      ? address.isGlobalUnicast || address.isLoopback : (1..<224).contains(address.bytes[0])
-  }
-
   /// Describes the addresses' mismatch with the cluster's IP families; nil if there is none.
   public func familyError(in families: [IPFamily]) -> String? {
-    let own = ipAddresses?.families ?? []
+    let own = addresses.clusterIPs?.families ?? []
     guard own != families, runsNode || own != Array(families.prefix(1)) else { return nil }
     return "the cluster uses \(families.map(\.rawValue).joined(separator: " and ")), but this host "
-      + "has \(addressList); give one address per family with --address, and "
+      + "has \(addresses.clusterList); give one address per family with --address, and "
       + "upgrade this host if that accepts only IPv4"
   }
 
@@ -100,20 +86,7 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
       return "the name \(name.debugDescription) is invalid; use at most 63 lowercase letters, "
         + "digits, hyphens and dots (--name)"
     }
-    if let invalid = addresses.first(where: { !Self.isValidAddress($0) }) {
-      return "the address \(invalid.debugDescription) is invalid; use a unicast IP address of this "
-        + "host; for IPv6, one in canonical form that is not link-local (--address)"
-    }
-    guard ipAddresses != nil else {
-      return "the addresses \(addresses.joined(separator: " and ")) have the same IP family; use "
-        + "one IPv4 and one IPv6 address (--address)"
-    }
-    let invalidName = alternativeNames.first {
-      $0.contains(":") ? IPAddress(strict: $0)?.description != $0 : !HostPort.isHost($0)
-    }
-    if let invalidName {
-      return "\(invalidName.debugDescription) is not a DNS name or an IP address (--san)"
-    }
+    if let error = addresses.validationError { return error }
     let numbers = [ports.api, ports.peer, ports.proxy, ports.kubelet]
     if let invalid = numbers.first(where: { !(1...65535).contains($0) }) {
       return "the port \(invalid) is invalid; use 1 to 65535"
@@ -136,5 +109,30 @@ public struct HostConfiguration: Sendable, Hashable, Codable {
       error.message += ". If you delete it, `taffrail run`, `init` or `join` rebuilds it"
       throw error
     }
+  }
+}
+
+// The keys of `addresses` and `node` are stored at the top level.
+extension HostConfiguration: Codable {
+  private enum CodingKeys: String, CodingKey { case name, serverID, runsNode, ports }
+
+  public init(from decoder: any Decoder) throws {
+    let keys = try decoder.container(keyedBy: CodingKeys.self)
+    name = try keys.decode(String.self, forKey: .name)
+    addresses = try HostAddresses(from: decoder)
+    serverID = try keys.decodeIfPresent(Int.self, forKey: .serverID)
+    runsNode = try keys.decode(Bool.self, forKey: .runsNode)
+    ports = try keys.decode(Ports.self, forKey: .ports)
+    node = try Node(from: decoder)
+  }
+
+  public func encode(to encoder: any Encoder) throws {
+    var keys = encoder.container(keyedBy: CodingKeys.self)
+    try keys.encode(name, forKey: .name)
+    try keys.encodeIfPresent(serverID, forKey: .serverID)
+    try keys.encode(runsNode, forKey: .runsNode)
+    try keys.encode(ports, forKey: .ports)
+    try addresses.encode(to: encoder)
+    try node.encode(to: encoder)
   }
 }

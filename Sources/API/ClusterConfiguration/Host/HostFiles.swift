@@ -1,5 +1,4 @@
 import ChildProcesses
-import KubernetesCore
 
 /// A host's `host.json`, and its view of the cluster from `cluster.json`.
 public struct HostFiles: ClusterDescription {
@@ -42,9 +41,7 @@ public struct HostFiles: ClusterDescription {
 
   public func serverSpec(id: Int, home: TaffrailHome) throws -> ServerSpec {
     var spec = try ServerSpec(id: id, in: self, home: home)
-    let others = Set(host.addresses + host.alternativeNames.filter { IPAddress($0) != nil })
-      .subtracting([host.address, host.proxyAddress.host, "0.0.0.0", "::"])
-    spec.floatingAddresses = others.sorted()
+    spec.floatingAddresses = host.addresses.additionalListeners
     spec.tunnelsToPods = !host.runsNode
     spec.allocatesPodRanges = true
     // A cluster-wide setting must not keep a host that lacks the file from starting.

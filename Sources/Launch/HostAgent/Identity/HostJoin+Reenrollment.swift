@@ -40,15 +40,15 @@ extension HostJoin {
     // A moved disk keeps its hostname, so a new one marks a new host.
     let isRenamed = MachineRecord(home: home).hostname.map { $0 != machine.name } ?? false
     var options = options
-    options.name = isRenamed ? options.chosenName : options.name ?? former.host.name
-    let keepsNode = options.name == former.host.name && isServer == (former.host.serverID != nil)
+    options.common.name = isRenamed ? options.chosenName : options.common.name ?? former.host.name
+    let keepsNode = options.common.name == former.host.name && isServer == (former.host.serverID != nil)
     var host =
       keepsNode
       ? try options.updating(
         former.host, isServer: isServer, on: machine, families: network.families, hasMoved: true)
       : try options.resolve(on: machine, families: network.families)
     host.serverID = isServer ? former.host.serverID : nil
-    for note in try options.node.notes(for: host, isRepeated: false) { progress.note(note) }
+    for note in try options.notes(for: host, isRepeated: false) { progress.note(note) }
 
     var retired: [String] = []
     try await HostPause.perform(home: home) {
@@ -59,7 +59,7 @@ extension HostJoin {
         }
       }
       let title = "Joining as the \(isServer ? "server" : "worker") \(host.name) at "
-      let response = try await progress.step(title + host.addressList) {
+      let response = try await progress.step(title + host.addresses.clusterList) {
         try await request(host, on: machine, after: former, client)
       }
       if !keepsNode {

@@ -20,6 +20,7 @@ extension KubeletConfiguration {
       clusterDNS: spec.clusterDNS, servesDNS: spec.servesDNS, cgroupRoot: spec.cgroupRoot)
     settings = spec.cluster.settings
     secondaryAddress = addresses?.secondary?.description
+    externalAddresses = spec.externalAddresses ?? []
     advertisedRoot = spec.advertisedRoot.map { URL(fileURLWithPath: $0).standardized.path }
     registries = spec.registries ?? registries
     hostHealthFile = spec.hostHealthFile

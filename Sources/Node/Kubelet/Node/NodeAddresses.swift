@@ -7,11 +7,13 @@ struct NodeAddresses: Sendable {
   static let providedAnnotation: String = "alpha.kubernetes.io/provided-node-ip"
 
   private let own: [String]
+  private let external: [String]
   private let hostname: String
   private let usesCloudProvider: Bool
 
   init(_ configuration: KubeletConfiguration) {
     own = configuration.addresses
+    external = configuration.externalAddresses
     hostname = configuration.nodeName
     usesCloudProvider = configuration.settings.network.externalCloudProvider
   }
@@ -23,7 +25,8 @@ struct NodeAddresses: Sendable {
   /// first ones, so that the node works until its controller runs.
   func status(old: [CoreV1.NodeAddress]) -> JSONValue {
     if usesCloudProvider, !old.isEmpty { return .array(old.map(\.json)) }
-    let entries = own.map { ("InternalIP", $0) } + [("Hostname", hostname)]
+    let entries: [(String, String)] =
+      own.map { ("InternalIP", $0) } + external.map { ("ExternalIP", $0) } + [("Hostname", hostname)]
     return .array(entries.map { ["type": .string($0), "address": .string($1)] })
   }
 

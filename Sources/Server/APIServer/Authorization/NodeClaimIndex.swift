@@ -17,7 +17,7 @@ struct NodeClaimIndex: StoreIndex {
   private var holders: [Key: Holder] = [:]
   private var keys: [NodeClaims.Value: Set<Key>] = [:]
   /// The addresses with which each host joined, by the key of its record.
-  private var joined: [Key: [IPAddress]] = [:]
+  private var joined: [Key: (cluster: [IPAddress], external: [IPAddress])] = [:]
 
   init() {}
 
@@ -29,8 +29,8 @@ struct NodeClaimIndex: StoreIndex {
 
   mutating func set(_ key: Key, to object: JSONValue?) {
     for value in holders.removeValue(forKey: key)?.claims.values ?? [] {
-      keys[value]?.remove(key)
-      if keys[value]?.isEmpty == true { keys[value] = nil }
+      keys[value.untyped]?.remove(key)
+      if keys[value.untyped]?.isEmpty == true { keys[value.untyped] = nil }
     }
     joined[key] = nil
     guard let object else { return }
@@ -38,15 +38,18 @@ struct NodeClaimIndex: StoreIndex {
     if key.hasPrefix(Self.nodePrefix) {
       holder.claims = NodeClaims(CoreV1.Node(object))
     } else {
-      guard let host = HostRecord(object: object)?.host else { return }
-      joined[key] = host.addresses.compactMap { IPAddress($0) }
-      holder.name = host.name
-      holder.claims.values = Set(
-        (host.addresses + host.alternativeNames).compactMap { IPAddress($0) }.map { .address($0) })
+      guard let record = HostRecord(object: object) else { return }
+      let addresses = record.host.addresses
+      joined[key] = (
+        record.heldAddresses.compactMap { IPAddress($0) },
+        addresses.external.compactMap { IPAddress($0) }
+      )
+      holder.name = record.host.name
+      holder.claims.values = Set(addresses.apiNames.compactMap { IPAddress($0) }.map { .address($0) })
     }
     holder.claims.values.insert(.hostname(holder.name))
     holders[key] = holder
-    for value in holder.claims.values { keys[value, default: []].insert(key) }
+    for value in holder.claims.values { keys[value.untyped, default: []].insert(key) }
   }
 
   /// Returns the reason why `node` may not make these new claims; nil if it may.
@@ -72,9 +75,16 @@ struct NodeClaimIndex: StoreIndex {
     case .hostname where inventory.nodes[node] != nil || joined[Self.recordKey(host: node)] != nil:
       return "it must be the node's name"
     case .hostname(let name) where inventory.nodes[name] != nil: return Self.held(by: name)
+    case .externalAddress(let address):
+      guard inventory.nodes[node] == nil, let own = joined[Self.recordKey(host: node)] else {
+        return objection(to: value.untyped, by: node, inventory)
+      }
+      return (own.cluster + own.external).contains(address)
+        ? nil : "the servers do not know it; repeat `taffrail join` with --node-external-ip"
     case .address(let address):
       // A restored backup can hold the records of hosts with the names of configured nodes.
-      if let own = inventory.nodes[node]?.addresses ?? joined[Self.recordKey(host: node)] {
+      if let own = inventory.nodes[node]?.addresses ?? joined[Self.recordKey(host: node)]?.cluster {
+        guard !own.isEmpty else { return "another host has its address; repeat `taffrail join`" }
         return own.contains(address)
           ? nil
           : "the servers know it at \(own.map(\.description).joined(separator: " and ")); to "
@@ -90,7 +100,7 @@ struct NodeClaimIndex: StoreIndex {
       }
     case .hostname, .providerID: break
     }
-    return keys[value]?.compactMap { holders[$0]?.name }.filter { $0 != node }.min().map(Self.held)
+    return keys[value.untyped]?.compactMap { holders[$0]?.name }.filter { $0 != node }.min().map(Self.held)
   }
 
   private func objection(to range: IPRange, by node: String, _ inventory: NodeInventory) -> String?

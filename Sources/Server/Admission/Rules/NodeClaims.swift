@@ -9,15 +9,21 @@ package typealias NodeClaimCheck = @Sendable (_ node: String, NodeClaims) -> Str
 /// Routes, load balancers, DNS and the API servers act on the addresses and pod ranges. Local
 /// volumes and pinned pods follow the host name label, and a cloud controller the provider ID.
 package struct NodeClaims: Sendable, Equatable {
-  /// A value that only one node can have.
+  /// A value that only one node can have. Only hosts can share an external address.
   package enum Value: Sendable, Hashable, CustomStringConvertible {
     case address(IPAddress)
+    case externalAddress(IPAddress)
     case hostname(String)
     case providerID(ExactString)
 
+    /// The value without the type of its address.
+    package var untyped: Value {
+      if case .externalAddress(let address) = self { .address(address) } else { self }
+    }
+
     package var description: String {
       switch self {
-      case .address(let address): "the address \(address)"
+      case .address(let address), .externalAddress(let address): "the address \(address)"
       case .hostname(let name): "the label \(NodeClaims.hostnameLabel)=\(name)"
       case .providerID(let id): "the provider ID \(GoFormat.quoted(id.string))"
       }
@@ -46,11 +52,14 @@ package struct NodeClaims: Sendable, Equatable {
     }
     // Hollow nodes share an address and get no traffic at it. A node's own name is no address.
     let reported = (Self.isHollow(node) && !countsHollow ? [] : Array(node.status.addresses))
-      .filter { $0.type != "Hostname" || $0.address != node.metadata.name }.map(\.address)
-    for text in reported + Self.addressAnnotations.flatMap(items) {
+      .filter { $0.type != "Hostname" || $0.address != node.metadata.name }
+      .map { ($0.address, $0.type == "ExternalIP") }
+    for (text, isExternal) in reported + Self.addressAnnotations.flatMap(items).map({ ($0, false) }) {
       guard let address = IPAddress(text) ?? IPRange(text)?.address else { continue }
       // Every machine has its own loopback addresses.
-      if !address.isLoopback { values.insert(.address(Self.unmapped(address))) }
+      guard !address.isLoopback else { continue }
+      let plain = Self.unmapped(address)
+      values.insert(isExternal ? .externalAddress(plain) : .address(plain))
     }
     if let name = node.metadata.label(Self.hostnameLabel) { values.insert(.hostname(name)) }
     if !node.spec.providerID.isEmpty {
@@ -67,7 +76,7 @@ package struct NodeClaims: Sendable, Equatable {
   /// Whether a route to `range` would take traffic from the holder's pods or addresses.
   package func overlap(_ range: IPRange) -> Bool {
     podRanges.contains(where: range.overlaps)
-      || values.contains { if case .address(let own) = $0 { range.contains(own) } else { false } }
+      || values.contains { if case .address(let own) = $0.untyped { range.contains(own) } else { false } }
   }
 
   package func subtracting(_ other: NodeClaims) -> NodeClaims {

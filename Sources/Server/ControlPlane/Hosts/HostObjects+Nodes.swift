@@ -38,7 +38,7 @@ extension HostObjects {
   /// Removes a host's addresses from the other Nodes that report them, because peers send nothing
   /// to an address of two Nodes. The host's record keeps those Nodes from reporting them again.
   func release(addressesOf host: HostConfiguration, from nodes: [CoreV1.Node]) async throws {
-    let own = host.addresses.compactMap { IPAddress($0) }.filter { !$0.isLoopback }
+    let own = host.addresses.cluster.compactMap { IPAddress($0) }.filter { !$0.isLoopback }
     for node in nodes where node.metadata.name != host.name {
       let released = node.removingAddresses { $0.map(own.contains) ?? false }
       guard released != node else { continue }

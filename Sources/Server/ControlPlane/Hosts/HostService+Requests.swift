@@ -78,7 +78,7 @@ extension HostService {
     }
     var serverID: Int?
     // A worker's record stays as it is, so any number of them can return at once.
-    if joining.serverID != nil || joining.addresses != record.host.addresses {
+    if joining.serverID != nil || joining.addresses.cluster != record.host.addresses.cluster {
       try requireLeader(try await members())
       serverID = try await admit(objects) { try $0.rejoin(joining, from: former, record) }
         .record.host.serverID

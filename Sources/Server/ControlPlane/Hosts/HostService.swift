@@ -87,6 +87,7 @@ final class HostService: Sendable {
           certificate: certificate, time: Date(), cluster: identity, network: networkRequirements())
         response.signature = token?.signature(ofAuthority: certificate, now: Date())
         response.history = ledger.place
+        response.acceptsExternalAddresses = true
         return response
       },
       route(.post, Wire.joinPath) { try await self.join(Self.decode($0.body)) },

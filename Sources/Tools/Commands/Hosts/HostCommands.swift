@@ -47,7 +47,7 @@ struct JoinCommand: AsyncParsableCommand {
     let token = try tokens.joining(asServer: server)
     guard server || host.san.isEmpty else { throw ValidationError("--san requires --server") }
     var join = HostJoin(
-      home: .host(), options: host.options(with: node), server: address, token: token,
+      home: .host(), options: HostOptions(host, node), server: address, token: token,
       isServer: server)
     join.waitSeconds = try TokenOptions.seconds(wait, flag: "--wait") ?? 0
     try await join.run(

@@ -59,8 +59,8 @@ struct InitCommand: AsyncParsableCommand {
     let isNew = (try? HostConfiguration.load(home: .host())) == nil
     var backup: HostRestore?
     if let path = source.restore { backup = try await read(path, mode: mode, checksRivals: isNew) }
-    var options = host.options(with: node)
-    if backup?.isTrial == true { options.runsNode = false }
+    var options = HostOptions(host, node)
+    if backup?.isTrial == true { options.common.noNode = true }
     let requested: ClusterSettings
     if backup == nil, let stored = try? ClusterView.load(home: .host()).settings,
       let current = try? ClusterSettings.parse(settings: stored, path: "")
@@ -133,14 +133,14 @@ struct InitCommand: AsyncParsableCommand {
     }
     for line in (responding?.rivals ?? []) + newer.unchecked { print("warning: \(line)") }
     if backup.isImport {
-      let options = host.options(with: node)
-      if host.optionsFile == nil, options.runsNode {
+      let options = HostOptions(host, node)
+      if host.optionsFile == nil, !host.noNode {
         print(
           "note: without --options-file, this host does not get the address, certificate names, pod "
             + "limit and reservations that the import has written for it")
       }
       try mode.acceptImport(
-        as: options.runsNode ? options.chosenName : nil, among: backup.nodeNames(),
+        as: host.noNode ? nil : options.chosenName, among: backup.nodeNames(),
         leaving: newer.sources)
     } else {
       try mode.accept((responding?.survivors ?? []) + newer.sources)

@@ -3,25 +3,26 @@ import Foundation
 import KubernetesCore
 import Supervision
 
-/// The host's part of the command line of `init` and `join`. Nil selects the default.
+/// Turns the command line of `init` and `join` into a host's configuration.
 public struct HostOptions: Sendable {
-  public var name: String?
-  /// One address, or one of each IP family separated by a comma, in any order.
-  public var address: String?
-  public var runsNode: Bool = true
-  public var alternativeNames: [String] = []
-  public var apiPort: Int?
-  public var peerPort: Int?
-  public var proxyPort: Int?
-  public var kubeletPort: Int?
-  public var node: NodeOptions = NodeOptions()
-  /// Whether to start the service and wait for the host to become ready.
-  public var starts: Bool = true
+  public var common: HostArguments
+  var node: NodeArguments
 
-  public init() {}
+  public init(_ common: HostArguments, _ node: NodeArguments) {
+    self.common = common
+    self.node = node
+  }
 
   /// The name that a new host gets.
-  public var chosenName: String { name ?? Machine.current.name.lowercased() }
+  public var chosenName: String { common.name ?? Machine.current.name.lowercased() }
+
+  /// Whether to start the service and wait for the host to become ready.
+  var starts: Bool { !common.noStart }
+
+  /// Returns the lines to print before `host` is configured.
+  func notes(for host: HostConfiguration, isRepeated: Bool) throws -> [String] {
+    try common.notes(for: host) + node.notes(for: host, isRepeated: isRepeated)
+  }
 
   /// Returns the configuration of a new host.
   ///
@@ -32,14 +33,14 @@ public struct HostOptions: Sendable {
   func resolve(on machine: Machine, families: [IPFamily], former: [String] = []) throws
     -> HostConfiguration
   {
-    var host = try applied(to: HostConfiguration(name: machine.name.lowercased(), address: ""))
+    var host = try applied(to: HostConfiguration(name: machine.name.lowercased(), address: ""), on: machine)
     try assignAddresses(to: &host, families: families, former: former, on: machine)
-    if proxyPort == nil {
+    if node.proxyPort == nil {
       // On 127.0.0.1 the API server and the proxy cannot share a port number.
       host.ports.proxy = host.ports.api &+ (host.address == "127.0.0.1" ? 1 : 0)
     }
     if let error = host.validationError { throw OperationError(error) }
-    for address in host.addresses { try machine.require(address: address) }
+    for address in host.addresses.cluster { try machine.require(address: address) }
     return host
   }
 
@@ -51,8 +52,8 @@ public struct HostOptions: Sendable {
     _ existing: HostConfiguration, isServer: Bool, on machine: Machine, families: [IPFamily],
     hasMoved: Bool = false
   ) throws -> HostConfiguration {
-    var host = try applied(to: existing)
-    let former = existing.addresses.filter { !hasMoved || machine.hasAddress($0) }
+    var host = try applied(to: existing, on: machine)
+    let former = existing.addresses.cluster.filter { !hasMoved || machine.hasAddress($0) }
     try assignAddresses(to: &host, families: families, former: former, on: machine)
     guard (existing.serverID != nil) == isServer, host.name == existing.name,
       host.runsNode == existing.runsNode
@@ -64,12 +65,12 @@ public struct HostOptions: Sendable {
     }
     guard try host.externalRuntime() == existing.externalRuntime() else {
       throw OperationError(
-        "this host uses \(existing.containerRuntimeEndpoint ?? "its own containerd"), and its "
+        "this host uses \(existing.node.containerRuntimeEndpoint ?? "its own containerd"), and its "
           + "container runtime cannot change in place; repeat the command without "
           + "--container-runtime-endpoint and --cni-conf-dir")
     }
     if let error = host.validationError { throw OperationError(error) }
-    for address in host.addresses where !former.contains(address) {
+    for address in host.addresses.cluster where !former.contains(address) {
       try machine.require(address: address)
     }
     return host
@@ -84,8 +85,9 @@ public struct HostOptions: Sendable {
     var options = self
     var former: [String] = []
     if let server = (try? ClusterView.load(home: home))?.servers.first(where: { $0.id == id }) {
-      (options.name, former) = (name ?? server.name, [server.address])
-      (options.apiPort, options.peerPort) = (apiPort ?? server.apiPort, peerPort ?? server.peerPort)
+      (options.common.name, former) = (common.name ?? server.name, [server.address])
+      options.node.apiPort = node.apiPort ?? server.apiPort
+      options.node.peerPort = node.peerPort ?? server.peerPort
     }
     var host = try options.resolve(on: machine, families: families, former: former)
     host.serverID = id
@@ -104,17 +106,17 @@ public struct HostOptions: Sendable {
         chosen.append(address.description)
       } else if chosen.isEmpty || host.runsNode {
         let sibling = chosen.first ?? known.first?.description
-        guard let address = machine.defaultAddress(of: family, beside: sibling) else {
+        guard let address = machine.defaultAddress(of: family, beside: sibling, avoiding: host.addresses.external) else {
           throw Self.undetected(family, on: machine)
         }
         chosen.append(address)
       }
     }
-    (host.address, host.secondaryAddress) = (chosen.first ?? "", chosen.dropFirst().first)
+    (host.addresses.primary, host.addresses.secondary) = (chosen.first ?? "", chosen.dropFirst().first)
   }
 
   private func givenAddresses(families: [IPFamily]) throws -> [IPAddress] {
-    guard let address else { return [] }
+    guard let address = common.address else { return [] }
     guard let given = IPAddresses(parsing: address) else {
       throw OperationError(
         "the address \(address.debugDescription) is invalid; use an IP address of this host, or an "
@@ -141,19 +143,7 @@ public struct HostOptions: Sendable {
           + "\(candidates) with --address")
   }
 
-  private func applied(to base: HostConfiguration) throws -> HostConfiguration {
-    var host = base
-    host.name = name ?? host.name
-    if !runsNode { host.runsNode = false }
-    if !alternativeNames.isEmpty {
-      host.alternativeNames = alternativeNames.map {
-        IPAddress(strict: $0)?.description ?? HostPort.host(parsing: $0) ?? $0
-      }
-    }
-    host.ports.api = apiPort ?? host.ports.api
-    host.ports.peer = peerPort ?? host.ports.peer
-    host.ports.proxy = proxyPort ?? host.ports.proxy
-    host.ports.kubelet = kubeletPort ?? host.ports.kubelet
-    return try node.applied(to: host)
+  private func applied(to base: HostConfiguration, on machine: Machine) throws -> HostConfiguration {
+    try node.applied(to: common.applied(to: base, resolve: machine.resolve))
   }
 }
