@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import Foundation
 import X509
 
 /// Decides which machine may act under a host's name. Pure.
@@ -18,9 +19,14 @@ public enum EnrollmentRules {
 
   /// Returns whether the CA has certified the request's secret for the name that it asks for.
   ///
-  /// - Parameter authority: The CA certificate, in PEM.
-  static func isCertified(_ request: JoinRequest, by authority: String) -> Bool {
+  /// - Parameters:
+  ///   - authority: The CA certificate, in PEM.
+  ///   - earliest: The time before which the certificate must not have been issued.
+  static func isCertified(
+    _ request: JoinRequest, by authority: String, after earliest: Date = .distantPast
+  ) -> Bool {
     guard let certificate = try? Certificate(pemEncoded: request.certificate ?? ""),
+      certificate.notValidBefore + TimeInterval(RenewalPolicy.backdateSeconds) >= earliest,
       let issuer = try? Certificate(pemEncoded: authority),
       issuer.publicKey.isValidSignature(certificate.signature, for: certificate)
     else { return false }

@@ -12,6 +12,8 @@ public struct JoinPolicy: Sendable {
     /// The enrollment whose disk the host has. Its machine must have stopped, and its server must
     /// be removed first.
     public var replaced: HostRecord?
+    /// The hosts that lose their address to this one. None may still respond there.
+    public var displaced: [HostRecord] = []
   }
 
   /// The largest clock difference between a joining host and the cluster. Certificates are
@@ -30,6 +32,10 @@ public struct JoinPolicy: Sendable {
   public var cluster: ClusterIdentity?
   /// The CA certificate, in PEM.
   public var authority: String = ""
+  /// The source address of the request.
+  public var clientAddress: String?
+  /// Whether this history has ever had the enrollment of the request.
+  public var knowsEnrollment: Bool = true
 
   public init(
     configuration: HostFiles, records: [HostRecord], nodes: Set<String>,
@@ -72,24 +78,28 @@ public struct JoinPolicy: Sendable {
       + "\(Int(maximumSkewSeconds)) s are allowed; synchronize the clocks, for example with NTP"
   }
 
-  /// Admits an authenticated request, or throws the reason to reject it.
+  /// Admits a request whose token, if any, is authenticated, or throws the reason to reject it.
   public func admit(_ request: JoinRequest) throws(EnrollmentError) -> Admission {
     var host = request.host
     if let error = host.validationError ?? host.familyError(in: configuration.podRanges.families)
-      ?? host.addresses.externalError(in: configuration.cluster) {
+      ?? host.addresses.externalError(in: configuration.cluster)
+    {
       throw EnrollmentError(400, error)
     }
     guard request.hostSecret.utf8.count >= 32, request.isServer || request.keys?.isValid == true
     else { throw EnrollmentError(400, "the request lacks a host secret or valid public keys") }
     let own = records.first { $0.isOwned(bySecret: request.hostSecret) }
+    if !request.hasToken { try authorizeWithoutToken(request, own) }
     if let own, own.phase != .reserved || host.serverID != nil {
       return try readmit(
         host, isServer: request.isServer, from: request.clusterID, routes: request.routes, own)
     }
     if !request.isServer { host.addresses.alternativeNames = [] }
-    if own == nil, let secret = request.formerSecret,
-      let former = records.first(where: { $0.host.name == host.name }),
-      former.isOwned(bySecret: secret)
+    // The second case is a host that moved after the backup or snapshot that the store is from.
+    if own == nil, let former = records.first(where: { $0.host.name == host.name }),
+      request.formerSecret.map(former.isOwned) == true
+        || !knowsEnrollment && !isAbandoned(former)
+          && EnrollmentRules.isCertified(request, by: authority, after: former.joined)
     {
       return try replace(former, by: host, request)
     }
@@ -126,7 +136,9 @@ public struct JoinPolicy: Sendable {
     var host = requested
     let released = try claim(
       host, isServer: request.isServer, routes: request.routes, own: former, hasNode: true)
-    host.serverID = request.isServer ? try newID(avoiding: former.host.serverID) : nil
+    host.serverID =
+      request.isServer
+      ? try newID(avoiding: [former.host.serverID, host.serverID].compactMap { $0 }.max()) : nil
     return Admission(
       record: record(of: host, request, phase: .configured), released: released, replaced: former)
   }
@@ -146,9 +158,16 @@ public struct JoinPolicy: Sendable {
   {
     var recorded = own.host
     recorded.serverID = host.serverID
-    guard recorded.addresses.cluster == host.addresses.cluster, recorded.server == host.server else {
+    guard
+      host.serverID != nil || Set(host.addresses.external).isSubset(of: recorded.addresses.external)
+    else {
+      throw EnrollmentError(401, "the cluster does not know this host's external addresses")
+    }
+    guard own.heldAddresses == host.addresses.cluster, recorded.server == host.server else {
       throw EnrollmentError(
-        409, "the cluster knows this host at \(own.host.addresses.clusterList); repeat `taffrail join`")
+        409,
+        "the cluster knows this host at \(own.host.addresses.clusterList), so it must repeat its join"
+      )
     }
     return try readmit(recorded, isServer: host.serverID != nil, from: cluster.id, routes: [], own)
   }
@@ -172,10 +191,20 @@ public struct JoinPolicy: Sendable {
     record.host.serverID = own.host.serverID
     if !isServer { record.host.addresses.alternativeNames = [] }
     var released: [HostRecord] = []
-    if record.host.addresses != own.host.addresses {
-      released = try claim(record.host, isServer: isServer, routes: routes, own: own, hasNode: true)
+    var displaced: [HostRecord] = []
+    if record.host.addresses != own.host.addresses || own.isDisplaced == true {
+      displaced = try self.displaced(by: record.host)
+      var remaining = self
+      for index in records.indices where displaced.contains(records[index]) {
+        remaining.records[index].isDisplaced = true
+      }
+      released = try remaining.claim(
+        record.host, isServer: isServer, routes: routes, own: own, hasNode: true)
+      record.isDisplaced = nil
     }
-    guard isServer else { return Admission(record: record, released: released) }
+    guard isServer else {
+      return Admission(record: record, released: released, displaced: displaced)
+    }
     // A replica of another cluster, or of a removed member, must not come back under its ID.
     let isReplicaForeign =
       clusterID != nil && clusterID != cluster?.id && requested.serverID == own.host.serverID
@@ -189,7 +218,7 @@ public struct JoinPolicy: Sendable {
         "this host is a member with the replica of another cluster; run `taffrail cluster remove "
           + "\(own.host.serverID ?? 0)` on another server, then repeat `taffrail join --server`")
     }
-    return Admission(record: record, released: released)
+    return Admission(record: record, released: released, displaced: displaced)
   }
 
   /// Checks that the name and addresses of `host` are free.
@@ -200,7 +229,7 @@ public struct JoinPolicy: Sendable {
     hasNode: Bool = false
   ) throws(EnrollmentError) -> [HostRecord] {
     let rivals = records.filter {
-      $0 != own && ($0.host.name == host.name || conflicts(host, isServer: isServer, $0.host))
+      $0 != own && ($0.host.name == host.name || conflicts(host.addresses, isServer: isServer, $0))
     }
     let holders = rivals.filter { !isAbandoned($0) }
     if !hasNode { try checkName(host.name, holder: holders.first { $0.host.name == host.name }) }
@@ -233,7 +262,7 @@ public struct JoinPolicy: Sendable {
     return id
   }
 
-  private func isMember(_ record: HostRecord) -> Bool {
+  func isMember(_ record: HostRecord) -> Bool {
     directory.serverID(of: record.host).map(members.contains) == true
   }
 
@@ -267,18 +296,16 @@ public struct JoinPolicy: Sendable {
 
   /// Whether a host has or publishes the other's cluster address, or a worker's certificate would
   /// be valid for a server.
-  private func conflicts(_ first: HostConfiguration, isServer: Bool, _ second: HostConfiguration)
-    -> Bool
-  {
+  private func conflicts(_ wanted: HostAddresses, isServer: Bool, _ other: HostRecord) -> Bool {
     func share(_ left: [String], _ right: [String]) -> Bool { !Set(left).isDisjoint(with: right) }
-    return share(first.addresses.cluster + first.addresses.external, second.addresses.cluster)
-      || share(first.addresses.cluster, second.addresses.external)
-      || !isServer && share(first.addresses.cluster, second.addresses.alternativeNames)
-      || second.serverID == nil && share(first.addresses.alternativeNames, second.addresses.cluster)
+    return share(wanted.cluster + wanted.external, other.heldAddresses)
+      || share(wanted.cluster, other.host.addresses.external)
+      || !isServer && share(wanted.cluster, other.host.addresses.alternativeNames)
+      || other.host.serverID == nil && share(wanted.alternativeNames, other.heldAddresses)
   }
 
   /// Whether a join never completed, or the administrator removed the host's server and Node.
-  private func isAbandoned(_ record: HostRecord) -> Bool {
+  func isAbandoned(_ record: HostRecord) -> Bool {
     if nodes.contains(record.host.name) || isMember(record) { return false }
     return switch record.phase {
     case .reserved: now.timeIntervalSince(record.joined) > HostRecord.reservationSeconds

@@ -56,6 +56,7 @@ public struct AuthorityResponse: Sendable, Codable {
 
 /// The body of `POST /taffrail/join`. Repeating a request with the same `hostSecret` is idempotent.
 public struct JoinRequest: Sendable, Codable {
+  /// Empty if a host that has joined relies on `hostSecret` alone.
   public var tokenID: String
   public var tokenSecret: String
   public var hostSecret: String
@@ -73,11 +74,13 @@ public struct JoinRequest: Sendable, Codable {
   /// The client certificate of a configured host's node, in PEM.
   public var certificate: String?
 
+  public var hasToken: Bool { !tokenID.isEmpty }
+
   public init(
-    token: JoinToken, hostSecret: String, host: HostConfiguration, isServer: Bool,
+    token: JoinToken?, hostSecret: String, host: HostConfiguration, isServer: Bool,
     routes: [HostRoute], keys: NodePublicKeys?
   ) {
-    (tokenID, tokenSecret) = (token.id, token.secret)
+    (tokenID, tokenSecret) = (token?.id ?? "", token?.secret ?? "")
     self.hostSecret = hostSecret
     self.host = host
     self.isServer = isServer

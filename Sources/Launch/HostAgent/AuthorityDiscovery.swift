@@ -12,6 +12,8 @@ struct AuthorityDiscovery {
 
   let server: HostPort
   let token: JoinToken
+  /// Whether `token` only carries the pin of the CA that the host already has.
+  var isOwnPin: Bool = false
 
   /// - Parameter waitSeconds: The time for which a server may be unreachable, starting or skewed.
   /// - Throws: `OperationError` for those after that time, and at once for another CA.
@@ -58,6 +60,10 @@ struct AuthorityDiscovery {
           + "sent; check the URL, and that `taffrail token list` on a server shows it as valid")
     }
     guard token.trusts(response) else {
+      if isOwnPin {
+        throw OperationError(
+          "https://\(server) belongs to another cluster than this host; check the URL")
+      }
       throw OperationError(
         "the CA of https://\(server) does not match the token, so the token was not sent; check "
           + "that the URL and the token belong to the same cluster")

@@ -18,7 +18,8 @@ extension ConfiguredHost {
     guard host.runsNode else { return nil }
     let mismatch = host.familyError(in: configuration.podRanges.families)
     guard let addresses = host.addresses.clusterIPs, mismatch == nil else {
-      throw OperationError(mismatch ?? "\(host.addresses.clusterList) is not a list of IP addresses")
+      throw OperationError(
+        mismatch ?? "\(host.addresses.clusterList) is not a list of IP addresses")
     }
     let credentials = NodeCredentials(host: host, home: home)
     var plan = NodePlan(
@@ -33,10 +34,15 @@ extension ConfiguredHost {
     plan.kubelet.defaults.kubeReserved = try ResourceReservation.standard(
       isServer: host.serverID != nil)
     plan.kubelet.overrides.kubeReserved = try host.node.kubeReserved.map { try .init(parsing: $0) }
-    plan.kubelet.overrides.systemReserved = try host.node.systemReserved.map { try .init(parsing: $0) }
-    plan.kubelet.overrides.evictionThresholds = try host.node.evictionHard.map { try .init(parsing: $0) }
+    plan.kubelet.overrides.systemReserved = try host.node.systemReserved.map {
+      try .init(parsing: $0)
+    }
+    plan.kubelet.overrides.evictionThresholds = try host.node.evictionHard.map {
+      try .init(parsing: $0)
+    }
     try plan.configure(
-      file: host.node.kubeletConfig, labels: host.node.nodeLabels ?? [:], taints: host.node.nodeTaints ?? [])
+      file: host.node.kubeletConfig, labels: host.node.nodeLabels ?? [:],
+      taints: host.node.nodeTaints ?? [])
     return plan
   }
 }

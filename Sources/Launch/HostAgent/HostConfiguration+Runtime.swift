@@ -6,7 +6,9 @@ extension HostConfiguration {
   ///
   /// - Throws: If the endpoint or the CNI directory is invalid.
   func externalRuntime() throws -> ExternalRuntime? {
-    try node.containerRuntimeEndpoint.map { try ExternalRuntime(endpoint: $0, cniDirectory: node.cniConfDir) }
+    try node.containerRuntimeEndpoint.map {
+      try ExternalRuntime(endpoint: $0, cniDirectory: node.cniConfDir)
+    }
   }
 
   /// Returns the runtime of the host's node.

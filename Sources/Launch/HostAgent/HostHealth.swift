@@ -6,7 +6,7 @@ import KubernetesCore
 
 /// A part of `taffrail run` that can fail in the background.
 public enum HostComponent: String, Sendable {
-  /// The host is a copy or stale, or the cluster has disowned it.
+  /// The host is a copy, is stale or has lost its address, or the cluster has disowned it.
   case identity = "Identity"
   case images = "Images"
   /// The setup of the node, before its kubelet starts.
@@ -44,6 +44,8 @@ public struct HostNotes: Sendable {
   public let isHeld: Bool
   /// The host's name, if it has no server.
   public let worker: String?
+  /// The command that gives the host its new address; nil unless it has lost one.
+  public let addressCommand: String?
 
   /// Returns nil on a machine without a host.
   public init?(home: TaffrailHome) {
@@ -51,8 +53,11 @@ public struct HostNotes: Sendable {
     let hold = HostStanding(of: configured.host, home: home).failure(of: configured)
     worker = configured.host.serverID == nil ? configured.host.name : nil
     isHeld = hold != nil
-    if let hold {
-      messages = [hold.message]
+    let change = isHeld ? nil : configured.addressChange
+    addressCommand = change?.command
+    // The service's own failures follow from these.
+    if let failure = hold ?? change?.failure {
+      messages = [failure.message]
     } else if home.supervisor == nil {
       messages = ["its service is not running; start it with `systemctl start taffrail`"]
     } else {

@@ -94,14 +94,21 @@ public struct HostInit: Sendable {
           + "-n kube-system edit configmap \(ClusterSettingsObject.name)`")
     }
     if standing != .enrolled { try await requireMove(of: configured, standing) }
+    try host.requireAddresses(on: .current, servers: configured.view.servers, home: home)
     guard host != current || standing != .enrolled else {
       return progress.note("This host is already the server \(host.name).")
     }
     guard configured.isOnlyServer || host.server == current.server else {
+      let join =
+        configured.otherServers.first.map { host.joinCommand(through: $0) } ?? "taffrail join"
       throw OperationError(
-        "the other servers must learn the new address; run `taffrail join https://OTHER:6443 "
-          + "--server` with the same options and a token")
+        "the other servers must learn the new address; run `\(join)` with the same options")
     }
+    if let error = host.addresses.rangeError(in: configured.configuration.cluster) {
+      throw OperationError(error)
+    }
+    try await host.requireExternalAddressSupport(
+      of: configured.otherServers, authority: configured.authority)
     try await progress.step("Reconfiguring \(host.name) at \(host.addresses.clusterList)") {
       try await HostPause.perform(home: home) {
         var view = configured.view
@@ -109,8 +116,12 @@ public struct HostInit: Sendable {
         try directory.commit(host, view: view)
       }
     }
-    if configured.isOnlyServer, host.server?.apiAddress != current.server?.apiAddress {
-      progress.note("Repeat `taffrail join` on each worker, with this server's new address.")
+    if configured.isOnlyServer, let api = host.server?.apiAddress, api != current.server?.apiAddress
+    {
+      var worker = host
+      worker.serverID = nil
+      progress.note(
+        "Repeat `taffrail join` on each worker: run `\(worker.joinCommand(through: api))`.")
     }
   }
 
@@ -170,6 +181,9 @@ public struct HostInit: Sendable {
           : "a restore keeps its ranges. If the old cluster's network is still on this host, "
             + "disable that cluster's service and reboot"
         throw OperationError("\(overlap); \(remedy)")
+      }
+      if let error = host.addresses.externalError(in: configuration.cluster) {
+        throw OperationError(error)
       }
       try await Preflight.check(
         host, isServer: true, starts: options.starts, network: network, home: home)

@@ -14,12 +14,13 @@ public struct HostJoin: Sendable {
   let home: TaffrailHome
   let options: HostOptions
   private let server: HostPort
-  let token: JoinToken
+  /// Nil if a host that has joined relies on its own secret.
+  let token: JoinToken?
   let isServer: Bool
   let progress: ProgressReport
 
   public init(
-    home: TaffrailHome, options: HostOptions, server: HostPort, token: JoinToken, isServer: Bool,
+    home: TaffrailHome, options: HostOptions, server: HostPort, token: JoinToken?, isServer: Bool,
     progress: ProgressReport = ProgressReport()
   ) {
     self.home = home
@@ -55,12 +56,10 @@ public struct HostJoin: Sendable {
       try options.node.requireApplicable(in: home)
     }
     let directory = HostDirectory.holdsHost(home) ? try HostDirectory(locking: home) : nil
-    try directory == nil ? HostDirectory.checkAvailable(home) : requireCluster(pin: token.pin)
+    try directory == nil ? HostDirectory.checkAvailable(home) : requireCluster(pin: token?.pin)
     // The server comes first, because the host's addresses and checks depend on its settings.
-    let discovered = try await progress.step("Verifying the CA of https://\(server)") {
-      try await AuthorityDiscovery(server: server, token: token).run(waitSeconds: waitSeconds)
-    }
-    if directory != nil, token.pin == nil {
+    let (server, discovered) = try await discover(at: self.server)
+    if directory != nil, token?.pin == nil {
       try requireCluster(pin: JoinToken.pin(ofAuthority: discovered.certificate))
     }
     if let loss = await loss(joining: discovered, at: server, lastWrite) {
@@ -76,7 +75,11 @@ public struct HostJoin: Sendable {
     }
     let host = try await progress.step("Checking this host") {
       guard directory == nil else {
-        return try repeatedConfiguration(on: machine, families: network.families)
+        let host = try repeatedConfiguration(on: machine, families: network.families)
+        let given = ClusterView.Server(
+          id: 0, name: "", address: server.host, apiPort: server.port, peerPort: 0)
+        try host.requireAddresses(on: machine, servers: [given], home: home)
+        return host
       }
       let host = try options.resolve(on: machine, families: network.families)
       try await Preflight.check(
@@ -86,13 +89,15 @@ public struct HostJoin: Sendable {
     for note in try options.notes(for: host, isRepeated: directory != nil) {
       progress.note(note)
     }
+    try await host.requireExternalAddressSupport(
+      of: knownServers, authority: discovered.certificate)
     let role = isServer ? "server" : "worker"
     let title = "Joining as the \(role) \(host.name) at \(host.addresses.clusterList)"
     let retired = try await progress.step(title) {
       let client = EnrollmentClient(servers: [server], authority: discovered.certificate)
       var retired: [String] = []
       if let directory {
-        retired = try await repeatEnrollment(host, client, directory)
+        retired = try await repeatEnrollment(host, in: discovered.cluster, client, directory)
         Self.removeStaging(in: home)
       } else {
         let routes = machine.routes.filter { network.families.contains($0.family) }
@@ -105,6 +110,14 @@ public struct HostJoin: Sendable {
     for path in retired { progress.note(HostData.retiredNote(path)) }
     try await HostStart(host: ConfiguredHost(home: home), progress: progress)
       .run(starts: options.starts)
+  }
+
+  /// The given server, then those of a configured host.
+  var knownServers: [HostPort] {
+    [server]
+      + ((try? ClusterView.load(home: home))?.servers ?? []).map(\.apiAddress).filter {
+        $0 != server
+      }
   }
 
   private func requireCluster(pin: String?) throws {
@@ -139,6 +152,15 @@ public struct HostJoin: Sendable {
     do {
       let response = try await client.join(
         request(host, secret: secret, routes: routes), retrySeconds: retrySeconds)
+      do {
+        try await host.requireExternalAddressSupport(
+          of: response.view.servers.map(\.apiAddress), authority: client.authority)
+      } catch {
+        // Frees the name at once. Otherwise the reservation expires.
+        _ = try? await client.send(
+          HostRequest(.unregister, name: host.name, secret: secret), retrySeconds: 5)
+        throw error
+      }
       try install(response, for: host, in: directory)
     } catch let error as EnrollmentError where error.code < 500 {
       try directory.remove()
@@ -155,7 +177,8 @@ public struct HostJoin: Sendable {
   ///
   /// - Returns: The new paths of retired replicas.
   private func repeatEnrollment(
-    _ host: HostConfiguration, _ client: EnrollmentClient, _ directory: HostDirectory
+    _ host: HostConfiguration, in cluster: ClusterIdentity?, _ client: EnrollmentClient,
+    _ directory: HostDirectory
   ) async throws -> [String] {
     let before = try? ConfiguredHost(home: home)
     let hadSecret = SpareFiles(home: home).isIntact("pki/host-secret")
@@ -165,8 +188,15 @@ public struct HostJoin: Sendable {
     request.clusterID = (try? home.clusterIdentifier()).map { ClusterIdentity(id: $0).id }
     request.certificate = try? AtomicFile.read(
       NodeCredentials(host: host, home: home).client.certificate)
-    if let former = before?.host.server, former != host.server {
-      return try await move(former, request, authority: client.authority, directory)
+    if let before, before.host.server != host.server {
+      return try await move(before, to: cluster, request, directory)
+    }
+    if let before, before.host.address != host.address || !before.cluster.includes(cluster) {
+      // The leader checks that nothing responds at an address that changes hands.
+      return try await HostPause.perform(home: home) {
+        try install(
+          await client.join(request, retrySeconds: retrySeconds), for: host, in: directory)
+      }
     }
     let response = try await client.join(request, retrySeconds: retrySeconds)
     if let before, hadSecret, before.host == host, response.serverID == host.serverID,
@@ -183,20 +213,34 @@ public struct HostJoin: Sendable {
 
   /// Changes a server's address. The server is stopped meanwhile, so the change is committed only
   /// if the other voters form a quorum without it.
+  ///
+  /// A server that has lost its address is down in any case. Without a quorum it starts at the new
+  /// one, where its peers find it when it connects, and then registers it.
   private func move(
-    _ former: ClusterView.Server, _ request: JoinRequest, authority: String,
+    _ before: ConfiguredHost, to cluster: ClusterIdentity?, _ request: JoinRequest,
     _ directory: HostDirectory
   ) async throws -> [String] {
-    let known = ((try? ClusterView.load(home: home))?.servers ?? []).map(\.apiAddress)
-    let others = ([server] + known.filter { $0 != server }).filter { $0 != former.apiAddress }
+    let isLost = !Machine.current.hasAddress(before.host.address)
+    let canStartAlone =
+      isLost && before.cluster.includes(cluster) && before.host.ports == request.host.ports
+    let others = knownServers.filter {
+      $0 != before.host.server?.apiAddress || isLost && $0 == server
+    }
     guard !others.isEmpty else {
       throw OperationError("this is the only server; change its address with `taffrail init`")
     }
     return try await HostPause.perform(home: home) {
       do {
-        let response = try await EnrollmentClient(servers: others, authority: authority)
-          .join(request, retrySeconds: retrySeconds)
+        let response = try await EnrollmentClient(servers: others, authority: before.authority)
+          .join(request, retrySeconds: canStartAlone ? max(10, waitSeconds) : retrySeconds)
         return try install(response, for: request.host, in: directory)
+      } catch let failure as EnrollmentError where failure.code == 503 && canStartAlone {
+        if let error = request.host.addresses.rangeError(in: before.configuration.cluster) {
+          throw OperationError(error)
+        }
+        var view = before.view
+        view.servers = view.servers(including: request.host)
+        return try directory.commit(request.host, view: view)
       } catch let error as EnrollmentError where error.code == 503 {
         throw OperationError(
           "\(error). The other servers must form a quorum without this one; start them and repeat "

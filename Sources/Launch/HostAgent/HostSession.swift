@@ -44,17 +44,15 @@ struct HostSession: Sendable {
       preferred: host.server?.apiAddress, inspection: observations.inspection(for: configured),
       log: log)
     let closeListener = try await listen(proxy)
-    log("starting \(host.name) at \(host.addresses.clusterList); process logs are in \(home.logsFolder)")
-    if let missing = Machine.current.missingAddress(of: host) {
-      log(
-        "this machine does not have the address \(missing); if it changed, repeat `taffrail "
-          + "\(configured.isOnlyServer ? "init" : "join")` with --address")
-    }
+    log(
+      "starting \(host.name) at \(host.addresses.clusterList); process logs are in \(home.logsFolder)"
+    )
 
     var plan = try configured.specWithoutNode()
     do { plan.node = try configured.nodePlan() } catch {
       // The server still starts: the cluster's quorum may depend on it.
-      let files = [home.hostFile, host.node.kubeletConfig].compactMap { $0 }.joined(separator: " or ")
+      let files = [home.hostFile, host.node.kubeletConfig].compactMap { $0 }.joined(
+        separator: " or ")
       let failure = ComponentFailure(
         cause: "the node does not start: \(error)",
         remedy: "correct \(files) and restart the service")
@@ -95,6 +93,7 @@ struct HostSession: Sendable {
       of: SessionEnd.self, bufferingPolicy: .bufferingOldest(1))
     let tasks: [Task<Void, Never>] = [
       Task { _ = end.yield(await sync()) },
+      Task { await watchAddresses() },
       Task {
         await stop.wait()
         end.yield(.restart)
@@ -114,6 +113,17 @@ struct HostSession: Sendable {
     ]
     defer { for task in tasks { task.cancel() } }
     return await ends.first { _ in true } ?? .restart
+  }
+
+  /// Reports a lost address until the task is cancelled.
+  private func watchAddresses() async {
+    var reported: ComponentFailure?
+    repeat {
+      let failure = configured.addressChange?.failure
+      if let failure, failure != reported { log(failure.message) }
+      health.set(failure, of: .identity, timing: .immediate)
+      reported = failure
+    } while await Tick.next(.seconds(10))
   }
 
   /// - Returns: The function that closes the listener.

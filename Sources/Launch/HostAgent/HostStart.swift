@@ -18,6 +18,7 @@ struct HostStart: Sendable {
   /// - Parameter starts: False only prints how to start the host.
   func run(starts: Bool) async throws {
     let environment = home.path == TaffrailHome.defaultHostPath ? "" : "TAFFRAIL_HOME=\(quoted) "
+    if let warning = host.configuration.externalAddressWarning { progress.note(warning) }
     guard starts else {
       if home.supervisor == nil {
         progress.note("\nThis host is configured. Start it with:\n\n  \(environment)taffrail run")

@@ -105,7 +105,8 @@ final class HostSync {
         if await isDisownedByOtherServers() { return .disowned }
       } catch {
         if configured.isDisowned(by: error) { return .disowned }
-        health.set(Self.failure(ofSync: error), of: .sync)
+        // A successor's rejection has the more exact remedy.
+        health.set(rejoinError == nil ? failure(ofSync: error) : nil, of: .sync)
         let code = (error as? EnrollmentError)?.code ?? 0
         if startupAttempts > 0 {
           startupAttempts -= 1
@@ -124,12 +125,22 @@ final class HostSync {
     return .restart
   }
 
-  private static func failure(ofSync error: any Error) -> ComponentFailure {
-    ComponentFailure(
+  private func failure(ofSync error: any Error) -> ComponentFailure {
+    let join = configured.host.joinCommand(
+      through: HostPort(host: "SERVER", port: backends.first?.port ?? configured.host.ports.api))
+    let check = "check that a quorum of servers is up, and that this host reaches them"
+    let remedy =
+      switch (error as? EnrollmentError)?.code {
+      case 403: ""
+      case _ where configured.host.serverID != nil && view.servers.count == 1: check
+      case 409: "give this machine an address of its own, and run `\(join) --address ADDRESS`"
+      default:
+        "\(check). If they have moved or were restored elsewhere, run `\(join)` with an address "
+          + "that `taffrail status` shows on a server"
+      }
+    return ComponentFailure(
       cause: "the host cannot sync with the cluster, so it gets no new certificates or settings: "
-        + "\(error)",
-      remedy: (error as? EnrollmentError)?.code == 403
-        ? "" : "check that a quorum of servers is up, and that this host reaches them")
+        + "\(error)", remedy: remedy)
   }
 
   /// A server's sync goes to its own replica first, which may be outdated and still have a quorum.
@@ -162,7 +173,7 @@ final class HostSync {
     // A server that an administrator removed stays out.
     guard member != "none", let (server, successor) = observations.successor(of: configured.cluster)
     else {
-      quorumLost = nil
+      (quorumLost, rejoinError) = (nil, nil)
       health.set(nil, of: .sync, source: "successor")
       return nil
     }
@@ -192,7 +203,10 @@ final class HostSync {
       let cause =
         "\(server) belongs to a restored or recovered cluster; cannot move to it yet: \(error)"
       if "\(error)" != rejoinError, !Task.isCancelled { log(cause) }
-      health.set(ComponentFailure(cause: cause), of: .sync, source: "successor")
+      let code = (error as? EnrollmentError)?.code
+      let join = configured.host.joinCommand(through: server, needsToken: code != 409)
+      let remedy = [401, 403, 409].contains(code) ? "run `\(join)`" : ""
+      health.set(ComponentFailure(cause: cause, remedy: remedy), of: .sync, source: "successor")
       rejoinError = "\(error)"
       return nil
     }

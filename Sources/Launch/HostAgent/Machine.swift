@@ -52,7 +52,8 @@ struct Machine: Sendable {
     return sequence(first: first) { $0.pointee.ai_next }.compactMap { entry in
       var text = [UInt8](repeating: 0, count: Int(NI_MAXHOST))
       let status = getnameinfo(
-        entry.pointee.ai_addr, entry.pointee.ai_addrlen, &text, socklen_t(NI_MAXHOST), nil, 0, NI_NUMERICHOST)
+        entry.pointee.ai_addr, entry.pointee.ai_addrlen, &text, socklen_t(NI_MAXHOST), nil, 0,
+        NI_NUMERICHOST)
       guard status == 0 else { return nil }
       return IPAddress(String(decoding: text.prefix { $0 != 0 }, as: UTF8.self))?.description
     }
@@ -63,7 +64,9 @@ struct Machine: Sendable {
   ///
   /// - Parameter sibling: The host's address of the other family. Its device is preferred to that
   ///   of the default route.
-  func defaultAddress(of family: IPFamily, beside sibling: String? = nil, avoiding floating: [String] = []) -> String? {
+  func defaultAddress(
+    of family: IPFamily, beside sibling: String? = nil, avoiding floating: [String] = []
+  ) -> String? {
     let route = routes.first { $0.isDefault && $0.family == family }
     let subnet = routes.first { $0.gateway == nil && $0.covers(route?.gateway ?? "") }
     let usable = usableAddresses(of: family).filter(\.isStable)

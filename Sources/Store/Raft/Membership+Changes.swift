@@ -7,7 +7,8 @@ public enum MembershipChange: Sendable, Hashable {
   case remove(server: ReplicaID)
   /// A new server takes the place of another one, which goes when the new one has its vote.
   case replace(server: ReplicaID, by: ReplicaID, host: String, port: Int)
-  /// Changes a member's peer address. Its role and its log stay as they are.
+  /// Changes a member's peer address. Its role and its log stay as they are. Another member may
+  /// still have the address, because two that swap theirs move one after the other.
   case move(server: ReplicaID, host: String, port: Int)
 }
 
@@ -53,10 +54,6 @@ extension Membership {
     case .move(let server, let host, let port):
       guard let index = servers.firstIndex(where: { $0.id == server }) else {
         throw unknown(server)
-      }
-      if let taken = servers.first(where: { $0.id != server && $0.host == host && $0.port == port })
-      {
-        throw MembershipError("\(taken.address) is the address of server \(taken.id)")
       }
       (target.servers[index].host, target.servers[index].port) = (host, port)
     }

@@ -78,12 +78,14 @@ struct DualStackHostTests {
       ([.ipv6], "fe80::11", "link-local"), ([.ipv6], "::ffff:192.0.2.11", "is invalid"),
       ([.ipv4], "192.0.2.11,198.51.100.11", "is invalid"), ([.ipv4], "", "is invalid"),
     ] as [([IPFamily], String?, String)])
-  func aHostGetsOneAddressPerFamily(families: [IPFamily], address: String?, expected: String) {
+  func aHostGetsOneAddressPerFamily(families: [IPFamily], address: String?, expected: String) throws
+  {
     var options = try HostOptions()
     options.common.address = address
     let outcome: String
     do {
-      outcome = "=\(try options.resolve(on: Self.machine, families: families).addresses.clusterList)."
+      outcome =
+        "=\(try options.resolve(on: Self.machine, families: families).addresses.clusterList)."
     } catch { outcome = "\(error)" }
     #expect(outcome.contains(expected), "\(outcome)")
   }
@@ -97,7 +99,8 @@ struct DualStackHostTests {
     #expect(String(describing: error).contains("this host has no IPv6 address"))
     options.common.noNode = true
     let host = try options.resolve(on: machine, families: [.ipv4, .ipv6])
-    #expect(host.addresses.cluster == ["192.0.2.11"] && host.familyError(in: [.ipv4, .ipv6]) == nil)
+    #expect(
+      host.addresses.cluster == ["192.0.2.11"] && host.familyError(in: [.ipv4, .ipv6]) == nil)
   }
 
   @Test func oneAddressChangesAndNamesBecomeCanonical() throws {

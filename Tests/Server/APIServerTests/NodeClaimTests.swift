@@ -101,6 +101,24 @@ import Testing
       })
   }
 
+  @Test func hostsShareAnExternalAddressOnlyAsAnExternalIP() async throws {
+    try await TestServer.run { server in
+      let floating = Self.address("192.0.2.100", type: "ExternalIP")
+      for (name, address) in [("one", "192.0.2.11"), ("two", "192.0.2.12")] {
+        var host = HostConfiguration(name: name, address: address)
+        host.addresses.external = ["192.0.2.100"]
+        let record = HostRecord(host: host, secret: "s", phase: .started, joined: Date())
+        _ = try await server.admin.create("/api/v1/namespaces/kube-system/secrets", record.object())
+        for denied in [Self.address("192.0.2.100"), Self.address("192.0.2.99", type: "ExternalIP")]
+        {
+          #expect(try await Self.register(name, denied, server).status == 403)
+        }
+        #expect(try await Self.register(name, floating, server).status == 201)
+      }
+      #expect(try await Self.register("other", floating, server).status == 403)
+    }
+  }
+
   @Test func theHollowLabelHidesNoClaim() async throws {
     try await TestServer.run { server in
       var hollow = Self.address("192.0.2.12")

@@ -83,7 +83,8 @@ extension CertificateProfile {
   /// worker chooses those, and must not obtain a certificate for a name of the API servers.
   static func kubelet(of host: HostConfiguration) -> CertificateProfile {
     CertificateProfile(
-      commonName: "system:node:\(host.name)", organization: "system:nodes", hosts: host.addresses.cluster,
+      commonName: "system:node:\(host.name)", organization: "system:nodes",
+      hosts: host.addresses.cluster,
       isServer: true)
   }
 }

@@ -69,7 +69,8 @@ public struct HostAddresses: Sendable, Hashable {
         + "one IPv4 and one IPv6 address (--address)"
     }
     if let invalid = external.first(where: { !Self.isValidExternal($0) }) {
-      return "the external address \(invalid.debugDescription) is invalid; use unicast IP addresses "
+      return
+        "the external address \(invalid.debugDescription) is invalid; use unicast IP addresses "
         + "that are neither loopback nor link-local, without a prefix length or a port, or only "
         + "the word none (--node-external-ip)"
     }
@@ -86,7 +87,8 @@ public struct HostAddresses: Sendable, Hashable {
   /// Describes an external address that belongs to a pod or a Service; nil if there is none.
   public func externalError(in settings: ClusterSettings) -> String? {
     for address in external.compactMap({ IPAddress($0) }) {
-      for range in Array(settings.podRanges) + settings.serviceRanges where range.contains(address) {
+      for range in Array(settings.podRanges) + settings.serviceRanges where range.contains(address)
+      {
         return "the external address \(address) is in the cluster's range \(range); give another "
           + "with --node-external-ip"
       }

@@ -37,11 +37,13 @@ extension HostJoin {
     after former: FormerEnrollment, on machine: Machine, network: NetworkRequirements,
     _ client: EnrollmentClient, _ directory: HostDirectory
   ) async throws {
+    guard token != nil else { throw tokenRequired(because: "this machine needs a new enrollment") }
     // A moved disk keeps its hostname, so a new one marks a new host.
     let isRenamed = MachineRecord(home: home).hostname.map { $0 != machine.name } ?? false
     var options = options
     options.common.name = isRenamed ? options.chosenName : options.common.name ?? former.host.name
-    let keepsNode = options.common.name == former.host.name && isServer == (former.host.serverID != nil)
+    let keepsNode =
+      options.common.name == former.host.name && isServer == (former.host.serverID != nil)
     var host =
       keepsNode
       ? try options.updating(
@@ -49,6 +51,7 @@ extension HostJoin {
       : try options.resolve(on: machine, families: network.families)
     host.serverID = isServer ? former.host.serverID : nil
     for note in try options.notes(for: host, isRepeated: false) { progress.note(note) }
+    try await host.requireExternalAddressSupport(of: knownServers, authority: client.authority)
 
     var retired: [String] = []
     try await HostPause.perform(home: home) {

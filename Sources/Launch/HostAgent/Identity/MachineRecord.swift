@@ -10,6 +10,8 @@ struct MachineRecord: Sendable, Hashable, Codable {
   var machineID: String?
   /// The MAC address of the device with the host's address, or else of the default route's.
   var hardwareAddress: String?
+  /// The device with the host's address if it has no MAC address, as a VPN's.
+  var tunnelDevice: String?
 
   init(of machine: Machine, host: HostConfiguration) {
     (hostname, firmwareUUID, machineID) = (machine.name, machine.firmwareUUID, machine.machineID)
@@ -18,6 +20,13 @@ struct MachineRecord: Sendable, Hashable, Codable {
       machine.routes.first(where: \.isDefault)?.device,
     ]
     hardwareAddress = devices.lazy.compactMap { $0.flatMap { machine.hardwareAddresses[$0] } }.first
+    tunnelDevice = devices[0].flatMap { machine.hardwareAddresses[$0] == nil ? $0 : nil }
+  }
+
+  /// Returns whether `device` is the one that had the host's address.
+  func isClusterDevice(_ device: String, of machine: Machine) -> Bool {
+    if let tunnelDevice { return device == tunnelDevice }
+    return hardwareAddress != nil && machine.hardwareAddresses[device] == hardwareAddress
   }
 
   /// Reads the file. A missing or corrupt one records nothing, as on a host of an earlier release.

@@ -45,8 +45,12 @@ public struct HostArguments: ParsableArguments, Sendable {
     if noNode { host.runsNode = false }
     if !nodeExternalIp.isEmpty {
       var seen: Set<String> = []
-      let given = nodeExternalIp.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
-        .map { Self.canonical(String($0.drop(while: \.isWhitespace))) }.filter { seen.insert($0).inserted }
+      let given = nodeExternalIp.flatMap {
+        $0.split(separator: ",", omittingEmptySubsequences: false)
+      }
+      .map { Self.canonical(String($0.drop(while: \.isWhitespace))) }.filter {
+        seen.insert($0).inserted
+      }
       host.addresses.external = given == ["none"] ? [] : given
     }
     guard !san.isEmpty else { return host }
@@ -55,7 +59,8 @@ public struct HostArguments: ParsableArguments, Sendable {
     for name in dnsNames {
       let found = Set(resolve(name).filter(HostAddresses.isValidExternal)).sorted()
       // A DNS outage must not close a listener.
-      host.addresses.resolvedNames[name] = found.isEmpty ? base.addresses.resolvedNames[name] : found
+      host.addresses.resolvedNames[name] =
+        found.isEmpty ? base.addresses.resolvedNames[name] : found
     }
     return host
   }
@@ -65,7 +70,8 @@ public struct HostArguments: ParsableArguments, Sendable {
     dnsNames.map { name in
       host.addresses.resolvedNames[name].map {
         "\(name) leads to \($0.joined(separator: " and ")). The API listens there whenever this host has the address."
-      } ?? "warning: \(name) does not resolve to an address that clients can reach. If it will lead "
+      }
+        ?? "warning: \(name) does not resolve to an address that clients can reach. If it will lead "
         + "to a floating address or a second network card, repeat this command once it resolves, "
         + "or add that address with another --san"
     }

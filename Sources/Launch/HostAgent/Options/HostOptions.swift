@@ -33,7 +33,8 @@ public struct HostOptions: Sendable {
   func resolve(on machine: Machine, families: [IPFamily], former: [String] = []) throws
     -> HostConfiguration
   {
-    var host = try applied(to: HostConfiguration(name: machine.name.lowercased(), address: ""), on: machine)
+    var host = try applied(
+      to: HostConfiguration(name: machine.name.lowercased(), address: ""), on: machine)
     try assignAddresses(to: &host, families: families, former: former, on: machine)
     if node.proxyPort == nil {
       // On 127.0.0.1 the API server and the proxy cannot share a port number.
@@ -106,13 +107,18 @@ public struct HostOptions: Sendable {
         chosen.append(address.description)
       } else if chosen.isEmpty || host.runsNode {
         let sibling = chosen.first ?? known.first?.description
-        guard let address = machine.defaultAddress(of: family, beside: sibling, avoiding: host.addresses.external) else {
+        guard
+          let address = machine.defaultAddress(
+            of: family, beside: sibling, avoiding: host.addresses.external)
+        else {
           throw Self.undetected(family, on: machine)
         }
         chosen.append(address)
       }
     }
-    (host.addresses.primary, host.addresses.secondary) = (chosen.first ?? "", chosen.dropFirst().first)
+    (host.addresses.primary, host.addresses.secondary) = (
+      chosen.first ?? "", chosen.dropFirst().first
+    )
   }
 
   private func givenAddresses(families: [IPFamily]) throws -> [IPAddress] {
@@ -143,7 +149,8 @@ public struct HostOptions: Sendable {
           + "\(candidates) with --address")
   }
 
-  private func applied(to base: HostConfiguration, on machine: Machine) throws -> HostConfiguration {
+  private func applied(to base: HostConfiguration, on machine: Machine) throws -> HostConfiguration
+  {
     try node.applied(to: common.applied(to: base, resolve: machine.resolve))
   }
 }

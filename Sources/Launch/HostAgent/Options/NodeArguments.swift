@@ -52,9 +52,12 @@ public struct NodeArguments: ParsableArguments, Sendable {
     if !nodeLabel.isEmpty {
       host.node.nodeLabels = Dictionary(try nodeLabel.map(NodeRegistration.label(parsing:))) { $1 }
     }
-    if !(try NodeRegistration.taints(parsing: nodeTaint).isEmpty) { host.node.nodeTaints = nodeTaint }
+    if !(try NodeRegistration.taints(parsing: nodeTaint).isEmpty) {
+      host.node.nodeTaints = nodeTaint
+    }
     host.node.kubeletConfig = kubeletConfig.map(Self.absolute) ?? host.node.kubeletConfig
-    host.node.containerRuntimeEndpoint = containerRuntimeEndpoint ?? host.node.containerRuntimeEndpoint
+    host.node.containerRuntimeEndpoint =
+      containerRuntimeEndpoint ?? host.node.containerRuntimeEndpoint
     host.node.cniConfDir = cniConfDir.map(Self.absolute) ?? host.node.cniConfDir
     guard base.runsNode || host.node == base.node else {
       throw OperationError(

@@ -26,7 +26,9 @@ struct NodeAddresses: Sendable {
   func status(old: [CoreV1.NodeAddress]) -> JSONValue {
     if usesCloudProvider, !old.isEmpty { return .array(old.map(\.json)) }
     let entries: [(String, String)] =
-      own.map { ("InternalIP", $0) } + external.map { ("ExternalIP", $0) } + [("Hostname", hostname)]
+      own.map { ("InternalIP", $0) } + external.map { ("ExternalIP", $0) } + [
+        ("Hostname", hostname)
+      ]
     return .array(entries.map { ["type": .string($0), "address": .string($1)] })
   }
 

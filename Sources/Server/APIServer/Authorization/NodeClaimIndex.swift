@@ -45,7 +45,8 @@ struct NodeClaimIndex: StoreIndex {
         addresses.external.compactMap { IPAddress($0) }
       )
       holder.name = record.host.name
-      holder.claims.values = Set(addresses.apiNames.compactMap { IPAddress($0) }.map { .address($0) })
+      holder.claims.values = Set(
+        addresses.apiNames.compactMap { IPAddress($0) }.map { .address($0) })
     }
     holder.claims.values.insert(.hostname(holder.name))
     holders[key] = holder
@@ -100,7 +101,8 @@ struct NodeClaimIndex: StoreIndex {
       }
     case .hostname, .providerID: break
     }
-    return keys[value.untyped]?.compactMap { holders[$0]?.name }.filter { $0 != node }.min().map(Self.held)
+    return keys[value.untyped]?.compactMap { holders[$0]?.name }.filter { $0 != node }.min().map(
+      Self.held)
   }
 
   private func objection(to range: IPRange, by node: String, _ inventory: NodeInventory) -> String?

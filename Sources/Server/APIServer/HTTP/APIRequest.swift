@@ -57,6 +57,8 @@ struct APIRequest: Sendable {
   /// Read whole, but for a request that is passed on.
   var body = ByteBuffer()
   var peer = PeerIdentity.none
+  /// The connection's source address. Set only for a public route.
+  var clientAddress: String?
   /// Of a request that is passed on.
   var streamed: StreamedRequest?
 

@@ -49,8 +49,10 @@ struct ExtensionHandler: Sendable {
     let query = Dictionary(request.query.pairs.map { ($0.name, $0.value) }) { first, _ in first }
     let result: NonResourceResponse
     do {
-      result = try await route.handler(
-        NonResourceRequest(user: user, query: query, body: Array(request.body.readableBytesView)))
+      var routed = NonResourceRequest(
+        user: user, query: query, body: Array(request.body.readableBytesView))
+      routed.clientAddress = request.clientAddress
+      result = try await route.handler(routed)
     } catch let status as APIStatus {
       throw status
     } catch {

@@ -49,6 +49,8 @@ public struct NonResourceRequest: Sendable {
   public var query: [String: String]
   /// At most `HTTPLimits.maximumBodyBytes`.
   public var body: [UInt8]
+  /// The connection's source address, on a public route. No header affects it.
+  public var clientAddress: String?
 
   public init(user: UserInfo, query: [String: String] = [:], body: [UInt8] = []) {
     self.user = user

@@ -11,9 +11,11 @@ extension RequestDispatcher: HTTPApplication {
   }
 
   func accept(_ head: HTTPRequestHead, clientAddress: () -> String?) -> any PendingRequest {
-    guard let auditor else { return accept(head) }
-    return AcceptedRequest(
-      auditor.request(head, routes: routes, clientAddress: clientAddress()), self)
+    var request =
+      auditor?.request(head, routes: routes, clientAddress: clientAddress())
+      ?? APIRequest(head: head, routes: routes)
+    if request.info.access == .public { request.clientAddress = clientAddress() }
+    return AcceptedRequest(request, self)
   }
 
   func response(to rejection: HTTPRejection) -> HTTPResponse { HTTPResponse(APIStatus(rejection)) }

@@ -54,7 +54,8 @@ package struct NodeClaims: Sendable, Equatable {
     let reported = (Self.isHollow(node) && !countsHollow ? [] : Array(node.status.addresses))
       .filter { $0.type != "Hostname" || $0.address != node.metadata.name }
       .map { ($0.address, $0.type == "ExternalIP") }
-    for (text, isExternal) in reported + Self.addressAnnotations.flatMap(items).map({ ($0, false) }) {
+    for (text, isExternal) in reported + Self.addressAnnotations.flatMap(items).map({ ($0, false) })
+    {
       guard let address = IPAddress(text) ?? IPRange(text)?.address else { continue }
       // Every machine has its own loopback addresses.
       guard !address.isLoopback else { continue }
@@ -76,7 +77,9 @@ package struct NodeClaims: Sendable, Equatable {
   /// Whether a route to `range` would take traffic from the holder's pods or addresses.
   package func overlap(_ range: IPRange) -> Bool {
     podRanges.contains(where: range.overlaps)
-      || values.contains { if case .address(let own) = $0.untyped { range.contains(own) } else { false } }
+      || values.contains {
+        if case .address(let own) = $0.untyped { range.contains(own) } else { false }
+      }
   }
 
   package func subtracting(_ other: NodeClaims) -> NodeClaims {

@@ -51,6 +51,11 @@ struct HostObjects: Sendable {
     try await update(record) { $0.phase = phase }
   }
 
+  /// Records that another host has an address of each of these.
+  func displace(_ records: [HostRecord]) async throws {
+    for record in records { try await update(record) { $0.isDisplaced = true } }
+  }
+
   /// Stores a change of `record`, unless it was deleted or changed since it was read.
   func update(_ record: HostRecord, _ change: (inout HostRecord) -> Void) async throws {
     var next = record

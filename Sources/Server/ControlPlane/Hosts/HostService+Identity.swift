@@ -1,5 +1,6 @@
 import ClusterConfiguration
 import ComponentHealth
+import Foundation
 import HostEnrollment
 import Keyspace
 import KubernetesCore
@@ -24,6 +25,26 @@ extension HostService {
       hasRecord: record != nil, hasNode: try await objects.node(name: request.name) != nil,
       isMember: request.serverID.map { staying.contains($0) && directory[$0]?.name == request.name }
         ?? false)
+  }
+
+  /// Throws unless a join has a valid token, or the secret of the name's current enrollment.
+  func authenticate(_ request: JoinRequest, _ objects: HostObjects) async throws {
+    guard !request.hasToken else {
+      return try JoinPolicy.authenticate(
+        request, token: try await objects.token(id: request.tokenID), now: Date())
+    }
+    guard let own = try await objects.record(name: request.host.name),
+      own.isOwned(bySecret: request.hostSecret)
+    else { throw EnrollmentError.unknownHost(request) }
+    // A clone with all identifiers of its original looks to itself like a host with a new address.
+    if request.clusterID == identity.id, own.isDisplaced != true,
+      own.host.address != request.host.address, await Self.responds(own.host)
+    {
+      throw EnrollmentError.tokenRequired(
+        isServer: request.isServer,
+        because:
+          "\(own.host.name) still responds at \(own.host.address), and this machine may be a clone")
+    }
   }
 
   /// Reports a running host whose Node was deleted. A kubelet registers only when it starts.

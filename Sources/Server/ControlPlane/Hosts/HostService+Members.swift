@@ -40,6 +40,17 @@ extension HostService {
       .move(server: member.id, host: server.address, port: server.peerPort))
   }
 
+  /// Makes the membership follow the servers that have changed their addresses without a quorum,
+  /// and registered them afterwards.
+  func followDirectory() async throws {
+    let members = try await members()
+    // A join changes the membership before the directory, while its server is stopped.
+    for server in directory.servers
+    where members.responsive.contains(server.id) && !isAdmitting.load(ordering: .acquiring) {
+      try await updatePeerAddress(of: server, members)
+    }
+  }
+
   /// Handles `taffrail cluster remove` on etcd, which deletes a stopped server from the directory.
   ///
   /// - Returns: `nil` for any other request.

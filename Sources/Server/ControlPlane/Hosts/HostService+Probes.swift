@@ -81,6 +81,14 @@ extension HostService {
       id: id, isReady: [200, 429].contains(response?.status), offset: time?.timeIntervalSinceNow)
   }
 
+  /// Returns whether a server, or for a worker a kubelet, responds at the address of `host`.
+  static func responds(_ host: HostConfiguration) async -> Bool {
+    let client = client(
+      of: host.server?.apiAddress ?? HostPort(host: host.address, port: host.ports.kubelet))
+    defer { client?.shutDown() }
+    return (try? await client?.raw(method: "GET", path: "/healthz")) != nil
+  }
+
   /// Parses the form `Sun, 06 Nov 1994 08:49:37 GMT`.
   static func time(ofDateHeader text: String) -> Date? {
     let months: [Substring] = [

@@ -12,18 +12,23 @@ import Raft
 extension HostService {
   /// Admits a host. This only reserves its name and address; a server becomes a member when it
   /// first runs, so an interrupted join never changes the membership.
-  func join(_ request: JoinRequest) async throws -> JoinResponse {
+  func join(_ request: JoinRequest, from clientAddress: String?) async throws -> JoinResponse {
     let objects = try objects()
     try requireLeader(try await self.members())
-    try JoinPolicy.authenticate(
-      request, token: try await objects.token(id: request.tokenID), now: Date())
-    let admission = try await admit(objects) { try $0.admit(request) }
+    try await authenticate(request, objects)
+    let admission = try await admit(objects) { policy in
+      var policy = policy
+      policy.clientAddress = clientAddress.flatMap { IPAddress($0)?.description }
+      policy.knowsEnrollment = ledger.has(
+        EnrollmentID(secret: request.hostSecret), as: request.host.name)
+      return try policy.admit(request)
+    }
     let joining = admission.record.host
     var response = JoinResponse(
       clusterID: String(store.clusterID, radix: 16), view: view(try await members()))
     if joining.serverID != nil {
       response.serverID = joining.serverID
-      response.sharedFiles = try sharedFiles()
+      if request.hasToken { response.sharedFiles = try sharedFiles() }
     } else {
       response.certificates = try request.keys.map { try sign($0, for: admission.record) }
     }
@@ -58,6 +63,11 @@ extension HostService {
       try await requireStopped(former, objects)
       try await removeServer(of: former)
     }
+    for holder in admission.displaced.map(\.host) where await Self.responds(holder) {
+      throw EnrollmentError(
+        409, "duplicate address: host \(holder.name) responds at \(holder.address); choose another")
+    }
+    try await objects.displace(admission.displaced)
     for record in admission.released { try await objects.delete(record) }
     if let server = admission.record.host.server {
       try await updatePeerAddress(of: server, members)
@@ -78,7 +88,7 @@ extension HostService {
     }
     var serverID: Int?
     // A worker's record stays as it is, so any number of them can return at once.
-    if joining.serverID != nil || joining.addresses.cluster != record.host.addresses.cluster {
+    if joining.serverID != nil || joining.addresses != record.host.addresses {
       try requireLeader(try await members())
       serverID = try await admit(objects) { try $0.rejoin(joining, from: former, record) }
         .record.host.serverID
@@ -111,6 +121,9 @@ extension HostService {
       reportMissingNode(of: record)
       if let failure = request.failure, record.host.runsNode {
         try? await objects.reportService(failure: failure, node: request.name)
+      }
+      guard record.isDisplaced != true else {
+        throw EnrollmentError(409, "another host has moved to the address \(record.host.address)")
       }
     case .leave: try await removeServer(of: record)
     case .unregister:

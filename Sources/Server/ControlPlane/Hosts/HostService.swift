@@ -90,7 +90,9 @@ final class HostService: Sendable {
         response.acceptsExternalAddresses = true
         return response
       },
-      route(.post, Wire.joinPath) { try await self.join(Self.decode($0.body)) },
+      route(.post, Wire.joinPath) {
+        try await self.join(Self.decode($0.body), from: $0.clientAddress)
+      },
       route(.post, Wire.hostPath) { try await self.respond(to: Self.decode($0.body)) },
     ]
   }
@@ -113,6 +115,7 @@ final class HostService: Sendable {
         try await storeInitialTokens(with: objects)
         try await register(with: objects)
         try await ledger.addVoters()
+        try await followDirectory()
         // Covers the hosts of an earlier release that are switched off.
         if !hasAddedHosts {
           try await ledger.add(objects.records().filter { $0.phase != .reserved })
@@ -237,7 +240,16 @@ final class HostService: Sendable {
           host: host, secret: secret, phase: .started, joined: earlier?.joined ?? Date())
         // The server has issued its node's certificates at startup.
         record.isCertified = true
+        let hasMoved = earlier.map { $0.heldAddresses != host.addresses.cluster } ?? false
+        if hasMoved {
+          try await objects.displace(
+            objects.records().filter {
+              $0.host.name != host.name && $0.heldAddresses.contains(host.address)
+            })
+        }
         try await objects.save(record)
+        // After the record, so that a webhook that denies it cannot keep this server unregistered.
+        if hasMoved { try await objects.release(addressesOf: host, from: objects.nodes()) }
       }
     }
     registered.withLock { $0 = objects }

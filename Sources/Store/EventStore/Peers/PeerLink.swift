@@ -36,6 +36,10 @@ final class PeerLink: @unchecked Sendable {
   private var state = State.idle
   private var host: String
   private var port: Int
+  /// The source address of the peer's latest connection. After a failure, it and `host` take turns,
+  /// so that peers with new addresses can form the quorum that records those.
+  private var observedHost: String?
+  private var dialsObservedHost: Bool = false
   private var delayMilliseconds = PeerLink.firstDelayMilliseconds
   private var backlog: [PeerMessage] = []
   private var backlogBytes = 0
@@ -61,10 +65,25 @@ final class PeerLink: @unchecked Sendable {
     return (host, port)
   }
 
+  /// The address of the current or next connection.
+  var dialedAddress: (host: String, port: Int) {
+    eventLoop.preconditionInEventLoop()
+    return (dialsObservedHost ? observedHost ?? host : host, port)
+  }
+
+  /// Records the source address of an authenticated connection, and connects if necessary.
+  func peerConnected(from source: String?) {
+    eventLoop.preconditionInEventLoop()
+    // A loopback source says nothing about the address at which the peer listens.
+    observedHost = source.flatMap { $0.hasPrefix("127.") || $0 == "::1" ? nil : $0 }
+    connectNow()
+  }
+
   func setAddress(host: String, port: Int) {
     eventLoop.preconditionInEventLoop()
     self.host = host
     self.port = port
+    dialsObservedHost = false
     connectNow()
   }
 
@@ -86,7 +105,8 @@ final class PeerLink: @unchecked Sendable {
       return
     }
     state = .connecting
-    dialer.dial(peer: peer, host: host, port: port, purpose: .messages).whenComplete { result in
+    dialer.dial(peer: peer, host: dialedAddress.host, port: port, purpose: .messages).whenComplete {
+      result in
       self.eventLoop.preconditionInEventLoop()
       switch result {
       case .success(let channel): self.connected(channel)
@@ -129,6 +149,7 @@ final class PeerLink: @unchecked Sendable {
       if let lostAt, NIODeadline.now() - lostAt < .seconds(1) { died?(peer) }
     }
     lostAt = nil
+    dialsObservedHost = observedHost != nil && !dialsObservedHost
     retry()
   }
 

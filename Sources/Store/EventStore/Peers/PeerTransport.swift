@@ -134,7 +134,7 @@ final class PeerTransport: @unchecked Sendable {
 
   /// Where a peer listens.
   func address(of peer: ReplicaID) -> EventLoopFuture<(host: String, port: Int)?> {
-    eventLoop.submit { self.links[peer]?.address }
+    eventLoop.submit { self.links[peer]?.dialedAddress }
   }
 
   /// Sends as far as there are connections and room; the rest is lost, as on any network.
@@ -189,7 +189,7 @@ final class PeerTransport: @unchecked Sendable {
     let previous = inbound.updateValue(channel, forKey: peer)
     previous?.close(promise: nil)
     // It is there, so it can be reached.
-    links[peer]?.connectNow()
+    links[peer]?.peerConnected(from: channel.remoteAddress?.ipAddress)
   }
 
   func received(_ messages: [PeerMessage], from peer: ReplicaID) {

@@ -44,12 +44,15 @@ struct ClusterCommand: AsyncParsableCommand {
         guard host.messages.isEmpty else { throw ExitCode(1) }
         return
       }
-      guard host?.isHeld != true || hasKubeconfig else { throw ExitCode(1) }
+      if let host, !hasKubeconfig, host.isHeld || host.worker != nil && !host.messages.isEmpty {
+        if output == .json { print(host.adding(to: [:]).text) }
+        throw ExitCode(1)
+      }
       let clients = try await target.connect()
       let status = await clients.status()
       clients.shutDown()
       switch output {
-      case .json: print(status.json.text)
+      case .json: print((host?.adding(to: status.json) ?? status.json).text)
       case .table:
         print(
           ColumnText.render(header: ClusterStatus.header, rows: status.rows), terminator: "")
@@ -58,7 +61,7 @@ struct ClusterCommand: AsyncParsableCommand {
         if let summary = status.backupSummary { print(summary) }
         for note in status.notes { print(TerminalText.escaped(note)) }
       }
-      if status.leader == nil { throw ExitCode(1) }
+      if status.leader == nil || host?.addressCommand != nil { throw ExitCode(1) }
     }
   }
 

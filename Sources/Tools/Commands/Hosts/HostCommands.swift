@@ -16,7 +16,8 @@ struct JoinCommand: AsyncParsableCommand {
       (default: /var/lib/taffrail), starts taffrail.service and waits until the node is Ready.
 
       On a host that has already joined, it keeps all data: it repairs lost files, applies a new \
-      --address, --san or port, and moves the host to a restored or recovered cluster.
+      --address, --node-external-ip, --san or port, and moves the host to a restored or recovered \
+      cluster. It then says if it needs a token.
 
       A clone, or a host that the cluster has removed, joins under a new --name. A disk that has \
       moved to another machine keeps its name, once the old machine is off. Volumes are kept.
@@ -44,7 +45,8 @@ struct JoinCommand: AsyncParsableCommand {
         "\(url.debugDescription) is not a URL such as https://192.0.2.1:6443 or "
           + "https://[2001:db8::1]:6443")
     }
-    let token = try tokens.joining(asServer: server)
+    let hasJoined = FileManager.default.fileExists(atPath: TaffrailHome.host().hostFile)
+    let token = hasJoined && !tokens.isGiven ? nil : try tokens.joining(asServer: server)
     guard server || host.san.isEmpty else { throw ValidationError("--san requires --server") }
     var join = HostJoin(
       home: .host(), options: HostOptions(host, node), server: address, token: token,

@@ -15,7 +15,7 @@ struct InitCommand: AsyncParsableCommand {
       and `taffrail join`.
 
       Safe to repeat: on a configured server it keeps all data and repairs lost files. On the only \
-      server it also applies a new --address, --san or port.
+      server it also applies a new --address, --node-external-ip, --san or port.
       """)
 
   struct Source: ParsableArguments {

@@ -61,6 +61,14 @@ struct TokenOptions: ParsableArguments {
     return records
   }
 
+  /// Whether a flag or a variable gives a token.
+  var isGiven: Bool {
+    let variables = [.server, .worker].map {
+      Self.variable($0, ProcessInfo.processInfo.environment)
+    }
+    return ([token, tokenFile, workerToken, workerTokenFile] + variables).contains { $0 != nil }
+  }
+
   /// Returns the token with which a host joins.
   func joining(
     asServer: Bool, environment: [String: String] = ProcessInfo.processInfo.environment
