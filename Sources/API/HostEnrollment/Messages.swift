@@ -40,6 +40,8 @@ public struct AuthorityResponse: Sendable, Codable {
   public var signature: String?
   /// The server's place, without a signature; nil from an earlier build.
   public var history: HistoryMark?
+  /// Nil from an earlier build, which drops external addresses and denies a Node that has any.
+  public var acceptsExternalAddresses: Bool?
 
   public init(
     certificate: String, time: Date, cluster: ClusterIdentity? = nil,
@@ -54,6 +56,7 @@ public struct AuthorityResponse: Sendable, Codable {
 
 /// The body of `POST /taffrail/join`. Repeating a request with the same `hostSecret` is idempotent.
 public struct JoinRequest: Sendable, Codable {
+  /// Empty if a host that has joined relies on `hostSecret` alone.
   public var tokenID: String
   public var tokenSecret: String
   public var hostSecret: String
@@ -71,11 +74,13 @@ public struct JoinRequest: Sendable, Codable {
   /// The client certificate of a configured host's node, in PEM.
   public var certificate: String?
 
+  public var hasToken: Bool { !tokenID.isEmpty }
+
   public init(
-    token: JoinToken, hostSecret: String, host: HostConfiguration, isServer: Bool,
+    token: JoinToken?, hostSecret: String, host: HostConfiguration, isServer: Bool,
     routes: [HostRoute], keys: NodePublicKeys?
   ) {
-    (tokenID, tokenSecret) = (token.id, token.secret)
+    (tokenID, tokenSecret) = (token?.id ?? "", token?.secret ?? "")
     self.hostSecret = hostSecret
     self.host = host
     self.isServer = isServer

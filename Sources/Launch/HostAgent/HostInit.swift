@@ -81,7 +81,7 @@ public struct HostInit: Sendable {
     let standing = HostStanding(of: current, home: home)
     let host = try options.updating(
       current, isServer: true, on: .current, families: families, hasMoved: standing != .enrolled)
-    for note in try options.node.notes(for: host, isRepeated: true) { progress.note(note) }
+    for note in try options.notes(for: host, isRepeated: true) { progress.note(note) }
     if existing == nil { try JSONFile.write(current, to: home.hostFile) }
     let configured = try repair.load()
     // Without `cluster.json`, the request was made from the defaults, not from the stored settings.
@@ -94,23 +94,34 @@ public struct HostInit: Sendable {
           + "-n kube-system edit configmap \(ClusterSettingsObject.name)`")
     }
     if standing != .enrolled { try await requireMove(of: configured, standing) }
+    try host.requireAddresses(on: .current, servers: configured.view.servers, home: home)
     guard host != current || standing != .enrolled else {
       return progress.note("This host is already the server \(host.name).")
     }
     guard configured.isOnlyServer || host.server == current.server else {
+      let join =
+        configured.otherServers.first.map { host.joinCommand(through: $0) } ?? "taffrail join"
       throw OperationError(
-        "the other servers must learn the new address; run `taffrail join https://OTHER:6443 "
-          + "--server` with the same options and a token")
+        "the other servers must learn the new address; run `\(join)` with the same options")
     }
-    try await progress.step("Reconfiguring \(host.name) at \(host.addressList)") {
+    if let error = host.addresses.rangeError(in: configured.configuration.cluster) {
+      throw OperationError(error)
+    }
+    try await host.requireExternalAddressSupport(
+      of: configured.otherServers, authority: configured.authority)
+    try await progress.step("Reconfiguring \(host.name) at \(host.addresses.clusterList)") {
       try await HostPause.perform(home: home) {
         var view = configured.view
         view.servers = view.servers(including: host)
         try directory.commit(host, view: view)
       }
     }
-    if configured.isOnlyServer, host.server?.apiAddress != current.server?.apiAddress {
-      progress.note("Repeat `taffrail join` on each worker, with this server's new address.")
+    if configured.isOnlyServer, let api = host.server?.apiAddress, api != current.server?.apiAddress
+    {
+      var worker = host
+      worker.serverID = nil
+      progress.note(
+        "Repeat `taffrail join` on each worker: run `\(worker.joinCommand(through: api))`.")
     }
   }
 
@@ -138,7 +149,7 @@ public struct HostInit: Sendable {
   {
     guard let view = try? ClusterView.load(home: home),
       let stored = try? ClusterSettings.parse(settings: view.settings, path: "")
-    else { return host?.ipAddresses?.families }
+    else { return host?.addresses.clusterIPs?.families }
     if let requested,
       (stored.podRanges, stored.serviceRanges) != (requested.podRanges, requested.serviceRanges)
     {
@@ -157,12 +168,12 @@ public struct HostInit: Sendable {
     var first = try options.resolve(on: machine, families: network.families)
     first.serverID = 1
     let host = first
-    for note in try options.node.notes(for: host, isRepeated: false) { progress.note(note) }
+    for note in try options.notes(for: host, isRepeated: false) { progress.note(note) }
     let view = ClusterView(settings: settings, servers: [host.server].compactMap { $0 })
     let configuration = try HostFiles(host: host, view: view, home: home)
     try await progress.step("Checking this host") {
       if let overlap = HostRoute.overlap(
-        addresses: host.addresses, routes: machine.routes, with: configuration.cluster)
+        addresses: host.addresses.cluster, routes: machine.routes, with: configuration.cluster)
       {
         let remedy =
           restore == nil
@@ -170,6 +181,9 @@ public struct HostInit: Sendable {
           : "a restore keeps its ranges. If the old cluster's network is still on this host, "
             + "disable that cluster's service and reboot"
         throw OperationError("\(overlap); \(remedy)")
+      }
+      if let error = host.addresses.externalError(in: configuration.cluster) {
+        throw OperationError(error)
       }
       try await Preflight.check(
         host, isServer: true, starts: options.starts, network: network, home: home)
