@@ -254,7 +254,10 @@ let modules: [Target] = [
     ]),
   module(
     "Server/ControllerManager",
-    ["JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto, logging, nioLocks, x509]),
+    [
+      "ClusterConfiguration", "JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto,
+      logging, nioLocks, x509,
+    ]),
   module(
     "Server/Scheduler",
     [
@@ -305,7 +308,7 @@ let modules: [Target] = [
   module(
     "Node/ServiceProxy",
     [
-      "ChildProcesses", "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore",
+      "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore",
       "MetricFamilies", "PeerViews", "PodNetwork", logging, nio, nioHTTP1, nioPosix,
     ]),
   module(

@@ -17,7 +17,7 @@ final class FamilyProxy: Sendable {
     var slices: Informer
     var health: HealthPorts
     var nodeHealth: NodeHealth
-    var zone: @Sendable () -> String?
+    var ownNode: Informer
     var logger: Logger
   }
 
@@ -84,9 +84,10 @@ final class FamilyProxy: Sendable {
 
   private func reconcile() async {
     let (services, slices) = (context.services, context.slices)
-    // Rules made from a partial list would cut Services off.
-    guard (try? await services.waitForSync()) != nil, (try? await slices.waitForSync()) != nil
-    else { return }
+    // Rules made from a partial list, or without the Node, would cut Services off.
+    for informer in [services, slices, context.ownNode] {
+      guard (try? await informer.waitForSync()) != nil else { return }
+    }
     var rules = ServiceRules(
       tableName: context.tableName, nodeName: context.nodeName, podRange: podRange,
       nodePodRange: nodePodRange)
@@ -99,11 +100,12 @@ final class FamilyProxy: Sendable {
       let start = MonotonicClock.nowNanoseconds
       statistics.withLock { $0.syncStarted() }
       let keys = changedServices.withLock { exchange(&$0, with: []) }
-      let zone = context.zone()
+      let node = ProxyNode(context.ownNode.get(name: context.nodeName))
       for key in keys {
         rules.set(
-          key, service: services[key],
-          slices: slices.list(index: ServiceProxy.serviceIndex, value: key.description), zone: zone)
+          key, service: services[key].map(node.forwarded),
+          slices: slices.list(index: ServiceProxy.serviceIndex, value: key.description),
+          zone: node.zone)
       }
       if flushes.takeFlush() { rules.needsReplacement = true }
       let (isReplacement, sharedChains) = (rules.needsReplacement, rules.sharesChains)

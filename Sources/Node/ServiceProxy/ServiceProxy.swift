@@ -17,29 +17,30 @@ public final class ServiceProxy: Sendable {
   private let proxies: [FamilyProxy]
 
   /// - Parameters:
-  ///   - services: All Services. The caller runs both informers, after this initializer.
+  ///   - services: All Services. The caller runs all informers, after this initializer.
   ///   - slices: All EndpointSlices.
   ///   - podRanges: The cluster's; they determine the families.
   ///   - nodePodRanges: This node's, as far as they are known.
   ///   - kernelSettingsFile: Receives the previous conntrack settings, for `taffrail reset`.
-  ///   - node: the Node as the API has it; call `nodeChanged(from:to:)` when it is another.
+  ///   - ownNode: Has this Node.
   public init(
     services: Informer, slices: Informer, nodeName: String, podRanges: IPRanges,
     nodePodRanges: [IPRange], tableName: String = "taffrail", kernelSettingsFile: String?,
-    nodeHealth: NodeHealth, node: @escaping @Sendable () -> JSONValue?
+    nodeHealth: NodeHealth, ownNode: Informer
   ) {
     let logger = Logger(label: "taffrail.service-proxy")
     self.services = services
-    health = HealthPorts(families: podRanges.families, node: node, logger: logger)
+    health = HealthPorts(families: podRanges.families, node: { ownNode.get(name: nodeName) }, logger: logger)
     let context = FamilyProxy.Context(
       nodeName: nodeName, tableName: tableName, services: services, slices: slices, health: health,
-      nodeHealth: nodeHealth, zone: { node().flatMap(Self.zone) }, logger: logger)
+      nodeHealth: nodeHealth, ownNode: ownNode, logger: logger)
     proxies = podRanges.map { range in
       FamilyProxy(
         context, podRange: range, nodePodRange: nodePodRanges.first { $0.family == range.family },
         connectionSettings: range == podRanges.primary
           ? ConnectionSettings(recordPath: kernelSettingsFile) : nil)
     }
+    ownNode.addHandler { [weak self] in self?.nodeChanged(from: $0.old, to: $0.new) }
     slices.addIndex(Self.serviceIndex) { [Self.service(of: $0).description] }
     services.addHandler { [weak self] delta in
       for proxy in self?.proxies ?? [] {
@@ -70,14 +71,10 @@ public final class ServiceProxy: Sendable {
       namespace: slice.meta.namespace, name: slice.meta.label("kubernetes.io/service-name") ?? "")
   }
 
-  public func nodeChanged(from old: JSONValue?, to new: JSONValue?) {
-    guard old.flatMap(Self.zone) != new.flatMap(Self.zone) else { return }
+  private func nodeChanged(from old: JSONValue?, to new: JSONValue?) {
+    guard ProxyNode(old) != ProxyNode(new) else { return }
     let keys = services.list().map(\.key)
     for proxy in proxies { proxy.changed(keys) }
-  }
-
-  private static func zone(of node: JSONValue) -> String? {
-    node.at("metadata", "labels", "topology.kubernetes.io/zone")?.stringValue
   }
 
   /// Runs until cancelled. Rules stay when it ends, so that services outlive the agent.

@@ -89,14 +89,12 @@ struct NodeServices: Sendable {
     _ configuration: KubeletConfiguration, _ informers: NodeInformers, _ health: NodeHealth
   ) -> ServiceProxy? {
     guard let podRanges = configuration.clusterPodRanges else { return nil }
-    let proxy = ServiceProxy(
+    return ServiceProxy(
       services: informers.services, slices: informers.slices, nodeName: configuration.nodeName,
       podRanges: podRanges, nodePodRanges: configuration.podRanges.map(Array.init) ?? [],
       tableName: configuration.network == nil ? "taffrail" : OverlayPlan.serviceTable,
       kernelSettingsFile: configuration.network?.kernelSettingsFile, nodeHealth: health,
-      node: informers.ownNode)
-    informers.node.addHandler { proxy.nodeChanged(from: $0.old, to: $0.new) }
-    return proxy
+      ownNode: informers.node)
   }
 
   /// Returns nil if the port is taken. Other nodes then serve this node's pods.

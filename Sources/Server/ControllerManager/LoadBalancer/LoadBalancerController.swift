@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -19,7 +20,7 @@ struct LoadBalancerController: Sendable {
   private let nodes: Informer
   private let pods: Informer
   private let worklist: NIOLockedValueBox<LoadBalancerWorklist> = NIOLockedValueBox(.init())
-  /// The UID and spec with which each Service was last served; nil before the first pass.
+  /// The UID, spec and pool with which each Service was last served; nil before the first pass.
   private let servedSpecs: NIOLockedValueBox<[ObjectKey: JSONValue]?> = NIOLockedValueBox(nil)
 
   @Sendable static func make(_ context: ControllerContext) -> @Sendable () async -> Void {
@@ -87,7 +88,8 @@ struct LoadBalancerController: Sendable {
   }
 
   private static func servedSpec(of service: CoreV1.Service) -> JSONValue {
-    [.string(service.metadata.uid), service.spec.json]
+    let pool = service.metadata.label(LoadBalancerMember.poolLabel)
+    return [.string(service.metadata.uid), service.spec.json, pool.map(JSONValue.string) ?? .null]
   }
 
   private func select(_ work: LoadBalancerWorklist) -> [CoreV1.Service] {

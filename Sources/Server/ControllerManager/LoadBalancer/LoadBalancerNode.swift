@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
 
@@ -30,6 +31,9 @@ struct LoadBalancerNode: Sendable, Hashable {
   var name: String
   /// The first routable InternalIP of each family.
   var addresses: [IPFamily: String]
+  /// Several nodes may have the same one.
+  var externalAddresses: [IPFamily: [String]]
+  var member: LoadBalancerMember
   var reservedPorts: Set<TransportPort>
   /// The ports of the host's own processes, as its kubelet reports them.
   var listeningPorts: Set<TransportPort>
@@ -38,18 +42,25 @@ struct LoadBalancerNode: Sendable, Hashable {
   init?(_ json: JSONValue) {
     let node = CoreV1.Node(json)
     let metadata = node.metadata
-    let routable = node.internalAddresses.filter(\.isGlobalUnicast)
-    guard !routable.isEmpty, node.isReady, !metadata.isBeingDeleted,
-      metadata.label("node.kubernetes.io/exclude-from-external-load-balancers") == nil,
+    member = LoadBalancerMember(node)
+    let routable = member.internalAddresses
+    guard !routable.isEmpty, node.isReady, !metadata.isBeingDeleted, !member.isExcluded,
       metadata.label("taffrail.dev/hollow") == nil
     else { return nil }
     name = metadata.name
     addresses = Dictionary(routable.map { ($0.family, $0.description) }) { first, _ in first }
+    externalAddresses = Dictionary(grouping: member.externalAddresses, by: \.family)
+      .mapValues { $0.map(\.description) }
     reservedPorts = Set(Self.systemPorts.map { TransportPort($0) })
     let listening = metadata.annotation(NodeAnnotation.listeningPorts)
     listeningPorts = Set((listening ?? "").split(separator: ",").map { TransportPort(String($0)) })
     if listening == nil || !listeningPorts.isDisjoint(with: Self.dnsPorts) {
       reservedPorts.formUnion(Self.dnsPorts)
     }
+  }
+
+  /// Returns the internal and external addresses of some families.
+  func allAddresses(_ families: [IPFamily] = IPFamily.allCases) -> [String] {
+    families.compactMap { addresses[$0] } + families.flatMap { externalAddresses[$0] ?? [] }
   }
 }

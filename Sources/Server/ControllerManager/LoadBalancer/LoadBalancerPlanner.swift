@@ -1,3 +1,4 @@
+import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
 
@@ -6,11 +7,14 @@ import KubernetesCore
 /// Service proxies forward every address in a Service's status, so publishing an address is what
 /// opens its ports. A node serves a Service only if all of its ports are free there, apart from
 /// reserved ones, which the status then omits. Each of the Service's families is decided separately.
+///
+/// External addresses come first, with `ipMode: Proxy`. Only the nodes that name one forward it, so
+/// that no node can divert the traffic of others by naming an address.
 struct LoadBalancerPlanner: Sendable {
   /// The class that selects this implementation explicitly.
   static let className: String = "taffrail.dev/node"
   /// The condition that reports the outcome, and marks the status as written by this controller.
-  static let conditionType: String = "taffrail.dev/LoadBalancerReady"
+  static let conditionType: String = LoadBalancerMember.conditionType
 
   /// The finalizer with which a cloud controller manager, also that of k3s, guards a load balancer.
   static let cleanupFinalizer: String = "service.kubernetes.io/load-balancer-cleanup"
@@ -28,6 +32,14 @@ struct LoadBalancerPlanner: Sendable {
     var port: TransportPort
   }
 
+  private struct Candidate {
+    var node: LoadBalancerNode
+    var address: String
+    var isExternal: Bool = false
+    /// The internal address that the Service must have first, since translated packets arrive there.
+    var prerequisite: String?
+  }
+
   /// If false, published addresses are withdrawn.
   var isEnabled: Bool = true
   /// The relevant Services and those with node ports, which conflict too.
@@ -40,7 +52,7 @@ struct LoadBalancerPlanner: Sendable {
   /// The ports that every node needs in addition to its own `reservedPorts`.
   var reservedPorts: Set<TransportPort> = []
   /// Whether the service proxies forward only the ports that a status lists. kube-proxy forwards
-  /// all ports of a Service, and would capture the reserved ones.
+  /// all ports of a Service, and would capture the reserved ones. It also needs `ipMode: VIP`.
   var canOmitPorts: Bool = true
   var now: Timestamp
 
@@ -67,6 +79,20 @@ struct LoadBalancerPlanner: Sendable {
 
   /// Returns the Services whose status must change, each with its new status.
   func changes() -> [(service: CoreV1.Service, status: CoreV1.ServiceStatus)] {
+    // An internal address belongs to its node alone.
+    let owned = Set(nodes.flatMap(\.addresses.values))
+    var planner = self
+    planner.nodes = nodes.sorted { $0.name < $1.name }.map { node in
+      var node = node
+      node.externalAddresses = node.externalAddresses.mapValues {
+        $0.filter { !owned.contains($0) }
+      }
+      return node
+    }
+    return planner.assignAddresses()
+  }
+
+  private func assignAddresses() -> [(service: CoreV1.Service, status: CoreV1.ServiceStatus)] {
     let owned = services.filter {
       Self.isRelevant($0) && (Self.ownsStatus(of: $0) || !isServed($0))
     }.sorted { ($0.metadata.creationText, $0.json.key) < ($1.metadata.creationText, $1.json.key) }
@@ -74,7 +100,7 @@ struct LoadBalancerPlanner: Sendable {
     // By address, so that a second Node with the same one cannot hide a host's listeners.
     var listeners: [String: Set<TransportPort>] = [:]
     for node in nodes {
-      for address in node.addresses.values {
+      for address in node.allAddresses() {
         listeners[address, default: []].formUnion(node.listeningPorts)
       }
     }
@@ -107,7 +133,7 @@ struct LoadBalancerPlanner: Sendable {
     let isOnNodes =
       Self.ownsStatus(of: service)
       || service.status.loadBalancer.ingress.allSatisfy { ingress in
-        nodes.contains { $0.addresses.values.contains(ingress.ip) }
+        nodes.contains { $0.allAddresses().contains(ingress.ip) }
       }
     // A change of type clears the class, so only the condition shows who served the Service.
     let isOurs =
@@ -170,7 +196,7 @@ struct LoadBalancerPlanner: Sendable {
         (PortUse(port: $0, families: IPFamily.allCases), "the host")
       }
       for (use, holder) in nodePorts + hostPorts + reserved {
-        for address in use.families.compactMap({ node.addresses[$0] }) {
+        for address in node.allAddresses(use.families) {
           holders[Slot(address: address, port: use.port)] = holder
         }
       }
@@ -184,12 +210,18 @@ struct LoadBalancerPlanner: Sendable {
   ) {
     let title = Self.title(of: service)
     let endpoints = endpoints[service.json.key] ?? []
-    var addresses: [String] = []
+    let backends = Set(endpoints.flatMap(\.addresses))
+    var addresses: Set<String> = []
     var ingress: [CoreV1.LoadBalancerIngress] = []
+    var external: [CoreV1.LoadBalancerIngress] = []
     var conflict: String?
-    for (node, address) in candidates(for: service, endpoints: endpoints) {
+    for candidate in candidates(for: service, endpoints: endpoints) {
+      let (node, address) = (candidate.node, candidate.address)
+      guard candidate.prerequisite.map(addresses.contains) ?? true else { continue }
       // The listener of a hostNetwork pod is the Service's own backend.
-      let isBackend = endpoints.contains { $0.addresses.contains(address) }
+      let isBackend =
+        backends.contains(address)
+        || candidate.isExternal && !backends.isDisjoint(with: node.addresses.values)
       let reserved = node.reservedPorts.union(reservedPorts)
       var ports = service.spec.ports.filter {
         !reserved.contains(TransportPort($0.protocol, $0.port))
@@ -201,11 +233,11 @@ struct LoadBalancerPlanner: Sendable {
         guard let holder = holders[slot] ?? (listens ? "the host" : nil), holder != title else {
           return nil
         }
-        return "Port \(slot.port) of node \(node.name) is used by \(holder)"
+        let owner = candidate.isExternal ? address : "node \(node.name)"
+        return "Port \(slot.port) of \(owner) is used by \(holder)"
       }
       conflict = conflict ?? taken.first
-      guard taken.isEmpty, !addresses.contains(address) else { continue }
-      addresses.append(address)
+      guard taken.isEmpty, addresses.insert(address).inserted else { continue }
       for slot in slots { holders[slot] = title }
       if conflict == nil, let port = Self.ports(of: service).first(where: reserved.contains) {
         conflict = "Port \(port) of node \(node.name) is reserved; the other ports are served"
@@ -213,12 +245,13 @@ struct LoadBalancerPlanner: Sendable {
       let listed = ports.map { port -> JSONValue in
         ["port": .int(port.port ?? 0), "protocol": .string(port.protocol)]
       }
-      ingress.append(
-        CoreV1.LoadBalancerIngress([
-          "ip": .string(address), "ipMode": "VIP", "ports": .array(listed),
-        ]))
+      let entry = CoreV1.LoadBalancerIngress([
+        "ip": .string(address), "ipMode": candidate.isExternal && canOmitPorts ? "Proxy" : "VIP",
+        "ports": .array(listed),
+      ])
+      if candidate.isExternal { external.append(entry) } else { ingress.append(entry) }
     }
-    status.loadBalancer.ingress = ingress
+    status.loadBalancer.ingress = external + ingress
     var (reason, message) = ("NodesAssigned", conflict ?? "The Service is available on its nodes")
     if addresses.isEmpty {
       (reason, message) =
@@ -236,25 +269,46 @@ struct LoadBalancerPlanner: Sendable {
 
   /// Returns the addresses that may serve a Service, by family and then by node name.
   private func candidates(for service: CoreV1.Service, endpoints: [DiscoveryV1.Endpoint])
-    -> [(node: LoadBalancerNode, address: String)]
+    -> [Candidate]
   {
     let (spec, families) = (service.spec, service.families)
     let requested = ServiceEndpoints.canonical(spec.loadBalancerIP)
     let eligible = nodes.filter { node in
-      requested.isEmpty || families.contains { node.addresses[$0] == requested }
-    }.sorted { $0.name < $1.name }
+      node.member.isInPool(of: service)
+        && (requested.isEmpty || node.allAddresses(families).contains(requested))
+    }
     // Terminating endpoints that still serve receive traffic if their node has no ready one.
     let serving = endpoints.filter { $0.conditions.serving ?? $0.conditions.ready ?? true }
-    return families.flatMap { family -> [(node: LoadBalancerNode, address: String)] in
+    return families.flatMap { family -> [Candidate] in
       let local = Set(
         serving.filter { IPAddress($0.addresses.first ?? "")?.family == family }.map(\.nodeName))
       return eligible.filter { spec.externalTrafficPolicy != "Local" || local.contains($0.name) }
-        .compactMap { node in node.addresses[family].map { (node, $0) } }
+        .flatMap { Self.candidates(of: $0, family: family, requested: requested) }
     }
+  }
+
+  /// - Parameter requested: The `loadBalancerIP`, or empty. An internal address excludes all
+  ///   external ones, and an external address the others of its family.
+  private static func candidates(of node: LoadBalancerNode, family: IPFamily, requested: String)
+    -> [Candidate]
+  {
+    guard let own = node.addresses[family] else { return [] }
+    let first = Candidate(node: node, address: own)
+    if node.addresses.values.contains(requested) { return [first] }
+    let external = node.externalAddresses[family] ?? []
+    return [first]
+      + (external.contains(requested) ? [requested] : external).map {
+        // Services that select different external addresses can have the same port.
+        Candidate(
+          node: node, address: $0, isExternal: true, prerequisite: $0 == requested ? nil : own)
+      }
   }
 
   private static func requirement(of service: CoreV1.Service) -> String {
     var needs: [String] = []
+    if let pool = service.metadata.label(LoadBalancerMember.poolLabel) {
+      needs.append("the label \(LoadBalancerMember.poolLabel)=\(pool)")
+    }
     if service.families == [.ipv6] { needs.append("an IPv6 address") }
     if !service.spec.loadBalancerIP.isEmpty { needs.append("the address in spec.loadBalancerIP") }
     if service.spec.externalTrafficPolicy == "Local" { needs.append("a ready pod of the Service") }
