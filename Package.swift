@@ -334,7 +334,7 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterConfiguration", "ComponentHealth", "ContainerRuntime",
       "HostEnrollment", "KubernetesClient", "KubernetesCore", "NodeSettings", "PodNetwork",
-      "Supervision", "UserText",
+      "Supervision", "UserText", argumentParser,
     ]),
   module(
     "Launch/LocalCluster",
@@ -631,7 +631,7 @@ let testTargets: [Target] = [
     "Launch/HostAgentTests",
     [
       "ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment", "KubernetesCore",
-      "NodeSettings", "Supervision", "TestSupport",
+      "NodeSettings", "Supervision", "TestSupport", argumentParser,
     ]),
   tests(
     "Launch/LocalClusterTests",
