@@ -364,7 +364,7 @@ let modules: [Target] = [
       "APIRegistry", "APIServer", "Admission", "ClusterConfiguration", "ClusterDNS",
       "ComponentHealth", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet",
       "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
-      "PodNetwork", "Scheduler", "ServiceProxy", asn1, logging, nioPosix, x509,
+      "PodNetwork", "Scheduler", "ServiceProxy", "YAMLDocument", asn1, logging, nioPosix, x509,
     ]),
   module(
     "Diagnosis/ChangePlan",

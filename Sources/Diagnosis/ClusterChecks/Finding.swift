@@ -26,6 +26,7 @@ public struct Finding: Sendable, Hashable {
     case autoscalerBroken, statusFailed, budgetBlocksDrain
     case deletionBlocked, claimPending, nodeDegraded, serverDegraded
     case notReconciled, unreadable, rolled, scaled, podsReplaced, podsStarted
+    case portExposed, hostUnreachable
   }
 
   /// An object that a pod requires and that does not exist, or lacks a key.

@@ -35,7 +35,9 @@ public struct ImportReport: Sendable {
   /// The objects that the text names for one item.
   private static let shownObjects: Int = 10
   /// The items for which it names all.
-  private static let completeItems: Set<String> = ["flags", "additions"]
+  private static let completeItems: Set<String> = [
+    "flags", "additions", "k3s-metadata", "dns-hosts",
+  ]
 
   /// The source's Kubernetes version.
   public let version: String

@@ -19,8 +19,11 @@ public struct ImportVerdict: Sendable {
   }
 
   public var lines: [String] {
+    let open = findings.filter { !gate.accepts($0) && [.harm, .unknown].contains($0.severity) }
     let title =
       switch name {
+      case _ where !open.isEmpty && open.allSatisfy { $0.kind == .portExposed }:
+        "the move exposes something that is closed now"
       case "harmful": "something works now and would not after the move"
       case "unknown": "something may stop working after the move"
       default: "the checks found no harm; they do not cover the flags and tasks below"

@@ -34,11 +34,12 @@ public struct ImportedCluster: Sendable {
   public let revision: Revision
   public let settings: ClusterSettings
   public internal(set) var report: ImportReport
-  let hosts: [PlannedHost]
+  var hosts: [PlannedHost]
   /// The files to apply after the move, by name.
   let manifests: [String: String]
   /// The keys of the source's objects that the restored cluster creates or completes by itself.
   let recreated: Set<Key>
+  let usesServiceLB: Bool
   let retiredPaths: [String]
   /// The losses that need no rehearsal.
   let knownFindings: [Finding]
@@ -53,7 +54,7 @@ public struct ImportedCluster: Sendable {
     var conversion = try Conversion(cluster, now: now)
     try conversion.checkCompleteness(of: cluster, leftOut: options.leftOut)
     let source = SourceConfiguration(conversion.objects, version: cluster.version)
-    let usesServiceLB = source.usesServiceLB(conversion.objects)
+    usesServiceLB = source.usesServiceLB(conversion.objects)
     // The components are evidence for the settings, and those that stay affect them.
     let original = conversion.objects
     conversion.dropComponents(source)
@@ -67,6 +68,9 @@ public struct ImportedCluster: Sendable {
     retiredPaths = source.retiredPaths(nodes: hosts.map(\.node), kubelets: options.kubelets)
     conversion.reportHosts(hosts, options: options)
     conversion.reportUnusedFlags(source, hosts: hosts)
+    conversion.reportUnusedMetadata(source, usesServiceLB: usesServiceLB)
+    if usesServiceLB { conversion.reportLoadBalancerAddresses(hosts) }
+    conversion.findHostsBehindNAT(hosts, source: source)
     manifests = conversion.convertCharts(original: original, options: options)
     conversion.convertNodes(source)
     conversion.convertServices(usesServiceLB: usesServiceLB)

@@ -47,7 +47,11 @@ public struct Rehearsal: Sendable {
       source.entries.filter { !kept.contains($0.key) }.compactMap { Subject($0.key) })
     move.retiredPaths = imported.retiredPaths
     move.usesBuiltInDNS = isEnabled(.dns)
+    move.usesBuiltInProxy = isEnabled(.serviceProxy)
+    move.usesServiceLB = imported.usesServiceLB
+    move.multihomedNodes = Set(imported.hosts.filter(\.isMultihomed).map(\.name))
     for host in imported.hosts {
+      move.nodePortRanges[host.name] = host.nodePortRanges
       move.hostPorts[host.name] = Set(
         (isEnabled(.dns) ? ["TCP/53", "UDP/53"] : []) + (host.isServer ? ["TCP/7101"] : []))
       move.defaultAllocatable[host.name] = try host.node.allocatable(
@@ -86,6 +90,7 @@ public struct Rehearsal: Sendable {
     defer { client.shutDown() }
     let annotations: JSONValue = [
       CoreV1.Node.importedHeartbeatAnnotation: .null,
+      LoadBalancerMember.cloudAnnotation: .null,
       NodeAnnotation.servesDNS: isEnabled(.dns) ? "true" : .null,
       NodeAnnotation.listeningPorts: isEnabled(.dns) && !isEnabled(.serviceProxy)
         ? "TCP/53,UDP/53" : "TCP/10250",
@@ -93,6 +98,14 @@ public struct Rehearsal: Sendable {
     for host in imported.hosts {
       var patch = CoreV1.Node(["metadata": ["annotations": annotations]])
       patch.metadata.labels["kubernetes.io/hostname"] = host.name
+      patch.status.addresses =
+        host.node.status.addresses.filter { !$0.type.hasSuffix("IP") }
+        + [
+          ("InternalIP", host.clusterAddresses),
+          ("ExternalIP", Set(host.addresses.external).sorted()),
+        ].flatMap { type, addresses in
+          addresses.map { CoreV1.NodeAddress(["type": .string(type), "address": .string($0)]) }
+        }
       for (name, amount) in try host.node.allocatable(
         under: imported.kubelets[host.name], isServer: host.isServer)
       {

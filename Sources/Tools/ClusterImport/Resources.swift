@@ -1,3 +1,4 @@
+import ClusterChecks
 import JSONDocument
 import KubernetesCore
 
@@ -36,7 +37,7 @@ enum K3s {
   /// On a Node: the command line and the configuration file, as a JSON list.
   static let argumentsAnnotation: String = "k3s.io/node-args"
   /// On a DaemonSet of ServiceLB.
-  static let serviceLabel: String = "svccontroller.k3s.cattle.io/svcname"
+  static let serviceLabel: String = ServiceLB.serviceLabel
   /// On the Job of a HelmChart.
   static let chartLabel: String = "helmcharts.helm.cattle.io/chart"
   /// The Addons whose objects Taffrail replaces.

@@ -27,6 +27,9 @@ GADGETS = widgets()
 GADGETS["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["x-kubernetes-preserve-unknown-fields"] = True
 NODE = {"conditions": [{"type": "Ready", "status": "False", "lastHeartbeatTime": "2100-01-01T00:00:00Z"}]}
 
+# Only an import has these; see ExposureTests.swift and ExposureChangeTests.swift.
+IMPORTS = {"portExposed", "hostUnreachable"}
+
 # The types that no outage of the corpus has: the set-up, and the change to plan.
 PLANS = {
     "claimDeleted": (DATA, ["delete deploy/web pvc/data --wait=false"]),
@@ -95,7 +98,7 @@ class FindingTests(unittest.TestCase):
     def test_each_documented_type_has_a_case(self):
         with open(PAGE) as page:
             rows = re.findall(r"^\| (`.*?) \|", page.read().split("## Accepting")[0], re.M)
-        cases = {case.finding for case in OUTAGES if case.finding} | set(PLANS) | set(CHECKS) | BLIND
+        cases = {case.finding for case in OUTAGES if case.finding} | set(PLANS) | set(CHECKS) | BLIND | IMPORTS
         self.assertEqual(set(re.findall(r"\w+", " ".join(rows))), cases)
 
     def test_plans_report_their_types(self):

@@ -195,6 +195,16 @@ extension Finding.Kind {
           """,
         remedy: "Keep the port until its clients have moved.",
         traits: [.refutedByReadiness, .importCause])
+    case .portExposed:
+      Definition(
+        scope: .change, severities: [.harm, .unknown],
+        meaning: "An import exposes a Service on more addresses or to more clients.",
+        remedy: "Limit it with a pool, source ranges or a firewall.", traits: [])
+    case .hostUnreachable:
+      Definition(
+        scope: .change, severities: [.unknown],
+        meaning: "An imported host may reach the others only through NAT or k3s's VPN.",
+        remedy: "Join the hosts over a VPN.", traits: [])
     case .foreignPods:
       Definition(
         scope: .state, severities: [.harm, .warning],

@@ -14,6 +14,13 @@ package struct PlannedMove: Sendable {
   package var defaultAllocatable: [String: [String: Quantity]] = [:]
   /// Whether the kubelets serve the cluster's DNS.
   package var usesBuiltInDNS: Bool = true
+  package var usesBuiltInProxy: Bool = true
+  /// Whether k3s's ServiceLB serves the source's load balancers.
+  package var usesServiceLB: Bool = false
+  /// The nodes whose hosts probably have an address that neither cluster knows.
+  package var multihomedNodes: Set<String> = []
+  /// The addresses on which the source opens node ports, by node; all for a node without an entry.
+  package var nodePortRanges: [String: [IPRange]] = [:]
 
   package init() {}
 

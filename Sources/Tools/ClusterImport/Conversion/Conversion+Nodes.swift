@@ -3,7 +3,7 @@ import JSONDocument
 import KubernetesCore
 
 extension Conversion {
-  private static let instanceTypeLabels: Set<String> = [
+  static let instanceTypeLabels: Set<String> = [
     "node.kubernetes.io/instance-type", "beta.kubernetes.io/instance-type",
   ]
 

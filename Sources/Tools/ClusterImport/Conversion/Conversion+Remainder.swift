@@ -1,3 +1,4 @@
+import ClusterChecks
 import JSONDocument
 import KubernetesCore
 
@@ -6,7 +7,8 @@ extension Conversion {
   /// The flags that become settings or host options, or whose effect is in the objects.
   private static let usedFlags: Set<String> = [
     "cluster-cidr", "cluster-domain", "disable-kube-proxy", "disable-network-policy",
-    "https-listen-port", "kubelet-arg", "node-ip", "node-label", "node-name", "node-taint",
+    "https-listen-port", "kubelet-arg", "node-external-ip", "node-ip", "node-label", "node-name",
+    "node-taint",
     "resolv-conf", "secure-port", "service-account-issuer", "service-cidr",
     "service-cluster-ip-range", "service-node-port-range", "tls-san",
   ]
@@ -25,7 +27,9 @@ extension Conversion {
       var parts = [
         host.name == hosts.first?.name ? "init" : host.isServer ? "join as a server" : "join"
       ]
-      parts += host.addresses.map { "address \($0)" } + host.alternativeNames.map { "san \($0)" }
+      parts += host.clusterAddresses.map { "address \($0)" }
+      parts += host.addresses.external.map { "node-external-ip \($0)" }
+      parts += host.addresses.alternativeNames.map { "san \($0)" }
       if let pods = host.node.status.capacity["pods"] { parts.append("maxPods \(pods)") }
       return "\(host.name): \(parts.joined(separator: ", "))"
     }
@@ -64,7 +68,7 @@ extension Conversion {
     for host in hosts {
       lists["Node \(host.name)"] =
         unused(source.nodeFlags[host.name] ?? []) + host.kubelet.unused
-        + host.rejectedNames.map { "the certificate name \($0)" }
+        + host.rejected
         + (source.nodeVariables[host.name] ?? [])
     }
     let origins = Dictionary(grouping: lists.keys.sorted()) { Set(lists[$0] ?? []).sorted() }
@@ -75,6 +79,35 @@ extension Conversion {
       }.sorted(),
       "Flags and settings of the source that were not used. Set the equivalents of those that you need."
     )
+  }
+
+  /// Lists k3s's labels and annotations that lose their effect, by key: a value may be a credential.
+  mutating func reportUnusedMetadata(_ source: SourceConfiguration, usesServiceLB: Bool) {
+    var used: Set<String> = [K3s.argumentsAnnotation, "k3s.io/internal-ip", "k3s.io/external-ip"]
+    if usesServiceLB, ServiceLB(nodes: objects[.nodes]).selectsNodes {
+      used.formUnion([ServiceLB.enableLabel, ServiceLB.poolLabel])
+    }
+    func isUnused(_ entry: (key: String, value: String)) -> Bool {
+      let domain = "." + entry.key.prefix { $0 != "/" }
+      return [".k3s.io", ".k3s.cattle.io"].contains(where: domain.hasSuffix)
+        && !used.contains(entry.key)
+        || source.embedsFlannel && domain == ".flannel.alpha.coreos.com"
+        || Self.instanceTypeLabels.contains(entry.key) && entry.value == "k3s"
+    }
+    var holders: [String: [JSONValue]] = [:]
+    for object in objects.resources.flatMap({ objects[$0] }) {
+      for (kind, entries) in [
+        ("label", object.meta.labels), ("annotation", object.meta.annotations),
+      ] {
+        for key in entries.dictionary.filter(isUnused).keys {
+          holders["\(kind) \(key)", default: []].append(object)
+        }
+      }
+    }
+    report.add(
+      .leftOut, "k3s-metadata",
+      holders.map { "\($0) on \(counted($1.count, "object")): \(listed($1.titles))" }.sorted(),
+      "Labels and annotations of k3s that are removed or have no effect.")
   }
 
   /// Returns the field managers other than the cluster's own programs.

@@ -25,13 +25,7 @@ extension Conversion {
     report.add(
       .changed, "load-balancers", services.titles,
       "The built-in load balancer replaces ServiceLB, and publishes the nodes' addresses again.")
-    let selected = objects[.nodes].filter {
-      $0.meta.label("svccontroller.k3s.cattle.io/enablelb") != nil
-    }
-    report.add(
-      .actions, "load-balancer-nodes", selected.titles,
-      "ServiceLB used only these nodes, but the built-in load balancer uses all. Label the others "
-        + "node.kubernetes.io/exclude-from-external-load-balancers.")
+    convertLoadBalancerLimits()
   }
 
   private static let loadBalancerFinalizer: String = "service.kubernetes.io/load-balancer-cleanup"

@@ -15,13 +15,44 @@ struct Corefile {
   private(set) var stubDomains: [String] = []
   private(set) var hosts: [String] = []
   private(set) var unconverted: [String] = []
+  /// The lines that users have added to `NodeHosts`, one per name. They are in `hosts` too.
+  private(set) var addedHosts: [String] = []
+  /// The names that k3s has put there.
+  private(set) var nodeNames: Set<String> = []
+  private var servesNodeHosts: Bool = false
 
-  /// - Parameter imports: The files of k3s's ConfigMap `coredns-custom`.
-  init(_ text: String, imports: [String: String] = [:]) {
+  /// - Parameters:
+  ///   - imports: The files of k3s's ConfigMap `coredns-custom`.
+  ///   - nodeHosts: The hosts file in which k3s lists `nodes`, and keeps all other lines.
+  init(
+    _ text: String, imports: [String: String] = [:], nodeHosts: String = "",
+    nodes: [CoreV1.Node] = []
+  ) {
     read(text)
     for (name, text) in imports.sorted(by: { $0.key < $1.key }) {
       if name.hasSuffix(".server") { read(text) }
       if name.hasSuffix(".override") { read(". {\n\(text)\n}") }
+    }
+    if servesNodeHosts { read(nodeHosts: nodeHosts, nodes: nodes) }
+  }
+
+  private mutating func read(nodeHosts text: String, nodes: [CoreV1.Node]) {
+    let hostnames = nodes.flatMap(\.status.addresses).filter { $0.type == "Hostname" }.map(
+      \.address)
+    let own = Set(nodes.map(\.metadata.name) + hostnames)
+    for line in text.split(whereSeparator: \.isNewline) {
+      let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).map(String.init)
+      for name in words.dropFirst() {
+        let entry = "\(name)=\(words[0])"
+        if own.contains(name) {
+          nodeNames.insert(name)
+        } else if DNSSettings.hosts(parsing: entry) == nil {
+          unconverted.append("NodeHosts: \(words[0]) \(name)")
+        } else {
+          hosts.append(entry)
+          addedHosts.append("\(words[0]) \(name)")
+        }
+      }
     }
   }
 
@@ -53,7 +84,10 @@ struct Corefile {
       let zone = arguments.first { !$0.contains(".arpa") }
       domain = domain ?? zone.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
       return true
-    case "hosts": return arguments.isEmpty || arguments[0] == "/etc/coredns/NodeHosts"
+    case "hosts":
+      guard arguments.first == "/etc/coredns/NodeHosts" else { return arguments.isEmpty }
+      servesNodeHosts = true
+      return true
     case "forward":
       let resolvers = Array(arguments.dropFirst())
       if resolvers == ["/etc/resolv.conf"] { return true }

@@ -199,6 +199,14 @@ struct SettingsDetector {
         "Cluster DNS moves from \(former) to \(address). Update any configuration that names it.")
     }
     report.add(
+      .changed, "dns-hosts", source.corefile.addedHosts,
+      "These lines were added to CoreDNS's NodeHosts. They move to dns.hosts, unless --set replaces it."
+    )
+    report.add(
+      .leftOut, "node-names", source.corefile.nodeNames.sorted(),
+      "The names of nodes in CoreDNS's NodeHosts. If pods use one that your resolvers lack, add it to dns.hosts."
+    )
+    report.add(
       .actions, "corefile", source.corefile.unconverted,
       "The built-in DNS has no counterpart of these CoreDNS directives. Their ConfigMaps are kept; "
         + "use the dns settings, or run CoreDNS with --disable dns.")

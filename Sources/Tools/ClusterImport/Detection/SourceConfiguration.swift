@@ -31,6 +31,7 @@ struct SourceConfiguration {
   private(set) var certificateNames: [String] = []
   /// The configuration that kubeadm gives to every kubelet.
   private(set) var kubeletConfiguration: JSONValue = .null
+  private(set) var proxyConfiguration: JSONValue = .null
 
   init(_ objects: ObjectSet, version: ServerVersion) {
     for node in objects[.nodes].map(\.meta) {
@@ -50,7 +51,9 @@ struct SourceConfiguration {
       objects.object(.configMaps, name, in: systemNamespace)
         .map { CoreV1.ConfigMap($0).data.dictionary } ?? [:]
     }
-    corefile = Corefile(data("coredns")["Corefile"] ?? "", imports: data("coredns-custom"))
+    corefile = Corefile(
+      data("coredns")["Corefile"] ?? "", imports: data("coredns-custom"),
+      nodeHosts: data("coredns")["NodeHosts"] ?? "", nodes: objects[.nodes].map { CoreV1.Node($0) })
 
     for server in k3sServers {
       add((nodeFlags[server] ?? []).map(Self.upstreamFlag), origin: "the arguments of k3s")
@@ -84,6 +87,7 @@ struct SourceConfiguration {
     let proxy = data("kube-proxy")["config.conf"].flatMap {
       try? YAMLReader.read(Array($0.utf8)).value
     }
+    proxyConfiguration = proxy ?? .null
     unusedFields["ConfigMap kube-proxy"] = (proxy?.objectValue ?? [:]).filter { key, value in
       !["apiVersion", "kind", "clusterCIDR", "clientConnection"].contains(key)
         && !Self.isZero(value)

@@ -59,7 +59,11 @@ public struct HostDirectory: Sendable {
       .actions, "kept-host-files", kept,
       "These files existed and were kept, although they differ from the source and from the "
         + "values above. To replace one, delete it and import again.")
-    for host in cluster.hosts {
+    for (index, host) in cluster.hosts.enumerated() {
+      let options = "\(path)/\(host.name)/options.yaml"
+      do { try cluster.hosts[index].adopt(options: AtomicFile.read(options) ?? "{}") } catch {
+        throw ImportError("cannot use \(options): \(error); correct or delete it")
+      }
       cluster.kubelets[host.name] = try KubeletConfigurationFile(
         path: "\(path)/\(host.name)/kubelet.yaml")
     }

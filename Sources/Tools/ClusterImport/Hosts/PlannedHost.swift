@@ -8,19 +8,24 @@ struct PlannedHost: Sendable {
   /// Where the host's files belong on the host.
   static let directory: String = "/etc/taffrail"
   private static let defaultPort: Int = 6443
+  private static let externalKey: String = "node-external-ip"
 
   let node: CoreV1.Node
   let isServer: Bool
   let kubelet: KubeletSettings
-  let addresses: [IPAddress]
-  /// The further names in a server's certificate.
-  private(set) var alternativeNames: [String] = []
-  /// The source's names that no certificate of Taffrail can have.
-  private(set) var rejectedNames: [String] = []
+  /// `primary` is empty for a Node without an address; its host then detects one.
+  private(set) var addresses: HostAddresses
+  /// Whether the host probably has a further address that `addresses` lacks.
+  private(set) var isMultihomed: Bool
+  /// The addresses on which the source opens node ports; nil for all.
+  let nodePortRanges: [IPRange]?
+  /// Descriptions of the source's names and addresses that Taffrail rejects.
+  private(set) var rejected: [String] = []
   private let labels: [String]
   private let apiPort: Int
 
   var name: String { node.metadata.name }
+  var clusterAddresses: [String] { addresses.cluster.filter { !$0.isEmpty } }
 
   /// Returns all hosts. The first one is a server, and runs `init`.
   static func all(
@@ -60,7 +65,16 @@ struct PlannedHost: Sendable {
       node.status.addresses.filter { $0.type == type }.map(\.address)
     }
     let own = (addresses("InternalIP") + addresses("ExternalIP")).compactMap { IPAddress($0) }
-    self.addresses = families.compactMap { family in own.first { $0.family == family } }
+    let cluster = families.compactMap { family in own.first { $0.family == family }?.description }
+    let external = source.externalAddresses(of: node)
+    self.addresses = HostAddresses(
+      primary: cluster.first ?? "", secondary: cluster.dropFirst().first,
+      external: external.filter { HostAddresses.isValidExternal($0) && !cluster.contains($0) })
+    rejected = external.filter { !HostAddresses.isValidExternal($0) }.map {
+      "the external address \($0)"
+    }
+    isMultihomed = external.isEmpty && source.choosesAddress(on: node.metadata.name)
+    nodePortRanges = source.nodePortRanges(of: node)
     let flags = source.nodeFlags[node.metadata.name] ?? []
     // A label that was changed since the Node registered keeps its present value.
     labels = flags.items(of: "node-label").filter { text in
@@ -76,7 +90,11 @@ struct PlannedHost: Sendable {
       source.nodeFlags.values.flatMap { $0.items(of: "tls-san") } + source.certificateNames
       + addresses("ExternalIP")
     for name in Set(names.map { IPAddress($0)?.description ?? $0 }).sorted() {
-      if HostPort.isHost(name) { alternativeNames.append(name) } else { rejectedNames.append(name) }
+      if HostPort.isHost(name) {
+        self.addresses.alternativeNames.append(name)
+      } else {
+        rejected.append("the certificate name \(name)")
+      }
     }
   }
 
@@ -86,7 +104,8 @@ struct PlannedHost: Sendable {
       "name": .string(name), "kubelet-config": .string("\(Self.directory)/kubelet.yaml"),
     ]
     let lists = [
-      "address": addresses.map(\.description), "san": alternativeNames, "node-label": labels,
+      "address": clusterAddresses, Self.externalKey: addresses.external,
+      "san": addresses.alternativeNames, "node-label": labels,
     ]
     for (key, values) in lists where !values.isEmpty {
       options[key] = .array(values.map(JSONValue.string))
@@ -98,11 +117,25 @@ struct PlannedHost: Sendable {
     if name == first.name {
       options["token-ttl"] = "7d"
     } else {
-      options["url"] = .string("https://\(first.addresses.first?.urlHost ?? first.name):\(apiPort)")
+      let server = IPAddress(first.addresses.primary)?.urlHost ?? first.name
+      options["url"] = .string("https://\(server):\(apiPort)")
       options["wait"] = "30m"
       if isServer { options["server"] = true }
     }
     return String(decoding: YAMLWriter.bytes(of: options), as: UTF8.self)
+  }
+
+  /// Takes the external addresses from the host's options file, which the user may have edited.
+  mutating func adopt(options text: String) throws {
+    let value = try YAMLReader.read(Array(text.utf8)).value[Self.externalKey] ?? []
+    let given = (value.arrayValue ?? [value]).filter { !$0.isNull }
+      .flatMap { ($0.stringValue ?? $0.text).split(whereSeparator: ", ".contains) }
+      .map { IPAddress(strict: String($0))?.description ?? String($0) }
+    addresses.external = given == ["none"] ? [] : given
+    if let invalid = addresses.external.first(where: { !HostAddresses.isValidExternal($0) }) {
+      throw ImportError("\(invalid) in \(Self.externalKey) is not a routable IP address")
+    }
+    if !given.isEmpty { isMultihomed = false }
   }
 
   /// Returns the names of the host's token files. A worker never has the servers' token.
