@@ -192,7 +192,8 @@ struct NodeNetworkAgent: Sendable {
   /// Publishes the node's subnets and key for its peers, and its ports for the `loadbalancer`
   /// controller.
   private func annotate(_ node: JSONValue, as own: OverlayPlan.Node) async throws {
-    var ports = try await host.listeningPorts(addresses: settings.addresses)
+    let external = LoadBalancerMember(CoreV1.Node(node)).externalAddresses
+    var ports = try await host.listeningPorts(addresses: Array(settings.addresses) + external)
     ports.removeAll(where: sharedPorts.contains)
     // The controller reserves only the default ports of the tunnels by itself.
     if let tunnel = customTunnelPort.map({ "UDP/\($0)" }), !ports.contains(tunnel) {

@@ -1,10 +1,11 @@
+import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
 
 /// Decides the addresses in the status of a Node and of its pods. Pure.
 struct NodeAddresses: Sendable {
   /// Tells a cloud controller manager which of the machine's addresses the node uses.
-  static let providedAnnotation: String = "alpha.kubernetes.io/provided-node-ip"
+  static let providedAnnotation: String = LoadBalancerMember.cloudAnnotation
 
   private let own: [String]
   private let external: [String]
@@ -26,7 +27,9 @@ struct NodeAddresses: Sendable {
   func status(old: [CoreV1.NodeAddress]) -> JSONValue {
     if usesCloudProvider, !old.isEmpty { return .array(old.map(\.json)) }
     let entries: [(String, String)] =
-      own.map { ("InternalIP", $0) } + external.map { ("ExternalIP", $0) } + [("Hostname", hostname)]
+      own.map { ("InternalIP", $0) } + external.map { ("ExternalIP", $0) } + [
+        ("Hostname", hostname)
+      ]
     return .array(entries.map { ["type": .string($0), "address": .string($1)] })
   }
 

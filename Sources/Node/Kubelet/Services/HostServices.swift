@@ -21,8 +21,9 @@ struct HostAnnotationService: NodeService {
   func run() async {
     while knownNode() == nil, (try? await Task.sleep(for: .milliseconds(500))) != nil {}
     await logger.repeating("update the node's network annotations") {
-      guard let node = knownNode()?.meta else { return }
-      let ports = try await OverlayHost().listeningPorts(addresses: addresses)
+      guard let json = knownNode() else { return }
+      let (node, external) = (json.meta, LoadBalancerMember(CoreV1.Node(json)).externalAddresses)
+      let ports = try await OverlayHost().listeningPorts(addresses: Array(addresses) + external)
         .filter { !sharedPorts.contains($0) }
       let wanted: [String: String?] = [
         NodeAnnotation.listeningPorts:

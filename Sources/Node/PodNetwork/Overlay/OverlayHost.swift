@@ -79,11 +79,11 @@ public struct OverlayHost: Sendable {
   }
 
   /// Returns the ports on which the host's processes accept traffic to `addresses`, like `TCP/22`.
-  public func listeningPorts(addresses: IPAddresses) async throws -> [String] {
+  public func listeningPorts(addresses: [IPAddress]) async throws -> [String] {
     Self.listeningPorts(in: try await host.run(Command(["ss", "-Hlntu"])), addresses: addresses)
   }
 
-  static func listeningPorts(in sockets: String, addresses: IPAddresses) -> [String] {
+  static func listeningPorts(in sockets: String, addresses: some Sequence<IPAddress>) -> [String] {
     let reachable = addresses.flatMap { address in
       ["*", "[::]", address.urlHost] + (address.isIPv6 ? [] : ["0.0.0.0", "[::ffff:\(address)]"])
     }
