@@ -308,8 +308,9 @@ let modules: [Target] = [
   module(
     "Node/ServiceProxy",
     [
-      "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "JSONDocument", "KubernetesClient", "KubernetesCore",
-      "MetricFamilies", "PeerViews", "PodNetwork", logging, nio, nioHTTP1, nioPosix,
+      "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "JSONDocument",
+      "KubernetesClient", "KubernetesCore", "MetricFamilies", "PeerViews", "PodNetwork", logging,
+      nio, nioHTTP1, nioPosix,
     ]),
   module(
     "Node/Kubelet",

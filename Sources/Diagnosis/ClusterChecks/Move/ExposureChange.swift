@@ -72,7 +72,8 @@ struct ExposureChange {
         closed.contains { withdrawn.contains($0.address ?? "") } ? .harm : .unknown, .portRemoved,
         "addresses", closed, "closes",
         new.spec.loadBalancerIP.isEmpty
-          ? "a host needs the address as node-external-ip in its options.yaml, the port free, and no label \(LoadBalancerMember.exclusionLabel)"
+          ? "a host needs the address as node-external-ip in its options.yaml, the port free, "
+            + "and no label \(LoadBalancerMember.exclusionLabel)"
           : "remove spec.loadBalancerIP, which ServiceLB ignored")
       + finding(
         .harm, .portRemoved, "clients", lost.filter(isFiltered), "admits fewer clients to",
