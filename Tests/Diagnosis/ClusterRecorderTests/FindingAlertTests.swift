@@ -58,12 +58,12 @@ struct FindingAlertTests {
     store.remove("1", isDelivered: false)
     var health = AlertHealth()
     func notices(_ saveFailure: String? = nil) -> String {
-      health.notices(saveFailure: saveFailure, dropped: store.dropped).joined()
+      health.notice(ofSaveFailure: saveFailure)?.detail ?? ""
     }
     (health.isChecking, health.isDelivering) = (true, false)
     #expect(notices().isEmpty && health.unreadiness != nil)
     health.isDelivering = true
-    #expect(notices().contains("missed 2 messages") && health.unreadiness == nil)
+    #expect(store.journal.missed == 2 && store.dropped == 2 && health.unreadiness == nil)
     #expect(notices("disk full").contains("disk full"))
     #expect(notices("disk full").isEmpty && health.unreadiness != nil)
     #expect(notices().isEmpty && health.unreadiness == nil)

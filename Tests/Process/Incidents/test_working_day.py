@@ -125,6 +125,16 @@ class OnTaffrail(unittest.TestCase):
         self.assertIn("taffrail log revert", notices["permissionLost"]["undo"])
         self.assertIn("/token/#object=services/shop/public&write=", notices["portRemoved"]["link"])
 
+    def test_a_dropped_message_is_reported_after_a_restart(self):
+        self.hook.status = 400
+        self.follow()
+        # The summary, and then the notice of its loss.
+        self.follower.printed("rejected a message with 400", times=2)
+        self.follower.stop(signal.SIGKILL)
+        self.hook.status = 200
+        self.follow()
+        self.assertIn("missed 1 message", until("the notice", lambda: self.hook.messages)[0]["text"])
+
     def do_ordinary_work(self):
         shop, large = self.shop, {"nodeSelector": {"pool": "large"}}
         shop.do("rollout restart deployment/web deployment/cart", "scale deployment/web --replicas 6")

@@ -99,14 +99,17 @@ struct CauseLookup {
       alert.change = try? await source.lastChange(of: write.key, notAfter: write.revision)
       guard let change = alert.change else { continue }
       alert.origin = try? await Ownership(in: source).origin(of: change)
-      // No revert brings data back, and an owner would repeat the change.
+      // No revert brings data or a status back, and an owner would repeat the change.
       guard ![.claimDeleted, .volumeDeleted, .fieldsPruned].contains(finding.kind),
-        write.isExternal,
+        write.isExternal, write.provenance.subresource != "status",
         alert.origin?.author != .owner
       else { continue }
       alert.revertCommand = try? await UndoAdvice(undoing: change, isSuspect: false, in: source)
         .command
       alert.undoCommand = alert.revertCommand
+      if group.contains(where: { $0.write.revision != write.revision }) {
+        alert.undoNotes = ["For the other objects, see `taffrail log changes`."]
+      }
     }
     return notices
   }

@@ -22,6 +22,8 @@ public struct IncidentJournal: Sendable, Equatable, Codable {
   var closed: [Incident] = []
   /// The request bodies that the webhook has yet to accept, oldest first.
   var unsent: [String] = []
+  /// The number of dropped messages of which the webhook has had no notice.
+  var missed: Int?
 
   public init() {}
 
@@ -32,7 +34,8 @@ public struct IncidentJournal: Sendable, Equatable, Codable {
     guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Self.maximumBytes,
       let text = try AtomicFile.read(path, lossy: true),
       let stored = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)),
-      stored.version == Self.currentVersion, stored.hasValidTimes
+      stored.version == Self.currentVersion, stored.hasValidTimes,
+      (0..<1 << 47).contains(stored.missed ?? 0)
     else {
       throw LogToolError(
         "\(path) is not a state file of this release; move it away, or pass another with --state")

@@ -1,3 +1,4 @@
+import ClusterChecks
 import KubernetesCore
 import LogTools
 import MetricFamilies
@@ -107,11 +108,11 @@ public final class AlertService: Sendable {
         let text = "Skipped to the present; losses and short faults in between were not checked."
         alerts.append(Alert(state: .notice, detail: text))
       }
-      let (saveFailure, dropped) = (store.saveFailure, store.dropped)
-      alerts += status.withLock {
+      let saveFailure = store.saveFailure
+      status.withLock {
         $0.health.isChecking = outage == nil
-        return $0.health.notices(saveFailure: saveFailure, dropped: dropped)
-      }.map { Alert(state: .notice, detail: $0) }
+        if let notice = $0.health.notice(ofSaveFailure: saveFailure) { alerts.append(notice) }
+      }
       if saved == nil { started() }
       if !alerts.isEmpty || saved.map({ .now - $0 >= Self.saveInterval }) ?? true {
         if outage == nil { try await bindStore(to: open) }
@@ -149,16 +150,32 @@ public final class AlertService: Sendable {
 
   private func post() async throws {
     guard let webhook = settings.webhook else { return }
+    // A notice that is rejected too is tried again after the next message, and holds up none.
+    var mayNotify = true
     while true {
       // Slack accepts one message per second.
       try await Task.sleep(for: .seconds(1))
-      guard let body = store.journal.unsent.first else { continue }
-      let isDelivered = try await webhook.deliver(body) { failure in
-        status.withLock { ($0.failures, $0.health.isDelivering) = ($0.failures + 1, false) }
-        note(failure)
+      if mayNotify, let missed = store.journal.missed, missed > 0 {
+        mayNotify = false
+        let text =
+          "The webhook missed \(counted(missed, "message")). "
+          + "The output of `taffrail check --follow` has all."
+        let notice = Alert(state: .notice, cluster: settings.cluster, detail: text)
+        guard try await deliver(webhook.body(of: notice), to: webhook) else { continue }
+        store.update { $0.missed? -= missed }
+      } else if let body = store.journal.unsent.first {
+        store.remove(body, isDelivered: try await deliver(body, to: webhook))
+        mayNotify = true
       }
-      status.withLock { $0.health.isDelivering = isDelivered }
-      store.remove(body, isDelivered: isDelivered)
     }
+  }
+
+  private func deliver(_ body: String, to webhook: AlertWebhook) async throws -> Bool {
+    let isDelivered = try await webhook.deliver(body) { failure in
+      status.withLock { ($0.failures, $0.health.isDelivering) = ($0.failures + 1, false) }
+      note(failure)
+    }
+    status.withLock { $0.health.isDelivering = isDelivered }
+    return isDelivered
   }
 }

@@ -58,7 +58,10 @@ final class AlertStore: Sendable {
 
   /// Takes a message off the head of the queue.
   func remove(_ body: String, isDelivered: Bool) {
-    update { if $0.unsent.first == body { $0.unsent.removeFirst() } }
+    update { journal in
+      if journal.unsent.first == body { journal.unsent.removeFirst() }
+      if !isDelivered { journal.missed = (journal.missed ?? 0) + 1 }
+    }
     if !isDelivered { state.withLock { $0.dropped += 1 } }
   }
 
@@ -66,9 +69,11 @@ final class AlertStore: Sendable {
   func update(_ change: (inout IncidentJournal) -> Void) {
     state.withLock { state in
       change(&state.journal)
-      if state.journal.unsent.count > Self.capacity {
-        state.dropped += state.journal.unsent.count - Self.capacity
-        state.journal.unsent = state.journal.unsent.suffix(Self.capacity)
+      let excess = state.journal.unsent.count - Self.capacity
+      if excess > 0 {
+        state.dropped += excess
+        state.journal.missed = (state.journal.missed ?? 0) + excess
+        state.journal.unsent.removeFirst(excess)
         note("\(Self.capacity) messages wait for the webhook; dropped the oldest.")
       }
       do {
