@@ -59,6 +59,9 @@ public struct HostJoin: Sendable {
     try directory == nil ? HostDirectory.checkAvailable(home) : requireCluster(pin: token?.pin)
     // The server comes first, because the host's addresses and checks depend on its settings.
     let (server, discovered) = try await discover(at: self.server)
+    if token == nil, !discovered.followsMovedHosts {
+      throw tokenRequired(because: "the server at \(server) runs an earlier release")
+    }
     if directory != nil, token?.pin == nil {
       try requireCluster(pin: JoinToken.pin(ofAuthority: discovered.certificate))
     }
@@ -97,7 +100,7 @@ public struct HostJoin: Sendable {
       let client = EnrollmentClient(servers: [server], authority: discovered.certificate)
       var retired: [String] = []
       if let directory {
-        retired = try await repeatEnrollment(host, in: discovered.cluster, client, directory)
+        retired = try await repeatEnrollment(host, with: discovered, client, directory)
         Self.removeStaging(in: home)
       } else {
         let routes = machine.routes.filter { network.families.contains($0.family) }
@@ -177,7 +180,7 @@ public struct HostJoin: Sendable {
   ///
   /// - Returns: The new paths of retired replicas.
   private func repeatEnrollment(
-    _ host: HostConfiguration, in cluster: ClusterIdentity?, _ client: EnrollmentClient,
+    _ host: HostConfiguration, with target: AuthorityResponse, _ client: EnrollmentClient,
     _ directory: HostDirectory
   ) async throws -> [String] {
     let before = try? ConfiguredHost(home: home)
@@ -189,9 +192,9 @@ public struct HostJoin: Sendable {
     request.certificate = try? AtomicFile.read(
       NodeCredentials(host: host, home: home).client.certificate)
     if let before, before.host.server != host.server {
-      return try await move(before, to: cluster, request, directory)
+      return try await move(before, with: target, request, directory)
     }
-    if let before, before.host.address != host.address || !before.cluster.includes(cluster) {
+    if let before, before.host.address != host.address || !before.cluster.includes(target.cluster) {
       // The leader checks that nothing responds at an address that changes hands.
       return try await HostPause.perform(home: home) {
         try install(
@@ -217,12 +220,13 @@ public struct HostJoin: Sendable {
   /// A server that has lost its address is down in any case. Without a quorum it starts at the new
   /// one, where its peers find it when it connects, and then registers it.
   private func move(
-    _ before: ConfiguredHost, to cluster: ClusterIdentity?, _ request: JoinRequest,
+    _ before: ConfiguredHost, with target: AuthorityResponse, _ request: JoinRequest,
     _ directory: HostDirectory
   ) async throws -> [String] {
     let isLost = !Machine.current.hasAddress(before.host.address)
     let canStartAlone =
-      isLost && before.cluster.includes(cluster) && before.host.ports == request.host.ports
+      isLost && target.followsMovedHosts && before.cluster.includes(target.cluster)
+      && before.host.ports == request.host.ports
     let others = knownServers.filter {
       $0 != before.host.server?.apiAddress || isLost && $0 == server
     }
@@ -238,6 +242,8 @@ public struct HostJoin: Sendable {
         if let error = request.host.addresses.rangeError(in: before.configuration.cluster) {
           throw OperationError(error)
         }
+        progress.note(
+          "The other servers have no quorum, and learn the address when this one connects.")
         var view = before.view
         view.servers = view.servers(including: request.host)
         return try directory.commit(request.host, view: view)

@@ -40,3 +40,9 @@ extension HostJoin {
     .tokenRequired(isServer: isServer, because: reason)
   }
 }
+
+extension AuthorityResponse {
+  /// Whether the server accepts a join without a token, and finds a peer at its source address.
+  /// Both came in the same release as external addresses.
+  var followsMovedHosts: Bool { acceptsExternalAddresses == true }
+}

@@ -12,7 +12,8 @@ extension HostConfiguration {
       else { continue }
       throw EnrollmentError(
         409,
-        "the server at \(server) runs a release without --node-external-ip; upgrade all servers first, or omit the option"
+        "the server at \(server) runs a release without --node-external-ip; upgrade all servers "
+          + "first, or omit the option"
       )
     }
   }
