@@ -705,8 +705,8 @@ let testTargets: [Target] = [
   tests(
     "Tools/CommandsTests",
     [
-      "ClusterConfiguration", "Commands", "HostEnrollment", "NodeSettings", "TestSupport",
-      argumentParser,
+      "ClusterConfiguration", "Commands", "HostAgent", "HostEnrollment", "NodeSettings",
+      "TestSupport", argumentParser,
     ]),
   tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "TestSupport", nio]),
   tests("Tools/LinearizabilityTests", ["Linearizability"]),

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import HostAgent
 
 struct OptionsFileTests {
   private func withFile<Value>(_ text: String, _ body: (String) throws -> Value) throws -> Value {
