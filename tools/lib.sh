@@ -269,6 +269,7 @@ package_of() {
     node) echo nodejs=22.22.3 ;;
     prometheus) echo prometheus=2.34.0 ;;
     redis-server) echo redis-server=8.8.0 ;;
+    traefik) echo traefik=3.7.1 ;;
     weed) echo seaweedfs=4.18 ;;
     *) fail "no package is pinned for $1" ;;
   esac
