@@ -15,8 +15,8 @@ import signal
 import sys
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parents[1]), str(HERE.parent / "Reports")]
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Reports"))
 
 import churn
 import usage
@@ -25,6 +25,7 @@ from Harness.process import Process
 from Harness.readiness import await_served
 from testbed import Testbed, enter_network_namespace, output
 
+HERE = pathlib.Path(__file__).resolve().parent
 SAMPLES = 60
 MEMORY_LIMIT_MB = 8000
 RECORDER, ALERTS = "127.0.0.1:9090", "127.0.0.1:9091"

@@ -7,8 +7,9 @@ import sys
 import tempfile
 import time
 
-TESTS = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(TESTS), str(TESTS / "EndToEnd/Reports"), str(TESTS / "Process/TimelinePage")]
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Reports"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "Process/TimelinePage"))
 
 from browser import Browser
 from Harness.process import Process
