@@ -41,10 +41,28 @@ public struct ImportedCluster: Sendable {
   let recreated: Set<Key>
   let usesServiceLB: Bool
   let retiredPaths: [String]
-  /// The losses that need no rehearsal.
-  let knownFindings: [Finding]
+  private let findings: [Finding]
+  /// These apply only if a host has an external address.
+  private let externalDNSFindings: [Finding]
+  private let apiAddresses: Set<String>
   /// The configuration of each host, once a `HostDirectory` has it.
   var kubelets: [String: KubeletConfigurationFile] = [:]
+
+  /// The losses that need no rehearsal, given the hosts' present options.
+  var knownFindings: [Finding] {
+    let moved = Set(hosts.filter(\.hasNewAddress).map(\.name))
+    return findings.filter { $0.kind != .hostUnreachable || !moved.contains($0.subject.name) }
+      + (hosts.contains { !$0.addresses.external.isEmpty } ? externalDNSFindings : [])
+  }
+
+  /// The addresses of the source's API that no host names; empty if every server has `none`.
+  var unassignedAddresses: Set<String> {
+    let isDeclined = hosts.filter(\.isServer).allSatisfy {
+      $0.namesExternalAddresses && $0.addresses.external.isEmpty
+    }
+    return isDeclined
+      ? [] : apiAddresses.subtracting(hosts.flatMap { $0.clusterAddresses + $0.addresses.external })
+  }
 
   /// - Throws: If `cluster` is incomplete, or its ranges or settings are not valid in Taffrail.
   public init(_ cluster: ListedCluster, options: Options, now: Timestamp) throws {
@@ -68,12 +86,16 @@ public struct ImportedCluster: Sendable {
     retiredPaths = source.retiredPaths(nodes: hosts.map(\.node), kubelets: options.kubelets)
     conversion.reportHosts(hosts, options: options)
     conversion.reportUnusedFlags(source, hosts: hosts)
-    conversion.reportUnusedMetadata(source, usesServiceLB: usesServiceLB)
-    if usesServiceLB { conversion.reportLoadBalancerAddresses(hosts) }
+    let replacesServiceLB = usesServiceLB && settings.settings.loadBalancer
+    conversion.reportUnusedMetadata(source, usesServiceLB: replacesServiceLB)
+    if replacesServiceLB { conversion.reportLoadBalancerAddresses(hosts) }
+    externalDNSFindings = replacesServiceLB ? conversion.externalDNSFindings : []
+    apiAddresses = Set(source.apiAddresses.map(\.description))
+      .subtracting(original[.services].flatMap { CoreV1.Service($0).spec.clusterIPs })
     conversion.findHostsBehindNAT(hosts, source: source)
     manifests = conversion.convertCharts(original: original, options: options)
     conversion.convertNodes(source)
-    conversion.convertServices(usesServiceLB: usesServiceLB)
+    if usesServiceLB { conversion.convertServices(usesBuiltInLoadBalancer: replacesServiceLB) }
     conversion.convertVolumes()
     conversion.convertWorkloads()
     conversion.convertCredentials()
@@ -91,7 +113,7 @@ public struct ImportedCluster: Sendable {
     self.revision = revision
     conversion.report.objectCount = conversion.objects.count
     report = conversion.report
-    (recreated, knownFindings) = (conversion.recreated, conversion.findings)
+    (recreated, findings) = (conversion.recreated, conversion.findings)
   }
 }
 

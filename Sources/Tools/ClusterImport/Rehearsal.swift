@@ -50,6 +50,8 @@ public struct Rehearsal: Sendable {
     move.usesBuiltInProxy = isEnabled(.serviceProxy)
     move.usesServiceLB = imported.usesServiceLB
     move.multihomedNodes = Set(imported.hosts.filter(\.isMultihomed).map(\.name))
+    move.describedNodes = Set(imported.hosts.filter(\.namesExternalAddresses).map(\.name))
+    move.unassignedAddresses = imported.unassignedAddresses
     for host in imported.hosts {
       move.nodePortRanges[host.name] = host.nodePortRanges
       move.hostPorts[host.name] = Set(
@@ -97,6 +99,11 @@ public struct Rehearsal: Sendable {
     ]
     for host in imported.hosts {
       var patch = CoreV1.Node(["metadata": ["annotations": annotations]])
+      for (key, value) in host.plannedLabels { patch.metadata.labels[key] = value }
+      // A node that is down serves load balancers once it returns. Its taints keep new pods away.
+      if !host.node.isReady {
+        patch.status.conditions = [CoreV1.NodeCondition(["type": "Ready", "status": "True"])]
+      }
       patch.metadata.labels["kubernetes.io/hostname"] = host.name
       patch.status.addresses =
         host.node.status.addresses.filter { !$0.type.hasSuffix("IP") }

@@ -10,6 +10,7 @@ struct ExposureChangeTests {
     var plan: PlannedMove = PlannedMove()
     var source: [CoreV1.Node] = [node("inside", "10.0.0.1"), node("edge", "10.0.0.2")]
     var planned: [CoreV1.Node] = []
+    var pending: [CoreV1.Service] = []
     var pods: [JSONValue] = []
     var old: CoreV1.Service = CoreV1.Service([
       "metadata": ["namespace": "a", "name": "web"],
@@ -49,7 +50,9 @@ struct ExposureChangeTests {
       }
       let model = ExposureModel(
         plan, nodes: zip(source, planned).map { ($0.json, $1.json) }, sourcePods: pods)
-      return ExposureChange(from: old, to: new, endpointNodes: ["edge"], model: model).findings
+      return ExposureChange(
+        from: old, to: new, endpointNodes: ["edge"], pending: pending, model: model
+      ).findings
     }
   }
 
@@ -69,7 +72,6 @@ struct ExposureChangeTests {
   @Test func equalExposureHasNoFinding() {
     check { _ in }
     check { $0.old.metadata.labels[ServiceLB.poolLabel] = "without-enablelb" }
-    check { ($0.source[0].status.conditions, $0.after) = ([], ["192.0.2.2", "10.0.0.2"]) }
     check {
       ($0.old.spec.externalTrafficPolicy, $0.new.spec.externalTrafficPolicy) = ("Local", "Local")
       $0.after = ["192.0.2.2", "10.0.0.2"]
@@ -100,6 +102,51 @@ struct ExposureChangeTests {
       $0.planned[0].metadata.labels["taffrail.dev/load-balancer-pool"] = "inside"
       $0.after = ["10.0.0.1"]
     }
+  }
+
+  @Test func takesEveryNodeForReady() {
+    let down = CoreV1.Taint(["key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"])
+    check { ($0.source[1].status.conditions, $0.source[1].spec.taints) = ([], [down]) }
+    check {
+      ($0.source[0].status.conditions, $0.source[1].status.conditions, $0.before) = ([], [], [])
+    }
+    check("harm opens port 80 on \(edge)") {
+      ($0.source[1].status.conditions, $0.source[1].spec.taints) = ([], [down, taint])
+    }
+  }
+
+  @Test func reportsOnlyAddressesThatTheOptionsLeaveOpen() {
+    check("unknown closes port 80 on 203.0.113.1") {
+      $0.plan.unassignedAddresses = ["203.0.113.1", "2001:db8::1"]
+    }
+    check {
+      $0.plan.nodePortRanges["inside"] = IPRange("10.0.0.0/8").map { [$0] }
+      $0.plan.describedNodes = ["inside"]
+    }
+  }
+
+  @Test func adviceNamesTheCause() {
+    func advice(_ change: (inout Move) -> Void) -> String {
+      var move = Move()
+      change(&move)
+      return move.findings().map(\.message).joined()
+    }
+    let foreign = advice { $0.before = ["203.0.113.1"] }
+    #expect(foreign.contains("--set loadBalancer=false"))
+    let pinned = advice { ($0.new.spec.loadBalancerIP, $0.after) = ("203.0.113.1", []) }
+    #expect(pinned.contains("add 203.0.113.1 to node-external-ip"))
+    let excluded = advice {
+      $0.planned[0].metadata.labels["node.kubernetes.io/exclude-from-external-load-balancers"] = ""
+    }
+    #expect(excluded.contains("remove the node's label") && !excluded.contains("node-external-ip"))
+    #expect(excluded.hasSuffix("--accept portRemoved:services/a/web"))
+    let taken = advice {
+      var rival = $0.new
+      rival.metadata.name = "admin"
+      rival.status.loadBalancer.ingress = [.init(["ip": "192.0.2.2"])]
+      ($0.pending, $0.after) = ([rival], [])
+    }
+    #expect(taken.contains("Service a/admin is pending now"))
   }
 
   @Test func reportsNewExposure() {

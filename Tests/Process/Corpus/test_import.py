@@ -139,6 +139,7 @@ class ImportTests(unittest.TestCase):
                 "database volumeUnavailable harm",
                 "git portRemoved harm",
                 "resolver connectionBroken warning",
+                "resolver portRemoved unknown",  # 192.0.2.99 is only in --tls-san.
                 "big podUnschedulable warning",
                 "dns referenceMissing info",
                 "selecting referenceMissing unknown",

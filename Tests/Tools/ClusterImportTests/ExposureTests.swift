@@ -78,6 +78,42 @@ struct ExposureTests {
     #expect(cluster.reported("k3s-metadata") == unused)
   }
 
+  @Test(arguments: ["[pool=010]", "pool=010", "{pool: 010}"])
+  func adoptsLabelsAndAddresses(labels: String) throws {
+    var cluster = try imported(["--node-external-ip", "192.0.2.9", "--flannel-external-ip"])
+    #expect(
+      cluster.knownFindings.first?.message.contains("--accept hostUnreachable:nodes/server") == true
+    )
+    try cluster.hosts[0].adopt(options: "address: 100.64.0.1\nnode-label: \(labels)")
+    #expect(cluster.hosts[0].plannedLabels == ["pool": "010"])
+    #expect(cluster.hosts[0].clusterAddresses == ["100.64.0.1"] && cluster.knownFindings.isEmpty)
+  }
+
+  @Test(
+    arguments: [
+      ["--tls-san", "192.0.2.9,127.0.0.1,api.example"], ["--server", "https://192.0.2.9:6443"],
+    ], ["none", "192.0.2.9"])
+  func anAPIAddressIsUnassignedUntilTheOptionsDecide(arguments: [String], value: String) throws {
+    var cluster = try imported(arguments)
+    try cluster.hosts[0].adopt(options: "node-external-ip: 192.0.2.8")
+    #expect(cluster.unassignedAddresses == ["192.0.2.9"])
+    try cluster.hosts[0].adopt(options: "node-external-ip: \(value)")
+    #expect(cluster.unassignedAddresses.isEmpty)
+  }
+
+  @Test(arguments: [("--source=service", true), ("--exclude-target-net=10.0.0.0/8", false)])
+  func findsExternalDNSOnceAHostHasAnExternalAddress(argument: String, isFound: Bool) throws {
+    var source = Source.k3s
+    source.addK3sServer([])
+    source.add(.services, "a/web", ["spec": ["type": "LoadBalancer"]])
+    let container: JSONValue = ["image": "external-dns:v1", "args": [.string(argument)]]
+    source.add(.deployments, "a/dns", ["spec": ["template": ["spec": ["containers": [container]]]]])
+    var cluster = try source.imported()
+    #expect(cluster.knownFindings.isEmpty)
+    try cluster.hosts[0].adopt(options: "node-external-ip: 192.0.2.9")
+    #expect(cluster.knownFindings.map(\.kind) == (isFound ? [.portExposed] : []))
+  }
+
   @Test func addedHostsMoveToTheSettings() throws {
     var source = Source.k3s
     source.addK3sServer([])

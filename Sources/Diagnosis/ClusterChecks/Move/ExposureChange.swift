@@ -8,16 +8,19 @@ struct ExposureChange {
   private let model: ExposureModel
   private let old: CoreV1.Service
   private let new: CoreV1.Service
+  private let pending: [CoreV1.Service]
   private let before: Exposure
   private let after: Exposure
 
-  /// - Parameter endpointNodes: The source's nodes with a ready endpoint of the Service.
+  /// - Parameters:
+  ///   - endpointNodes: The source's nodes with a ready endpoint of the Service.
+  ///   - pending: The Services without an address in the source, with their status after the move.
   init(
     from old: CoreV1.Service, to new: CoreV1.Service, endpointNodes: Set<String>,
-    model: ExposureModel
+    pending: [CoreV1.Service], model: ExposureModel
   ) {
     subject = Subject(.services, namespace: new.metadata.namespace, name: new.metadata.name)
-    (self.old, self.new, self.model) = (old, new, model)
+    (self.old, self.new, self.pending, self.model) = (old, new, pending, model)
     (before, after) = (model.before(old, endpointNodes: endpointNodes), model.after(new))
   }
 
@@ -29,12 +32,32 @@ struct ExposureChange {
       + finding(
         new.spec.type == "NodePort" ? .harm : .warning, .portRemoved, "node ports",
         lost.filter { $0.isNodePort && $0.address != nil }, "closes",
-        "node ports are open only in the Service's pool, so move their clients there")
+        "node ports are open only in the Service's pool, so move their clients there and pass \(accept(.portRemoved))"
+      )
       + finding(
         severity(ofGain: gained.filter(\.isNodePort)), .portExposed, "node ports",
         gained.filter(\.isNodePort), "opens",
-        "Taffrail has no nodePortAddresses, so use a firewall or the label \(LoadBalancerMember.poolLabel)"
-      )
+        nodePortRemedy(gained.filter(\.isNodePort)))
+  }
+
+  private func accept(_ kind: Finding.Kind) -> String { "--accept \(kind.rawValue):\(subject)" }
+
+  private func nodePortRemedy(_ gained: [Frontend]) -> String {
+    let step =
+      gained.allSatisfy { $0.address == nil }
+      ? "set node-external-ip in each host's options.yaml to its public addresses or to none"
+      : "limit the nodes with the label \(LoadBalancerMember.poolLabel)"
+    return
+      "Taffrail has no nodePortAddresses, so \(step), or use a firewall and pass \(accept(.portExposed))"
+  }
+
+  private func causes(of closed: [Frontend]) -> [(key: ClosureCause, value: [Frontend])] {
+    let published = Set(old.status.loadBalancer.ingress.map { $0.ip + $0.hostname })
+    return Dictionary(grouping: closed) {
+      ClosureCause(
+        of: $0, service: new, wasPublished: published.contains($0.address ?? ""), pending: pending,
+        model: model, accept: accept(.portRemoved))
+    }.sorted { $0.key.aspect < $1.key.aspect }
   }
 
   /// Returns the frontends at which `left` admits a client that `right` does not.
@@ -49,7 +72,9 @@ struct ExposureChange {
     let (former, ingress) = (old.status.loadBalancer.ingress, new.status.loadBalancer.ingress)
     guard !former.isEmpty else { return [] }
     guard !ingress.isEmpty else {
-      let cause = new.status.conditions.last?.message ?? "nothing serves it"
+      let published = all.filter { lost in former.contains { $0.ip + $0.hostname == lost.address } }
+      let known = causes(of: published).map(\.key).filter(\.isSpecific).map(\.remedy)
+      let cause = known.first ?? new.status.conditions.last?.message ?? "nothing serves it"
       return [Finding(.harm, .portRemoved, subject, "loses its load balancer: \(cause)")]
     }
     let served = ingress.flatMap(\.ports)
@@ -63,18 +88,17 @@ struct ExposureChange {
       !new.spec.loadBalancerSourceRanges.isEmpty && kept.contains(frontend.address ?? "")
     }
     let closed = lost.filter { $0.address != nil && !isFiltered($0) }
+    let closures = causes(of: closed).flatMap { cause, frontends in
+      finding(
+        frontends.contains { withdrawn.contains($0.address ?? "") } ? .harm : .unknown,
+        .portRemoved, cause.aspect, frontends, "closes", cause.remedy)
+    }
     return reserved.map {
       Finding(
         .harm, .portRemoved, subject, aspect: $0,
         "its load balancer loses \($0), which is reserved for the hosts; choose another")
     }
-      + finding(
-        closed.contains { withdrawn.contains($0.address ?? "") } ? .harm : .unknown, .portRemoved,
-        "addresses", closed, "closes",
-        new.spec.loadBalancerIP.isEmpty
-          ? "a host needs the address as node-external-ip in its options.yaml, the port free, "
-            + "and no label \(LoadBalancerMember.exclusionLabel)"
-          : "remove spec.loadBalancerIP, which ServiceLB ignored")
+      + closures
       + finding(
         .harm, .portRemoved, "clients", lost.filter(isFiltered), "admits fewer clients to",
         "add their ranges to spec.loadBalancerSourceRanges, for each IP family")
@@ -86,10 +110,13 @@ struct ExposureChange {
 
   private func gains(_ gained: [Frontend]) -> [Finding] {
     let opened = gained.filter { before[$0] == nil }
+    let step =
+      old.status.loadBalancer.ingress.isEmpty
+      ? "it is pending now, so delete it or change its type"
+      : "to limit it, give the Service and the nodes that may serve it the label \(LoadBalancerMember.poolLabel)"
     return finding(
       severity(ofGain: opened), .portExposed, "addresses", opened, "opens",
-      "to limit it, give the Service and the nodes that may serve it the label \(LoadBalancerMember.poolLabel)"
-    )
+      "\(step), or pass \(accept(.portExposed))")
       + finding(
         .harm, .portExposed, "clients", gained.filter { before[$0] != nil },
         "admits more clients to",

@@ -17,12 +17,11 @@ typealias Exposure = [Frontend: [IPRange]]
 
 /// Derives the exposure of a Service before and after a move. Pure.
 ///
-/// It omits `spec.externalIPs`, which a move does not affect, and the nodes that are not ready.
+/// It omits `spec.externalIPs`, which a move does not affect, and takes every node for ready.
 struct ExposureModel {
   private struct Host {
     var name: String
     var source: CoreV1.Node
-    var isReady: Bool
     /// The source's InternalIPs and ExternalIPs, and the planned ones.
     var addresses: [IPAddress]
     var planned: LoadBalancerMember
@@ -33,6 +32,8 @@ struct ExposureModel {
   private let move: PlannedMove
   private let serviceLB: ServiceLB
   private let hosts: [Host]
+  private let members: [String: LoadBalancerMember]
+  private let plannedAddresses: Set<IPAddress>
   private let nodeAddresses: Set<String>
   /// The planned ExternalIPs.
   let externalAddresses: Set<String>
@@ -49,30 +50,45 @@ struct ExposureModel {
       let own = source.status.addresses.filter { $0.type.hasSuffix("IP") }
         .compactMap { IPAddress($0.address) }
       return Host(
-        name: source.metadata.name, source: source, isReady: source.isReady,
+        name: source.metadata.name, source: source,
         addresses: Array(Set(own + planned.internalAddresses + planned.externalAddresses)),
         planned: planned)
     }
-    hosts = all.filter(\.isReady)
+    hosts = all
+    members = Dictionary(all.map { ($0.name, $0.planned) }) { first, _ in first }
+    plannedAddresses = Set(
+      all.flatMap { $0.planned.internalAddresses + $0.planned.externalAddresses })
     nodeAddresses = Set(all.flatMap(\.addresses).map(\.description))
     externalAddresses = Set(all.flatMap(\.planned.externalAddresses).map(\.description))
+  }
+
+  func plannedMember(_ node: String) -> LoadBalancerMember? { members[node] }
+
+  /// Whether any host has the address after the move.
+  func isPlanned(_ address: String) -> Bool {
+    IPAddress(address).map(plannedAddresses.contains) ?? false
   }
 
   /// - Parameter endpointNodes: The nodes with a ready endpoint of the Service.
   func before(_ service: CoreV1.Service, endpointNodes: Set<String>) -> Exposure {
     var exposure = nodePorts(of: service, on: hosts, limits: move.nodePortRanges)
     let published = service.status.loadBalancer.ingress.map { $0.ip + $0.hostname }
-    guard move.usesServiceLB, ServiceLB.handles(service), !published.isEmpty else {
+    guard move.usesServiceLB, ServiceLB.handles(service) else {
       addExternalBalancer(of: service, usesKubeProxy: true, to: &exposure)
       return exposure
     }
     var clients = Self.ranges(ServiceLB.sourceRanges(of: service))
     // ServiceLB takes this range for the default, and adds all of IPv6.
     if clients.map(\.description) == ["0.0.0.0/0"] { clients = Self.everyone }
-    var places: [(String, String?)] = published.filter { !nodeAddresses.contains($0) }.map {
+    let unassigned = move.unassignedAddresses.filter { text in
+      !published.isEmpty && IPAddress(text).map { Self.hasFamily(of: $0, service) } == true
+    }
+    var places: [(String, String?)] = unassigned.union(published).subtracting(nodeAddresses).map {
       ("", $0)
     }
     for host in hosts where serviceLB.runs(service, on: host.source) {
+      // A pending Service may be waiting only for a node that is down.
+      if published.isEmpty, host.source.isReady { continue }
       if service.spec.externalTrafficPolicy == "Local", !endpointNodes.contains(host.name) {
         continue
       }
@@ -145,7 +161,11 @@ struct ExposureModel {
         let ranges = limits[host.name] ?? Self.everyone
         var addresses: [String?] = Self.addresses(of: host, for: service)
           .filter { address in ranges.contains { $0.contains(address) } }.map(\.description)
-        if ranges.contains(where: { $0.prefixLength == 0 }) { addresses.append(nil) }
+        if ranges.contains(where: { $0.prefixLength == 0 }),
+          !move.describedNodes.contains(host.name)
+        {
+          addresses.append(nil)
+        }
         for address in addresses {
           exposure[Frontend(node: host.name, address: address, port: title, isNodePort: true)] =
             Self.everyone
@@ -169,10 +189,12 @@ struct ExposureModel {
   }
 
   private static func addresses(of host: Host, for service: CoreV1.Service) -> [IPAddress] {
+    host.addresses.filter { hasFamily(of: $0, service) }
+  }
+
+  private static func hasFamily(of address: IPAddress, _ service: CoreV1.Service) -> Bool {
     let families = service.spec.ipFamilies
-    return host.addresses.filter {
-      families.isEmpty ? !$0.isIPv6 : families.contains($0.family.rawValue)
-    }
+    return families.isEmpty ? !address.isIPv6 : families.contains(address.family.rawValue)
   }
 
   private static func ranges(_ texts: [String]) -> [IPRange] {

@@ -19,6 +19,10 @@ package struct PlannedMove: Sendable {
   package var usesServiceLB: Bool = false
   /// The nodes whose hosts probably have an address that neither cluster knows.
   package var multihomedNodes: Set<String> = []
+  /// The nodes whose options name all of their external addresses, or `none`.
+  package var describedNodes: Set<String> = []
+  /// The addresses of the source's API that no host has. They may be public or floating ones.
+  package var unassignedAddresses: Set<String> = []
   /// The addresses on which the source opens node ports, by node; all for a node without an entry.
   package var nodePortRanges: [String: [IPRange]] = [:]
 
@@ -37,7 +41,7 @@ package struct PlannedMove: Sendable {
       own.filter { $0.kind.has(.importCause) && $0.severity == .harm }
         .map(\.subject))
     let general = Checks.findings(from: source, to: result).filter {
-      !leftOut.contains($0.subject)
+      !leftOut.contains($0.subject) && !LoadBalancerCheck.isStillPending($0, earlier: earlier)
         && !($0.kind.has(.importEffect) && explained.contains($0.subject))
     }
     let accepted = own.map { finding in

@@ -9,12 +9,14 @@ package struct ServiceLB {
   /// On its DaemonSets and pods.
   package static let serviceLabel: String = prefix + "svcname"
   private static let prefix: String = "svccontroller.k3s.cattle.io/"
-  /// ServiceLB's own, and the one for a cordoned node that every DaemonSet has.
+  /// ServiceLB's own, and those for a node that is cordoned or down.
   private static let tolerations: [JSONValue] = [
     ["key": "node-role.kubernetes.io/master", "operator": "Exists", "effect": "NoSchedule"],
     ["key": "node-role.kubernetes.io/control-plane", "operator": "Exists", "effect": "NoSchedule"],
     ["key": "CriticalAddonsOnly", "operator": "Exists"],
     ["key": "node.kubernetes.io/unschedulable", "operator": "Exists"],
+    ["key": "node.kubernetes.io/not-ready", "operator": "Exists"],
+    ["key": "node.kubernetes.io/unreachable", "operator": "Exists"],
   ]
 
   /// Whether any Node has `enableLabel`. Otherwise all nodes serve, and pools have no effect.
@@ -53,9 +55,13 @@ package struct ServiceLB {
     object.meta.label(Self.poolLabel).flatMap { selectsNodes && !$0.isEmpty ? $0 : nil }
   }
 
-  /// Whether a node has a pod for the Service. Without any such pod, labels and taints decide.
+  /// Whether a node has a pod for the Service. Labels and taints decide if there is no such pod,
+  /// or if the node would get one only when it is ready.
   func runs(_ service: CoreV1.Service, on node: CoreV1.Node) -> Bool {
-    if let nodes = placements[service.json.key] { return nodes.contains(node.metadata.name) }
+    if let nodes = placements[service.json.key] {
+      if nodes.contains(node.metadata.name) { return true }
+      if node.isReady { return false }
+    }
     guard isEnabled(on: node), pool(of: service.json).map({ $0 == pool(of: node.json) }) ?? true
     else { return false }
     let added = service.metadata.annotation(Self.prefix + "tolerations")

@@ -49,11 +49,13 @@ extension Conversion {
         + "ranges as spec.loadBalancerSourceRanges. Do the same in your manifests.")
   }
 
+  private var hasLoadBalancers: Bool {
+    objects[.services].contains { ServiceLB.handles(CoreV1.Service($0)) }
+  }
+
   /// Reports the differences from ServiceLB in the addresses that are served and published.
   mutating func reportLoadBalancerAddresses(_ hosts: [PlannedHost]) {
-    guard objects[.services].contains(where: { ServiceLB.handles(CoreV1.Service($0)) }) else {
-      return
-    }
+    guard hasLoadBalancers else { return }
     let unserved = Set(hosts.flatMap(\.addresses.alternativeNames))
       .subtracting(hosts.flatMap { $0.clusterAddresses + $0.addresses.external })
       .filter(HostAddresses.isValidExternal).sorted()
@@ -62,18 +64,21 @@ extension Conversion {
       "ServiceLB served every address of a host. If clients use a public or floating one that no Node shows"
         + (unserved.isEmpty ? "" : ", such as \(listed(unserved))")
         + ", add it to node-external-ip in the options.yaml of its hosts.")
-    guard hosts.contains(where: { !$0.addresses.external.isEmpty }) else { return }
-    for object in objects[.deployments] {
+  }
+
+  /// A finding for each ExternalDNS that publishes all addresses of a load balancer.
+  var externalDNSFindings: [Finding] {
+    guard hasLoadBalancers else { return [] }
+    return objects[.deployments].compactMap { object in
       let publishesAll = AppsV1.Deployment(object).spec.template.spec.containers.contains {
         $0.image.contains("external-dns") && !$0.args.contains { $0.contains("target-net") }
       }
-      guard publishesAll else { continue }
-      findings.append(
-        Finding(
-          .unknown, .portExposed,
-          Subject(.deployments, namespace: object.meta.namespace, name: object.meta.name),
-          "may put the nodes' internal addresses into DNS, because load balancers now publish them "
-            + "too; give it --exclude-target-net"))
+      guard publishesAll else { return nil }
+      return Finding(
+        .unknown, .portExposed,
+        Subject(.deployments, namespace: object.meta.namespace, name: object.meta.name),
+        "may put the nodes' internal addresses into DNS, because load balancers now publish them "
+          + "too; give it --exclude-target-net")
     }
   }
 
@@ -83,22 +88,26 @@ extension Conversion {
     for host in hosts {
       let own = listed(host.clusterAddresses)
       let tunnel = host.node.metadata.annotation("flannel.alpha.coreos.com/public-ip-overwrite")
+      let subject = Subject(.nodes, namespace: "", name: host.name)
+      let accept = "pass --accept \(Finding.Kind.hostUnreachable.rawValue):\(subject)"
       let cause: String
       if source.usesVPN(on: host.name) {
-        cause = "k3s starts its VPN (--vpn-auth), and Taffrail does not"
+        cause =
+          "k3s starts its VPN (--vpn-auth), and Taffrail does not; start it at boot and \(accept)"
       } else if source.isSet("flannel-external-ip") && !host.addresses.external.isEmpty
         || source.embedsFlannel && tunnel.map(host.clusterAddresses.contains) == false
       {
         cause =
-          "k3s connects it at an external address (--flannel-external-ip), and Taffrail does not"
+          "k3s connects it at an external address (--flannel-external-ip), and Taffrail does not; "
+          + "if the other hosts reach \(own) without NAT, \(accept); otherwise run a VPN and put its "
+          + "addresses into options.yaml"
       } else {
         continue
       }
       findings.append(
         Finding(
-          .unknown, .hostUnreachable, Subject(.nodes, namespace: "", name: host.name),
-          "\(cause); unless the other hosts reach \(own) without NAT, run a VPN and put its "
-            + "addresses into options.yaml (Docs/operate/network-encryption.md#hosts-behind-nat)"))
+          .unknown, .hostUnreachable, subject,
+          "\(cause) (Docs/operate/network-encryption.md#hosts-behind-nat)"))
     }
   }
 }

@@ -11,17 +11,22 @@ extension Conversion {
   static let familiesKey: Key = Key("allocations/families")
 
   /// Hands the Services of k3s's ServiceLB to the built-in load balancer, which leaves a Service
-  /// alone while it has another controller's addresses.
-  mutating func convertServices(usesServiceLB: Bool) {
-    guard usesServiceLB else { return }
+  /// alone while it has another controller's addresses. If it is off, such addresses stay.
+  mutating func convertServices(usesBuiltInLoadBalancer: Bool) {
+    let nodeAddresses = Set(
+      objects[.nodes].flatMap { CoreV1.Node($0).status.addresses.map(\.address) })
     let services = objects.edit(.services, as: CoreV1.Service.self) { service in
       guard service.spec.loadBalancerClass.isEmpty else { return }
       if service.metadata.finalizers.contains(Self.loadBalancerFinalizer) {
         service.metadata.finalizers.removeAll { $0 == Self.loadBalancerFinalizer }
       }
-      if !service.status.loadBalancer.ingress.isEmpty { service.status.loadBalancer.ingress = [] }
+      guard !service.status.loadBalancer.ingress.isEmpty else { return }
+      service.status.loadBalancer.ingress.removeAll {
+        usesBuiltInLoadBalancer || nodeAddresses.contains($0.ip)
+      }
     }
     removeFinalized(services, from: .services)
+    guard usesBuiltInLoadBalancer else { return }
     report.add(
       .changed, "load-balancers", services.titles,
       "The built-in load balancer replaces ServiceLB, and publishes the nodes' addresses again.")

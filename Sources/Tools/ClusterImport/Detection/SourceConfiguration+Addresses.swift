@@ -1,9 +1,18 @@
 import ClusterConfiguration
+import Foundation
 import JSONDocument
 import KubernetesCore
 
 // The addresses at which the source's nodes serve Services.
 extension SourceConfiguration {
+  /// The routable IP addresses in k3s's `--tls-san` and `--server`.
+  var apiAddresses: [IPAddress] {
+    nodeFlags.values.flatMap { flags -> [String] in
+      let urls = flags.values(of: "server") + flags.values(of: "s")
+      return flags.items(of: "tls-san") + urls.compactMap { URL(string: $0)?.host }
+    }.filter(HostAddresses.isValidExternal).compactMap { IPAddress($0) }
+  }
+
   func usesVPN(on node: String) -> Bool {
     nodeFlags[node]?.contains { $0.name.hasPrefix("vpn-auth") } == true
       || nodeVariables[node]?.contains { $0.hasPrefix("K3S_VPN_AUTH") } == true

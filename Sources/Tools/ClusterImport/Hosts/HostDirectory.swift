@@ -24,7 +24,11 @@ public struct HostDirectory: Sendable {
   }
 
   /// Writes the missing files, and reports those that differ from what it would write.
-  public func write(_ cluster: inout ImportedCluster) throws {
+  ///
+  /// - Parameter validate: Checks the options file at a path as `init` and `join` do.
+  public func write(_ cluster: inout ImportedCluster, validate: (String) throws -> Void = { _ in })
+    throws
+  {
     var files = cluster.manifests
     if let first = cluster.hosts.first {
       var tokens: [String: String] = [:]
@@ -61,6 +65,7 @@ public struct HostDirectory: Sendable {
         + "values above. To replace one, delete it and import again.")
     for (index, host) in cluster.hosts.enumerated() {
       let options = "\(path)/\(host.name)/options.yaml"
+      try validate(options)
       do { try cluster.hosts[index].adopt(options: AtomicFile.read(options) ?? "{}") } catch {
         throw ImportError("cannot use \(options): \(error); correct or delete it")
       }

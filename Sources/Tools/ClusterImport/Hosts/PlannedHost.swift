@@ -21,6 +21,13 @@ struct PlannedHost: Sendable {
   let nodePortRanges: [IPRange]?
   /// Descriptions of the source's names and addresses that Taffrail rejects.
   private(set) var rejected: [String] = []
+  /// Whether the options file has `node-external-ip`, even if as `none`.
+  private(set) var namesExternalAddresses: Bool = false
+  /// Whether the options file replaces the source's cluster address.
+  var hasNewAddress: Bool { addresses.primary != sourceAddress }
+  /// The labels that the options file sets.
+  private(set) var plannedLabels: [String: String] = [:]
+  private let sourceAddress: String
   private let labels: [String]
   private let apiPort: Int
 
@@ -66,6 +73,7 @@ struct PlannedHost: Sendable {
     }
     let own = (addresses("InternalIP") + addresses("ExternalIP")).compactMap { IPAddress($0) }
     let cluster = families.compactMap { family in own.first { $0.family == family }?.description }
+    sourceAddress = cluster.first ?? ""
     let external = source.externalAddresses(of: node)
     self.addresses = HostAddresses(
       primary: cluster.first ?? "", secondary: cluster.dropFirst().first,
@@ -125,12 +133,33 @@ struct PlannedHost: Sendable {
     return String(decoding: YAMLWriter.bytes(of: options), as: UTF8.self)
   }
 
-  /// Takes the external addresses from the host's options file, which the user may have edited.
+  /// Takes the addresses and labels from the host's options file, which the user may have edited.
   mutating func adopt(options text: String) throws {
-    let value = try YAMLReader.read(Array(text.utf8)).value[Self.externalKey] ?? []
-    let given = (value.arrayValue ?? [value]).filter { !$0.isNull }
-      .flatMap { ($0.stringValue ?? $0.text).split(whereSeparator: ", ".contains) }
-      .map { IPAddress(strict: String($0))?.description ?? String($0) }
+    // Nodes keep a value as it was written, as `init` and `join` do.
+    let entries = try YAMLReader.readNodes(text, isStrict: false).root?.mapping ?? []
+    func values(_ key: String) -> [String] {
+      guard let value = entries.first(where: { $0.key.text == key })?.value else { return [] }
+      if let pairs = value.mapping {
+        return pairs.map { "\($0.key.text ?? "")=\($0.value.text ?? "")" }
+      }
+      return (value.sequence ?? [value]).filter { !$0.isNull }.compactMap(\.text)
+    }
+    func addressList(_ key: String) -> [String] {
+      values(key).flatMap { $0.split(whereSeparator: ", ".contains) }
+        .map { IPAddress(strict: String($0))?.description ?? String($0) }
+    }
+    plannedLabels = Dictionary(try values("node-label").map(NodeRegistration.label(parsing:))) {
+      $1
+    }
+    let cluster = addressList("address")
+    if let invalid = cluster.first(where: { IPAddress(strict: $0) == nil }) {
+      throw ImportError("\(invalid) in address is not an IP address")
+    }
+    if let primary = cluster.first {
+      (addresses.primary, addresses.secondary) = (primary, cluster.dropFirst().first)
+    }
+    let given = addressList(Self.externalKey)
+    namesExternalAddresses = !given.isEmpty
     addresses.external = given == ["none"] ? [] : given
     if let invalid = addresses.external.first(where: { !HostAddresses.isValidExternal($0) }) {
       throw ImportError("\(invalid) in \(Self.externalKey) is not a routable IP address")
