@@ -51,6 +51,7 @@ def setUpModule():
             deployment("database", volumes=[{"name": "v", "fc": {"wwids": ["1"]}}]),
             deployment("peer", container={"ports": [{"containerPort": 80, "hostPort": 7101}]}),
             service("git", [{"port": 22, "targetPort": 8080}], "web", type="LoadBalancer"),
+            service("pending", [{"port": 22, "targetPort": 8080}], "web", type="LoadBalancer"),
             service("resolver", [{"port": 53, "targetPort": 8080}], "web", type="LoadBalancer"),
             make("Monitor", "selecting", {"selector": "k8s-app == 'kube-dns'"}, apiVersion="example.com/v1"),
             make(
