@@ -51,6 +51,7 @@ def setUpModule():
             deployment("database", volumes=[{"name": "v", "fc": {"wwids": ["1"]}}]),
             deployment("peer", container={"ports": [{"containerPort": 80, "hostPort": 7101}]}),
             service("git", [{"port": 22, "targetPort": 8080}], "web", type="LoadBalancer"),
+            service("pending", [{"port": 22, "targetPort": 8080}], "web", type="LoadBalancer"),
             service("resolver", [{"port": 53, "targetPort": 8080}], "web", type="LoadBalancer"),
             make("Monitor", "selecting", {"selector": "k8s-app == 'kube-dns'"}, apiVersion="example.com/v1"),
             make(
@@ -139,6 +140,7 @@ class ImportTests(unittest.TestCase):
                 "database volumeUnavailable harm",
                 "git portRemoved harm",
                 "resolver connectionBroken warning",
+                "resolver portRemoved unknown",  # 192.0.2.99 is only in --tls-san.
                 "big podUnschedulable warning",
                 "dns referenceMissing info",
                 "selecting referenceMissing unknown",
