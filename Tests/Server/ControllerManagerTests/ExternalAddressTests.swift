@@ -78,6 +78,34 @@ import Testing
     #expect(published([[:]], nodes: nodes) == ["192.0.2.1* 10.0.0.1 10.0.0.3"])
   }
 
+  /// The name `a` sorts before the site's, so that Service counts as the older one.
+  @Test(arguments: ["a", "z"], ["Cluster", "Local"])
+  func aSiteKeepsItsPortsWhileItsPodsAreAway(rival: String, policy: String) {
+    var planner = LoadBalancerPlanner(
+      services: [], nodes: Self.nodes.prefix(2).compactMap { LoadBalancerNode($0.json) }, now: .now)
+    func add(_ name: String, _ policy: String) {
+      var service = CoreV1.Service(["spec": ["type": "LoadBalancer", "ports": [["port": 80]]]])
+      (service.metadata.name, service.spec.externalTrafficPolicy) = (name, policy)
+      planner.services.append(service)
+      planner.endpoints[service.json.key] = [.init(["nodeName": "1", "addresses": ["10.1.0.2"]])]
+    }
+    func addressCounts(withSiteOn nodes: [String]) -> [Int] {
+      planner.endpoints[planner.services[0].json.key] = nodes.map {
+        .init(["nodeName": .string($0), "addresses": ["10.1.0.1"]])
+      }
+      for (service, status) in planner.changes() {
+        planner.services[service.metadata.name == rival ? 1 : 0].status = status
+      }
+      #expect(planner.changes().isEmpty)
+      #expect(!LoadBalancerWorklist.heldPorts(of: planner.services[0]).isEmpty)
+      return planner.services.map(\.status.loadBalancer.ingress.count)
+    }
+    add("site", "Local")
+    #expect(addressCounts(withSiteOn: ["1", "2"]) == [4])
+    add(rival, policy)
+    #expect([["2"], [], ["1", "2"]].map(addressCounts) == [[2, 0], [0, 0], [4, 0]])
+  }
+
   @Test func ignoresTheAddressesOfCloudProvidersAndOfOtherNodes() {
     var nodes = [
       Self.node(1, ["10.0.0.2", "127.0.0.1"]), Self.nodes[1], Self.node(3, ["192.0.2.3"]),

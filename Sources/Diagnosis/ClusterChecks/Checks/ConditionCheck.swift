@@ -104,8 +104,16 @@ enum ConditionCheck: Check {
   {
     let service = CoreV1.Service(object)
     guard subject.isOne(of: .services), service.spec.type == "LoadBalancer",
-      service.status.loadBalancer.ingress.isEmpty, state.earlier == nil
+      state.earlier == nil
     else { return [] }
+    guard service.status.loadBalancer.ingress.isEmpty else {
+      return service.status.conditions.filter { $0.reason == "ExternalPortConflict" }.map {
+        Finding(
+          .warning, .statusFailed, subject, aspect: "external",
+          "its load balancer lacks an external address"
+        ).adding(detail: $0.message)
+      }
+    }
     return [
       Finding(
         state.hasWaited(since: object.meta.creationTimestamp) ? .harm : .warning, .statusFailed,

@@ -41,6 +41,8 @@ struct AddressChange: Sendable {
         "this machine does not have the address \(missing.joined(separator: " or ")) any more, "
         + "so the other hosts cannot reach it there",
       remedy: "bring the address back or, if it has changed, run `\(command)`, which keeps all data"
+        + (command.contains("ADDRESS") ? "; replace ADDRESS with the new one" : "")
+        + (command.contains("https://") ? "; if that server has moved too, use its new URL" : "")
     )
   }
 

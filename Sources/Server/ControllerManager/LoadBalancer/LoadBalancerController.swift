@@ -182,7 +182,8 @@ struct LoadBalancerController: Sendable {
 
   private func report(_ status: CoreV1.ServiceStatus, of service: CoreV1.Service) {
     for condition in status.conditions
-    where condition.type == LoadBalancerPlanner.conditionType && condition.reason == "PortConflict"
+    where condition.type == LoadBalancerPlanner.conditionType
+      && condition.reason.hasSuffix("PortConflict")
     {
       context.recorder.record(
         about: ObjectReference(apiVersion: "v1", kind: "Service", object: service.json), .warning,

@@ -38,6 +38,8 @@ struct LoadBalancerPlanner: Sendable {
     var isExternal: Bool = false
     /// The internal address that the Service must have first, since translated packets arrive there.
     var prerequisite: String?
+    /// Whether the ports are only reserved, because the node has no pod of a `Local` Service.
+    var isStandby: Bool = false
   }
 
   /// If false, published addresses are withdrawn.
@@ -60,6 +62,11 @@ struct LoadBalancerPlanner: Sendable {
   static func isRelevant(_ service: CoreV1.Service) -> Bool {
     service.spec.type == "LoadBalancer" || hasCondition(service)
       || service.metadata.finalizers.contains { $0 == cleanupFinalizer || $0 == k3sFinalizer }
+  }
+
+  /// Whether other users have the ports of a Service on all nodes.
+  static func awaitsPorts(_ service: CoreV1.Service) -> Bool {
+    service.status.conditions.contains { $0.type == conditionType && $0.reason == "PortConflict" }
   }
 
   /// The host ports of a pod that is bound to a node and has not finished.
@@ -93,18 +100,23 @@ struct LoadBalancerPlanner: Sendable {
   }
 
   private func assignAddresses() -> [(service: CoreV1.Service, status: CoreV1.ServiceStatus)] {
-    let owned = services.filter {
+    let byAge = services.filter {
       Self.isRelevant($0) && (Self.ownsStatus(of: $0) || !isServed($0))
     }.sorted { ($0.metadata.creationText, $0.json.key) < ($1.metadata.creationText, $1.json.key) }
+    // A Service whose pods or nodes are away gets its ports back before those that wait for them.
+    let isIncumbent = { Self.hasCondition($0) && !Self.awaitsPorts($0) }
+    let owned = byAge.filter(isIncumbent) + byAge.filter { !isIncumbent($0) }
     var holders = fixedHolders()
     // By address, so that a second Node with the same one cannot hide a host's listeners.
-    var listeners: [String: Set<TransportPort>] = [:]
+    var listeners: [Slot: String] = [:]
     for node in nodes {
       for address in node.allAddresses() {
-        listeners[address, default: []].formUnion(node.listeningPorts)
+        for port in node.listeningPorts {
+          listeners[Slot(address: address, port: port)] = node.name
+        }
       }
     }
-    // A Service keeps the ports that it has; free ones go to the oldest Service.
+    // A Service keeps the ports that it has.
     for service in owned where isServed(service) {
       for slot in Self.publishedSlots(of: service) where holders[slot] == nil {
         holders[slot] = Self.title(of: service)
@@ -206,18 +218,21 @@ struct LoadBalancerPlanner: Sendable {
 
   private func publish(
     _ service: CoreV1.Service, in status: inout CoreV1.ServiceStatus, holders: inout [Slot: String],
-    listeners: [String: Set<TransportPort>]
+    listeners: [Slot: String]
   ) {
     let title = Self.title(of: service)
     let endpoints = endpoints[service.json.key] ?? []
     let backends = Set(endpoints.flatMap(\.addresses))
-    var addresses: Set<String> = []
+    var (addresses, standby): (Set<String>, Set<String>) = ([], [])
     var ingress: [CoreV1.LoadBalancerIngress] = []
     var external: [CoreV1.LoadBalancerIngress] = []
     var conflict: String?
+    var withheld: String?
     for candidate in candidates(for: service, endpoints: endpoints) {
       let (node, address) = (candidate.node, candidate.address)
-      guard candidate.prerequisite.map(addresses.contains) ?? true else { continue }
+      if let own = candidate.prerequisite, !addresses.contains(own), !standby.contains(own) {
+        continue
+      }
       // The listener of a hostNetwork pod is the Service's own backend.
       let isBackend =
         backends.contains(address)
@@ -229,16 +244,21 @@ struct LoadBalancerPlanner: Sendable {
       if ports.isEmpty || !canOmitPorts { ports = service.spec.ports }
       let slots = ports.map { Slot(address: address, port: TransportPort($0.protocol, $0.port)) }
       let taken = slots.compactMap { slot -> String? in
-        let listens = listeners[address]?.contains(slot.port) == true && !isBackend
-        guard let holder = holders[slot] ?? (listens ? "the host" : nil), holder != title else {
+        let listener = listeners[slot].map {
+          candidate.isExternal ? "a process on \($0)" : "the host"
+        }
+        guard let holder = holders[slot] ?? (isBackend ? nil : listener), holder != title else {
           return nil
         }
         let owner = candidate.isExternal ? address : "node \(node.name)"
         return "Port \(slot.port) of \(owner) is used by \(holder)"
       }
       conflict = conflict ?? taken.first
-      guard taken.isEmpty, addresses.insert(address).inserted else { continue }
+      if candidate.isExternal, !candidate.isStandby { withheld = withheld ?? taken.first }
+      guard taken.isEmpty else { continue }
       for slot in slots { holders[slot] = title }
+      if candidate.isStandby { standby.insert(address) }
+      guard !candidate.isStandby, addresses.insert(address).inserted else { continue }
       if conflict == nil, let port = Self.ports(of: service).first(where: reserved.contains) {
         conflict = "Port \(port) of node \(node.name) is reserved; the other ports are served"
       }
@@ -253,10 +273,13 @@ struct LoadBalancerPlanner: Sendable {
     }
     status.loadBalancer.ingress = external + ingress
     var (reason, message) = ("NodesAssigned", conflict ?? "The Service is available on its nodes")
-    if addresses.isEmpty {
-      (reason, message) =
-        conflict.map { ("PortConflict", "\($0); choose another port") }
-        ?? ("NoEligibleNode", Self.requirement(of: service))
+    if addresses.isEmpty, standby.isEmpty, let conflict {
+      (reason, message) = ("PortConflict", "\(conflict); choose another port")
+    } else if addresses.isEmpty {
+      reason = "NoEligibleNode"
+      message = Self.requirement(of: service) + (conflict.map { ". \($0)" } ?? "")
+    } else if let withheld {
+      (reason, message) = ("ExternalPortConflict", withheld)
     }
     var conditions = status.conditions.map(\.json)
     let condition: JSONValue = [
@@ -282,8 +305,17 @@ struct LoadBalancerPlanner: Sendable {
     return families.flatMap { family -> [Candidate] in
       let local = Set(
         serving.filter { IPAddress($0.addresses.first ?? "")?.family == family }.map(\.nodeName))
-      return eligible.filter { spec.externalTrafficPolicy != "Local" || local.contains($0.name) }
-        .flatMap { Self.candidates(of: $0, family: family, requested: requested) }
+      return eligible.flatMap { node -> [Candidate] in
+        let all = Self.candidates(of: node, family: family, requested: requested)
+        if spec.externalTrafficPolicy != "Local" || local.contains(node.name) { return all }
+        // Other nodes can be divided among Services by the placement of their pods.
+        guard node.externalAddresses[family]?.isEmpty == false else { return [] }
+        return all.map { candidate in
+          var candidate = candidate
+          candidate.isStandby = true
+          return candidate
+        }
+      }
     }
   }
 

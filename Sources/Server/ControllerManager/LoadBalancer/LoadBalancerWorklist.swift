@@ -20,15 +20,17 @@ struct LoadBalancerWorklist: Sendable {
     return service.spec.ports.map { TransportPort($0.protocol, $0.port) }
   }
 
-  /// The node ports of a Service, and its own ports once it has an address.
+  /// The node ports of a Service, and its own ports once it has or may reserve an address.
   static func heldPorts(of service: CoreV1.Service) -> [TransportPort] {
     let spec = service.spec
     let nodePorts = spec.ports.filter { $0.nodePort ?? 0 > 0 }
       .map { TransportPort($0.protocol, $0.nodePort) }
     let healthCheck =
       spec.healthCheckNodePort ?? 0 > 0 ? [TransportPort("TCP", spec.healthCheckNodePort)] : []
+    let reserves =
+      spec.externalTrafficPolicy == "Local" && !LoadBalancerPlanner.awaitsPorts(service)
     return nodePorts + healthCheck
-      + (service.status.loadBalancer.ingress.isEmpty ? [] : wantedPorts(of: service))
+      + (service.status.loadBalancer.ingress.isEmpty && !reserves ? [] : wantedPorts(of: service))
   }
 
   mutating func addEverything() { (isEverything, services, ports) = (true, [], []) }

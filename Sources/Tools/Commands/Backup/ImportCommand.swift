@@ -113,7 +113,9 @@ struct ImportCommand: AsyncParsableCommand {
     var options = try self.options()
     await options.download(for: listed, from: client)
     var imported = try ImportedCluster(listed, options: options, now: .now)
-    try directory.write(&imported)
+    try directory.write(&imported) {
+      _ = try OptionsFile.expand(["join", "--options-file", $0]) { _ in }
+    }
     try target.write(imported, passphrase: passphrase)
     return (imported.report, await Rehearsal(of: imported, from: listed).findings())
   }

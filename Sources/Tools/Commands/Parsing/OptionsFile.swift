@@ -140,6 +140,8 @@ struct OptionsFile {
       throw InvalidValue(message: "takes one value, not a list")
     }
     let texts = try texts(value)
+    // An absent option would keep the addresses open.
+    if texts.isEmpty, declared.key == "node-external-ip" { return ["none"] }
     if declared.kind == .positional, texts.contains(where: { $0.hasPrefix("-") }) {
       throw InvalidValue(message: "must not begin with a dash")
     }
