@@ -133,6 +133,18 @@ struct LifeCycleTests {
     #expect(try findings(objects, .podsNotReady).map(\.severity) == [severity])
   }
 
+  @Test(arguments: [("VIP", .harm), ("Proxy", .warning)] as [(String, Finding.Severity)])
+  func aLoadBalancerFailsWithoutAnyOfItsExternalAddresses(mode: String, severity: Finding.Severity)
+    throws
+  {
+    let service = """
+      kind: Service, metadata: {name: web}, spec: {type: LoadBalancer}, status: {
+        loadBalancer: {ingress: [{ip: 192.0.2.1, ipMode: \(mode)}]}, conditions: [
+        {type: taffrail.dev/LoadBalancerReady, status: 'True', reason: ExternalPortConflict}]}
+      """
+    #expect(try findings([service], .statusFailed).map(\.severity) == [severity])
+  }
+
   @Test func aRunningWorkloadReadsOnlyItsOwnNode() throws {
     let state = try VerdictTests.state([
       "kind: Node, metadata: {name: a}, status: {allocatable: {pods: '9'}}",

@@ -107,10 +107,11 @@ enum ConditionCheck: Check {
       state.earlier == nil
     else { return [] }
     guard service.status.loadBalancer.ingress.isEmpty else {
+      let hasAnother = service.status.loadBalancer.ingress.contains { $0.ipMode == "Proxy" }
       return service.status.conditions.filter { $0.reason == "ExternalPortConflict" }.map {
         Finding(
-          .warning, .statusFailed, subject, aspect: "external",
-          "its load balancer lacks an external address"
+          hasAnother ? .warning : .harm, .statusFailed, subject, aspect: "external",
+          "its load balancer lacks an external address until you free the port"
         ).adding(detail: $0.message)
       }
     }

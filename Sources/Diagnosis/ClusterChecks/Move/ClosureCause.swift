@@ -37,7 +37,8 @@ struct ClosureCause: Hashable {
       aspect = "API addresses"
       remedy =
         "k3s has the address only in --tls-san or --server; add it to \(option), or, if it "
-        + "is only for the API, write none there for each server or pass \(accept)"
+        + "is only for the API, write none there for each server without an external address, "
+        + "or pass \(accept)"
     } else if member?.isExcluded == true {
       aspect = "excluded nodes"
       remedy = "remove the node's label \(LoadBalancerMember.exclusionLabel), or pass \(accept)"

@@ -45,7 +45,7 @@ struct ExposureChange {
   private func nodePortRemedy(_ gained: [Frontend]) -> String {
     let step =
       gained.allSatisfy { $0.address == nil }
-      ? "set node-external-ip in each host's options.yaml to its public addresses or to none"
+      ? "set node-external-ip in each host's options.yaml to its public addresses, or to none if it has no other"
       : "limit the nodes with the label \(LoadBalancerMember.poolLabel)"
     return
       "Taffrail has no nodePortAddresses, so \(step), or use a firewall and pass \(accept(.portExposed))"
@@ -105,7 +105,7 @@ struct ExposureChange {
       + finding(
         .unknown, .portRemoved, "other addresses", lost.filter { $0.address == nil }, "closes",
         "ServiceLB served all addresses, so set node-external-ip in each host's options.yaml to its "
-          + "public ones, or to none, and import again")
+          + "public ones, or to none if it has no other, and import again")
   }
 
   private func gains(_ gained: [Frontend]) -> [Finding] {

@@ -158,7 +158,10 @@ struct PlannedHost: Sendable {
     if let primary = cluster.first {
       (addresses.primary, addresses.secondary) = (primary, cluster.dropFirst().first)
     }
-    let given = addressList(Self.externalKey)
+    let isEmptyList = entries.contains {
+      $0.key.text == Self.externalKey && $0.value.sequence?.isEmpty == true
+    }
+    let given = isEmptyList ? ["none"] : addressList(Self.externalKey)
     namesExternalAddresses = !given.isEmpty
     addresses.external = given == ["none"] ? [] : given
     if let invalid = addresses.external.first(where: { !HostAddresses.isValidExternal($0) }) {
