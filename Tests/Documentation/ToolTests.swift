@@ -65,12 +65,14 @@ struct ToolTests {
     let script = #"""
       source "$0/tools/lib.sh"; source "$0/tools/testing/results.sh"
       root=$1; cd "$root"; mkdir -p Sources tools/{build,packaging}; touch Package.swift tools/package
+      check_inputs() { echo $1; }; touch a b c
       passed() { open_results; for name in a b c; do has_passed $name && printf $name; done; echo .; }
       open_results; record_check a true; record_check b false; passed
       (record_check c touch Sources/New.swift) 2>/dev/null; passed
-      rm Sources/New.swift; passed
+      rm Sources/New.swift; echo 1 >b; passed
+      echo 1 >a; passed
       """#
-    #expect(try bash(script, directory.path).outputText == "a.\n.\na.\n")
+    #expect(try bash(script, directory.path).outputText == "a.\n.\na.\n.\n")
   }
 
   private static let outputs: [(line: String, skipNothing: String, status: Int)] = [

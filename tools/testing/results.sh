@@ -15,22 +15,32 @@ open_results() {
   flock --nonblock 8 || fail "tools/release-check already runs in this checkout"
 }
 
-has_passed() { grep -qs ' passed$' "$results/$1"; }
+# result_file NAME: prints the path of a check's result. It changes with the files that the
+# caller's check_inputs lists for that check.
+result_file() {
+  local inputs
+  mapfile -t inputs < <(check_inputs "$1")
+  echo "$results/$1.$(cd "$root" && find -H "${inputs[@]}" -type f ! -name '*.pyc' -print0 | digest_files | cut -c1-16)"
+}
+
+has_passed() { grep -qs ' passed$' "$(result_file "$1")"; }
 
 # record_check NAME COMMAND...: runs a check. One that is interrupted has no result.
 record_check() {
-  local start=$SECONDS result=passed
-  rm -f "$results/$1"
+  local start=$SECONDS result=passed file
+  file=$(result_file "$1")
+  rm -f "$file"
   ("${@:2}") 8>&- || result=FAILED
-  [ "$(release_sources)" = "$sources" ] || fail "the sources changed during the check $1; run this again"
-  printf '%6d s  %-12s %s\n' $((SECONDS - start)) "$1" $result >"$results/$1"
+  [[ $(release_sources) == "$sources" && $(result_file "$1") == "$file" ]] ||
+    fail "the sources or tests changed during the check $1; run this again"
+  printf '%6d s  %-12s %s\n' $((SECONDS - start)) "$1" $result >"$file"
 }
 
 # print_results NAME...
 print_results() {
   local name
   printf '\nChecks of the sources %s:\n' "$sources"
-  for name in "$@"; do cat "$results/$name" 2>/dev/null || printf '%8s  %-12s not run\n' '' "$name"; done
+  for name in "$@"; do cat "$(result_file "$name")" 2>/dev/null || printf '%8s  %-12s not run\n' '' "$name"; done
 }
 
 # open_release_cache: sets XDG_CACHE_HOME to a cache that has built no other sources. It is outside
