@@ -76,7 +76,7 @@ public final class AlertService: Sendable {
   public func run(
     open: () async throws -> any LogSource, started: () -> Void, emit: (Alert) -> Void
   ) async throws {
-    try await bindStore(to: open)
+    if let uid = try? await clusterUID(in: open()) { try store.bind(toCluster: uid) }
     let posting = Task { try await post() }
     defer { posting.cancel() }
     var follower = FindingFollower(options, resuming: store.journal)
@@ -84,6 +84,8 @@ public final class AlertService: Sendable {
     var outage: (since: ContinuousClock.Instant, isReported: Bool)?
     while true {
       var alerts: [Alert] = []
+      var cluster: String?
+      let isSaveDue = saved.map { .now - $0 >= Self.saveInterval } ?? true
       let (start, since) = (
         ContinuousClock.now, follower.completeSince ?? follower.resumption?.time
       )
@@ -93,6 +95,7 @@ public final class AlertService: Sendable {
         for line in lines where notices?.contains(line) == false { note(line) }
         notices = lines
         if let gap = source.recording?.interruption { throw LogToolError(gap.cause) }
+        if isSaveDue || outage != nil { cluster = try await clusterUID(in: source) }
         try await follower.advance(in: source, now: Timestamp.now.milliseconds) {
           alerts.append($0)
         }
@@ -104,6 +107,11 @@ public final class AlertService: Sendable {
         if isDue, !wasReported { alerts.append(Alert(state: .interrupted, detail: "\(error)")) }
         outage = (since, isDue)
       }
+      // Another cluster can also take the source's place between two reads.
+      if cluster == nil, outage == nil, !alerts.isEmpty {
+        cluster = try? await clusterUID(in: open())
+      }
+      if let cluster { try store.bind(toCluster: cluster) }
       if let since, follower.completeSince ?? since > since {
         let text = "Skipped to the present; losses and short faults in between were not checked."
         alerts.append(Alert(state: .notice, detail: text))
@@ -114,8 +122,7 @@ public final class AlertService: Sendable {
         if let notice = $0.health.notice(ofSaveFailure: saveFailure) { alerts.append(notice) }
       }
       if saved == nil { started() }
-      if !alerts.isEmpty || saved.map({ .now - $0 >= Self.saveInterval }) ?? true {
-        if outage == nil { try await bindStore(to: open) }
+      if !alerts.isEmpty || isSaveDue {
         publish(alerts, of: follower).forEach(emit)
         saved = .now
       }
@@ -123,13 +130,15 @@ public final class AlertService: Sendable {
     }
   }
 
-  /// Does nothing while `kube-system` cannot be read, as for a tenant or in a new recording.
-  private func bindStore(to open: () async throws -> any LogSource) async throws {
-    let query = ObjectQuery(resource: "namespaces", namespace: "kube-system")
-    guard settings.statePath != nil,
-      let uid = try? await open().objects(query).objects.first?.object?.meta.uid
-    else { return }
-    try store.bind(toCluster: uid)
+  /// Returns nil without a state file, or if `kube-system` is hidden or not yet recorded.
+  private func clusterUID(in source: any LogSource) async throws -> String? {
+    guard settings.statePath != nil else { return nil }
+    do {
+      let query = ObjectQuery(resource: "namespaces", namespace: "kube-system")
+      return try await source.objects(query).objects.first?.object?.meta.uid
+    } catch let error as LogToolError where error.isOutOfSight {
+      return nil
+    }
   }
 
   /// Saves the incidents together with their messages, so that a crash loses neither.
