@@ -30,7 +30,8 @@ public final class ServiceProxy: Sendable {
   ) {
     let logger = Logger(label: "taffrail.service-proxy")
     self.services = services
-    health = HealthPorts(families: podRanges.families, node: { ownNode.get(name: nodeName) }, logger: logger)
+    health = HealthPorts(
+      families: podRanges.families, node: { ownNode.get(name: nodeName) }, logger: logger)
     let context = FamilyProxy.Context(
       nodeName: nodeName, tableName: tableName, services: services, slices: slices, health: health,
       nodeHealth: nodeHealth, ownNode: ownNode, logger: logger)

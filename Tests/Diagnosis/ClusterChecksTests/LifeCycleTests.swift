@@ -133,14 +133,14 @@ struct LifeCycleTests {
     #expect(try findings(objects, .podsNotReady).map(\.severity) == [severity])
   }
 
-  @Test(arguments: [("VIP", .harm), ("Proxy", .warning)] as [(String, Finding.Severity)])
-  func aLoadBalancerFailsWithoutAnyOfItsExternalAddresses(mode: String, severity: Finding.Severity)
+  @Test(arguments: [("False", .harm), ("True", .warning)] as [(String, Finding.Severity)])
+  func aLoadBalancerFailsWithoutAnyOfItsExternalAddresses(ready: String, severity: Finding.Severity)
     throws
   {
     let service = """
       kind: Service, metadata: {name: web}, spec: {type: LoadBalancer}, status: {
-        loadBalancer: {ingress: [{ip: 192.0.2.1, ipMode: \(mode)}]}, conditions: [
-        {type: taffrail.dev/LoadBalancerReady, status: 'True', reason: ExternalPortConflict}]}
+        loadBalancer: {ingress: [{ip: 192.0.2.1, ipMode: VIP}]}, conditions: [
+        {type: taffrail.dev/LoadBalancerReady, status: '\(ready)', reason: ExternalPortConflict}]}
       """
     #expect(try findings([service], .statusFailed).map(\.severity) == [severity])
   }

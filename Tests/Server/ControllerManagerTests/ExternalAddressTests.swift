@@ -78,6 +78,23 @@ import Testing
     #expect(published([[:]], nodes: nodes) == ["192.0.2.1* 10.0.0.1 10.0.0.3"])
   }
 
+  @Test(
+    arguments: [
+      ([], "True NodesAssigned"), ([2], "True NodesAssigned"), ([1], "True ExternalPortConflict"),
+      ([0, 1], "False ExternalPortConflict"), ([0, 1, 2], "False PortConflict"),
+    ] as [([Int], String)])
+  func isReadyOnlyWithAnExternalAddress(listeners: [Int], expected: String) {
+    var nodes = Self.nodes
+    for index in listeners {
+      nodes[index].metadata.annotations[NodeAnnotation.listeningPorts] = "TCP/80"
+    }
+    let planner = LoadBalancerPlanner(
+      services: [CoreV1.Service(["spec": ["type": "LoadBalancer", "ports": [["port": 80]]]])],
+      nodes: nodes.compactMap { LoadBalancerNode($0.json) }, now: .now)
+    let conditions = planner.changes().flatMap(\.status.conditions)
+    #expect(conditions.map { "\($0.status) \($0.reason)" } == [expected])
+  }
+
   /// The name `a` sorts before the site's, so that Service counts as the older one.
   @Test(arguments: ["a", "z"], ["Cluster", "Local"])
   func aSiteKeepsItsPortsWhileItsPodsAreAway(rival: String, policy: String) {

@@ -26,6 +26,7 @@ enum ConditionCheck: Check {
     guard !isAutoscaler || state.earlier == nil else { return [] }
     let status = StatusView(object)
     let parts = resources.contains { subject.isOne(of: $0) } ? [status.top] : status.parts
+    if let withheld = externalAddress(of: subject, object) { return [withheld] }
     let findings =
       parts.flatMap { conditions(in: $0, of: subject, object, in: state) }
       + parts.flatMap { fields(in: $0, of: subject, status) }
@@ -99,22 +100,24 @@ enum ConditionCheck: Check {
     return states + part.errors.map { finding(.warning, $0.key, $0.value) }
   }
 
+  private static func externalAddress(of subject: Subject, _ object: JSONValue) -> Finding? {
+    guard subject.isOne(of: .services) else { return nil }
+    let conditions = CoreV1.Service(object).status.conditions
+    return conditions.first { $0.reason == "ExternalPortConflict" }.map {
+      Finding(
+        $0.status == "True" ? .warning : .harm, .statusFailed, subject, aspect: "external",
+        "its load balancer lacks an external address until you free the port"
+      ).adding(detail: $0.message)
+    }
+  }
+
   private static func address(of subject: Subject, _ object: JSONValue, in state: StateReader)
     -> [Finding]
   {
     let service = CoreV1.Service(object)
     guard subject.isOne(of: .services), service.spec.type == "LoadBalancer",
-      state.earlier == nil
+      state.earlier == nil, service.status.loadBalancer.ingress.isEmpty
     else { return [] }
-    guard service.status.loadBalancer.ingress.isEmpty else {
-      let hasAnother = service.status.loadBalancer.ingress.contains { $0.ipMode == "Proxy" }
-      return service.status.conditions.filter { $0.reason == "ExternalPortConflict" }.map {
-        Finding(
-          hasAnother ? .warning : .harm, .statusFailed, subject, aspect: "external",
-          "its load balancer lacks an external address until you free the port"
-        ).adding(detail: $0.message)
-      }
-    }
     return [
       Finding(
         state.hasWaited(since: object.meta.creationTimestamp) ? .harm : .warning, .statusFailed,

@@ -71,7 +71,8 @@ extension ResponseEncoder {
     if Self.reusesSegments(call), layout.exceeds(HTTPResponse.shortBytes, items),
       let seat = compressions.begin()
     {
-      let list = CompressedList(items, layout: layout, format: representation.format, cache: segments)
+      let list = CompressedList(
+        items, layout: layout, format: representation.format, cache: segments)
       return response.withGzipBody(list.body(share: listPieces.begin(), seat: seat))
     }
     response.body = .pieces(layout.body(items, share: listPieces.begin()))

@@ -227,10 +227,13 @@ struct LoadBalancerPlanner: Sendable {
     var ingress: [CoreV1.LoadBalancerIngress] = []
     var external: [CoreV1.LoadBalancerIngress] = []
     var conflict: String?
-    var withheld: String?
+    var conflicts: [String: String] = [:]
+    var wanted: [String] = []
     for candidate in candidates(for: service, endpoints: endpoints) {
       let (node, address) = (candidate.node, candidate.address)
+      if candidate.isExternal, !candidate.isStandby { wanted.append(address) }
       if let own = candidate.prerequisite, !addresses.contains(own), !standby.contains(own) {
+        conflicts[address] = conflicts[address] ?? conflicts[own]
         continue
       }
       // The listener of a hostNetwork pod is the Service's own backend.
@@ -254,7 +257,7 @@ struct LoadBalancerPlanner: Sendable {
         return "Port \(slot.port) of \(owner) is used by \(holder)"
       }
       conflict = conflict ?? taken.first
-      if candidate.isExternal, !candidate.isStandby { withheld = withheld ?? taken.first }
+      conflicts[address] = conflicts[address] ?? taken.first
       guard taken.isEmpty else { continue }
       for slot in slots { holders[slot] = title }
       if candidate.isStandby { standby.insert(address) }
@@ -278,12 +281,13 @@ struct LoadBalancerPlanner: Sendable {
     } else if addresses.isEmpty {
       reason = "NoEligibleNode"
       message = Self.requirement(of: service) + (conflict.map { ". \($0)" } ?? "")
-    } else if let withheld {
-      (reason, message) = ("ExternalPortConflict", withheld)
+    } else if let withheld = wanted.first(where: { !addresses.contains($0) }) {
+      (reason, message) = ("ExternalPortConflict", conflicts[withheld] ?? message)
     }
+    let isReady = wanted.isEmpty ? !addresses.isEmpty : !external.isEmpty
     var conditions = status.conditions.map(\.json)
     let condition: JSONValue = [
-      "type": .string(Self.conditionType), "status": addresses.isEmpty ? "False" : "True",
+      "type": .string(Self.conditionType), "status": isReady ? "True" : "False",
       "reason": .string(reason), "message": .string(message),
     ]
     Conditions.set(condition, in: &conditions, now: now.rfc3339())
