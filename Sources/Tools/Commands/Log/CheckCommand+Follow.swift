@@ -9,7 +9,12 @@ import RecordedLog
 
 /// The flags of `check --follow`.
 struct FollowOptions: ParsableArguments {
-  @Flag(name: .shortAndLong, help: "Keep running, and print each incident as it opens and clears.")
+  @Flag(
+    name: .shortAndLong,
+    help: """
+      Keep running, and print each incident as it opens and clears. To check a manifest, use \
+      `taffrail plan -f FILE`.
+      """)
   var follow: Bool = false
   @Option(
     name: .customLong("for"),
