@@ -39,7 +39,7 @@ struct LinkTests {
   }
 
   /// Paths of the Markdown files in `Docs`, relative to the repository.
-  private static func manualPages() throws -> [String] {
+  static func manualPages() throws -> [String] {
     try FileManager.default.subpathsOfDirectory(atPath: root.path + "/Docs")
       .filter { $0.hasSuffix(".md") }.map { "Docs/\($0)" }
   }
