@@ -25,6 +25,8 @@ from namespaces import Namespace
 from recording import Recording
 
 SUBJECTS = {"deployments": "apps/v1", "daemonsets": "apps/v1", "cronjobs": "batch/v1", "services": "v1"}
+# The rates of Docs/internals/testing.md, less a margin for the sample and the order of concurrent writes.
+MINIMUM_RATES = {"author": 0.90, "cause": 0.70, "origin": 0.92}
 
 
 def lines(cluster, arguments):
@@ -131,8 +133,9 @@ def main():
     for name in "author", "unknown", "cause", "origin":
         print(f"{name}: {counts[name] / counts['writes']:.1%} of {counts['writes']} writes")
     print(f"why on upstream: {both} of the {named} cases, out of {len(cases)}, that it explains on Taffrail")
-    assert 2 * named >= len(cases) and 10 * both >= 9 * named
-    assert counts["author"] >= 0.85 * counts["writes"] and counts["origin"] >= 0.75 * counts["writes"]
+    assert 3 * named >= 2 * len(cases) and 10 * both >= 9 * named
+    for name, minimum in MINIMUM_RATES.items():
+        assert counts[name] >= minimum * counts["writes"], f"{name} is right in under {minimum:.0%} of the writes"
 
 
 main()
