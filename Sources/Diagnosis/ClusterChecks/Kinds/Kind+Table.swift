@@ -165,9 +165,10 @@ extension Finding.Kind {
       Definition(
         scope: .state, severities: [.harm, .unknown, .warning],
         meaning: """
-          A workload names an ExternalName alias that leads nowhere, or a Service that does not \
-          exist. The latter is a warning unless it once resolved, or a workload or Service has a \
-          like name. In an import, also a custom Corefile.
+          A workload names a Service that does not exist, or an ExternalName alias that leads \
+          nowhere. A missing Service is harm if the name once resolved, or resembles that of a \
+          workload or Service. Otherwise it is a warning. An import also reports a custom \
+          Corefile.
           """,
         remedy: "Correct the name, or create the Service.",
         traits: [.impairsRunningPods])
@@ -241,9 +242,10 @@ extension Finding.Kind {
       Definition(
         scope: .state, severities: [.harm, .warning],
         meaning: """
-          A workload names a Service, and its port, the `dnsPolicy` or `internalTrafficPolicy` \
-          keeps them apart; a headless Service maps no port. Or only one side restarts with the \
-          new value of a shared Secret.
+          A workload cannot reach a Service that it names, because of the port, the `dnsPolicy` \
+          or the `internalTrafficPolicy`. A headless Service does not map `port` to \
+          `targetPort`. The type also covers a shared Secret that changes while only the client \
+          or only the server restarts.
           """,
         remedy: "Correct the port or policy. For a shared Secret, restart both sides.",
         traits: [.impairsRunningPods, .endsWithRollout, .expectedDuringStartup])
@@ -260,9 +262,10 @@ extension Finding.Kind {
       Definition(
         scope: .state, severities: [.harm, .warning],
         meaning: """
-          A quantity has the wrong unit, a variable has two values or ends in a line feed, an \
-          annotation accepts an unknown type, or a change resets replicas under an autoscaler, \
-          or to the default with `kubectl apply`.
+          A value is valid, but probably a mistake: a quantity with the wrong unit, a variable \
+          that has two values or ends in a line feed, or an annotation that accepts an unknown \
+          type. The type also covers a change that overrides an autoscaler's replicas, and a \
+          `kubectl apply` that resets replicas to the default.
           """,
         remedy: "Correct the value.",
         traits: [.refutedByReadiness])
