@@ -10,6 +10,8 @@ public enum Wire {
   public static let tokenIDParameter: String = "tokenID"
   public static let joinPath: String = "/taffrail/join"
   public static let hostPath: String = "/taffrail/host"
+  /// Takes a `HostRequest`, whose action it ignores, and streams `HostHeartbeat`s.
+  public static let watchPath: String = "/taffrail/host/watch"
 
   public static func encode(_ value: some Encodable) throws -> [UInt8] {
     let encoder = JSONEncoder()
@@ -111,7 +113,8 @@ public struct HostRequest: Sendable, Codable {
   public enum Action: String, Sendable, Codable {
     /// Confirms that the host stored its configuration, and reports its status.
     case status
-    /// Sent periodically by a running host. The first one adds its server as a learner.
+    /// Sent by a running host, periodically unless it has a watch. The first one adds its server as
+    /// a learner.
     case sync
     /// Removes the host's server from the membership. It must keep running until this succeeds.
     case leave
@@ -175,6 +178,8 @@ public struct HostResponse: Sendable, Codable {
   public var mark: StoreMark?
   /// For `sync`: whether the store has lost the revision of the request's mark.
   public var isReverted: Bool?
+  /// For a worker's `sync`: the `version` of `view`; nil from a server without watches.
+  public var viewVersion: String?
 
   public init(view: ClusterView, member: String?) {
     self.view = view

@@ -8,7 +8,7 @@ import KubernetesCore
 /// on to the next server when one is unavailable.
 final class EnrollmentClient {
   /// Every API server's certificate has this name, whatever address a host reaches it at.
-  private static let serverName: String = "kubernetes"
+  static let serverName: String = "kubernetes"
 
   /// The first is the one that responded last.
   private var servers: [HostPort]
@@ -27,6 +27,9 @@ final class EnrollmentClient {
   }
 
   deinit { connection?.client.shutDown() }
+
+  /// Closes the connection. The next request opens another.
+  func disconnect() { connection.take()?.client.shutDown() }
 
   /// Replaces the list of servers, keeping the current one first.
   func follow(_ latest: [HostPort]) {

@@ -42,7 +42,7 @@ struct HostSession: Sendable {
     let proxy = EndpointProxy(
       backends: configured.configuration.servers.map(\.apiAddress),
       preferred: host.server?.apiAddress, inspection: observations.inspection(for: configured),
-      log: log)
+      affinity: host.serverID == nil ? .random(in: 0 ... .max) : nil, log: log)
     let closeListener = try await listen(proxy)
     log(
       "starting \(host.name) at \(host.addresses.clusterList); process logs are in \(home.logsFolder)"

@@ -26,8 +26,7 @@ final class HostSync {
   private let configured: ConfiguredHost
   private let proxy: EndpointProxy
   private let observations: ServerObservations
-  /// Nil on a server's host, which keeps the usual pace.
-  private let hostCount: HostCountCache?
+  private let watch: HostWatch
   private var client: EnrollmentClient
   private var authority: String
   private let log: @Sendable (String) -> Void
@@ -52,8 +51,6 @@ final class HostSync {
   }
   private let lastWrite: LastWriteReader
   private let health: HostHealth
-  /// From the previous response.
-  private var mark: StoreMark?
   /// The enrollment that the server of the previous response puts into certificates.
   private var offered: EnrollmentID?
   private var lastStandingCheck: ContinuousClock.Instant?
@@ -70,8 +67,9 @@ final class HostSync {
     self.configured = configured
     self.proxy = proxy
     self.log = log
-    hostCount =
+    let hostCount =
       configured.host.serverID == nil ? HostCountCache(directory: configured.home.runFolder) : nil
+    watch = HostWatch(proxy: proxy, observations: observations, hostCount: hostCount)
     rival = try? JSONFile.read(ClusterIdentity.self, at: configured.home.rivalFile)
     client = configured.client()
     view = configured.view
@@ -82,7 +80,6 @@ final class HostSync {
   ///
   /// - Returns: `restart` if cancelled, or if the host started with outdated network settings.
   func run() async -> SessionEnd {
-    if let hostCount { proxy.pace = hostCount.initialPace }
     followServers()
     defer { healthChecks?.cancel() }
     var startupAttempts = Self.startupAttempts
@@ -227,9 +224,10 @@ final class HostSync {
   /// Replaces a worker's CA certificate that is outside its validity with one for the same key.
   private func refreshAuthority() throws {
     let credentials = NodeCredentials(host: configured.host, home: configured.home)
-    if configured.host.serverID == nil, credentials.authorityIsInvalid(),
-      let renewed = observations.authority(withKeyOf: authority), renewed != authority
-    {
+    let isInvalid = configured.host.serverID == nil && credentials.authorityIsInvalid()
+    // Only inspections bring the servers' CA certificates.
+    if isInvalid { watch.suspend() }
+    if isInvalid, let renewed = observations.authority(withKeyOf: authority), renewed != authority {
       try AtomicFile.write(renewed, to: configured.home.authorityFile, mode: 0o644)
       try credentials.writeKubeconfig(cluster: configuration.name)
     }
@@ -238,6 +236,7 @@ final class HostSync {
     else { return }
     authority = current
     client = EnrollmentClient(servers: backends, authority: current)
+    watch.suspend()
   }
 
   private func sync() async throws {
@@ -250,23 +249,23 @@ final class HostSync {
         || credentials.needsRenewal(
           lifetimeSeconds: configuration.settings.certificateLifetimeSeconds))
     var request = try configured.request(.sync, keys: isDue ? credentials.ensureKeys() : nil)
-    (request.enrollment, request.mark) = (enrollment, mark)
+    request.enrollment = enrollment
     request.attest(view)
     request.failure =
       health.values().filter { $0.component != HostComponent.sync.rawValue }
       .combined?.message
-    client.timeoutSeconds = proxy.pace.timeout(Self.timeoutSeconds)
-    var response = try await client.send(request, retrySeconds: 0)
-    // An earlier build does not compare the cluster in the request.
-    guard configured.cluster.includes(response.view.cluster) else {
-      client.skipCurrentServer()
-      throw EnrollmentError(EnrollmentError.misdirected, "a server of another cluster responded")
-    }
+    try await watch.sync(request, with: client) { try apply($0, enrollment: enrollment) }
+  }
+
+  /// - Parameter enrollment: That of the node's certificates at the time of the request.
+  private func apply(_ response: HostResponse, enrollment: EnrollmentID?) throws {
+    let (host, home) = (configured.host, configured.home)
+    let credentials = NodeCredentials(host: host, home: home)
+    var response = response
     response.view.history = .newest(seen: view.history, received: response.view.history)
     observations.require(response.view.history)
-    (mark, offered) = (response.mark ?? mark, response.enrollment)
+    offered = response.enrollment
     if response.isReverted == true { restartKubelet() }
-    if let hostCount { proxy.pace = hostCount.record(response.hostCount ?? 1) }
     if let certificates = response.certificates {
       guard certificates.areValid() else {
         client.skipCurrentServer()
@@ -333,6 +332,8 @@ final class HostSync {
     client.follow(latest)
     proxy.update(backends: latest)
     healthChecks?.cancel()
-    healthChecks = Task { [proxy, log] in try await proxy.checkServers(changed: log) }
+    healthChecks = Task { [proxy, watch, log] in
+      try await proxy.checkServers(watch: watch, changed: log)
+    }
   }
 }

@@ -32,15 +32,18 @@ final class ServerObservations: Sendable {
         responses[server] = response
       }
       guard host.cluster.includes(response.cluster) else { return .foreign }
-      if let history = response.history, let mark = seen.withLock({ $0 }),
-        mark.position(of: history) != .current
-      {
-        outdated.withLock { _ = $0.insert(server) }
-        return .outdated
-      }
-      return ServerClocks.isSkewed(offsetSeconds: response.time.timeIntervalSinceNow)
-        ? .skewed : .member
+      let standing = standing(history: response.history, time: response.time)
+      if standing == .outdated { outdated.withLock { _ = $0.insert(server) } }
+      return standing
     }
+  }
+
+  /// Classifies a server of the host's cluster by its place and its clock.
+  func standing(history: HistoryMark?, time: Date) -> ServerInspection.Standing {
+    if let history, let mark = seen.withLock({ $0 }), mark.position(of: history) != .current {
+      return .outdated
+    }
+    return ServerClocks.isSkewed(offsetSeconds: time.timeIntervalSinceNow) ? .skewed : .member
   }
 
   /// Returns the newest cluster that succeeds `cluster`, and one of its servers.

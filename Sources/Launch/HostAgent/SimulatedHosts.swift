@@ -5,7 +5,7 @@ import KubernetesClient
 import KubernetesCore
 import Supervision
 
-/// Sends the health checks, inspections and syncs of joined workers, for hollow nodes.
+/// Runs the watches, health checks and syncs of joined workers, for hollow nodes.
 public struct SimulatedHosts: Sendable {
   private let server: ConfiguredHost
   private let hosts: [HostConfiguration]
@@ -69,25 +69,26 @@ public struct SimulatedHosts: Sendable {
 
   private func run(_ host: HostConfiguration, didSync: () -> Void) async throws {
     let servers = server.view.servers.map(\.apiAddress)
+    let observations = ServerObservations()
     let proxy = EndpointProxy(
-      backends: servers, inspection: ServerObservations().inspection(for: server))
-    proxy.pace = hostCount.initialPace
-    let checks = Task { try await proxy.checkServers() }
+      backends: servers, inspection: observations.inspection(for: server),
+      affinity: .random(in: 0 ... .max))
+    let watch = HostWatch(proxy: proxy, observations: observations, hostCount: hostCount)
+    let checks = Task { try await proxy.checkServers(watch: watch) }
     defer { checks.cancel() }
     let client = EnrollmentClient(servers: servers.shuffled(), authority: server.authority)
     var request = HostRequest(.sync, name: host.name, secret: secret(of: host))
     request.cluster = server.cluster
+    var hasSynced = false
     while !Task.isCancelled {
       do {
-        client.timeoutSeconds = proxy.pace.timeout(HostSync.timeoutSeconds)
-        let response = try await client.send(request, retrySeconds: 0)
-        if request.mark == nil { didSync() }
-        request.mark = response.mark
-        proxy.pace = hostCount.record(response.hostCount ?? 1)
+        try await watch.sync(request, with: client) { request.attest($0.view) }
+        if !hasSynced { didSync() }
+        hasSynced = true
       } catch let error as EnrollmentError where error.code == 503 {}
       await proxy.pace.sleep(
-        milliseconds: request.mark == nil
-          ? HostSync.startupIntervalMilliseconds : HostSync.intervalMilliseconds)
+        milliseconds: hasSynced
+          ? HostSync.intervalMilliseconds : HostSync.startupIntervalMilliseconds)
     }
   }
 }

@@ -214,6 +214,11 @@ public final class APIServer: Sendable {
   /// True once the objects that every cluster has are there.
   public var isReady: Bool { dispatcher.handlers.health.isBootstrapped }
 
+  /// Returns whether `/readyz` would succeed.
+  package func checkReadiness() async -> Bool {
+    await dispatcher.handlers.health.checks(for: ["readyz"]).allSatisfy { $0.failure == nil }
+  }
+
   /// Returns when `isReady` holds, or when the server was told to stop before.
   public func waitUntilReady() async { _ = await bootstrapping.result }
 

@@ -118,6 +118,7 @@ public struct Server: Sendable {
         guard await parts.store.isLeaving() else { continue }
         logger.notice(
           "this server was removed from the cluster; clients must use the other servers")
+        parts.hosts?.watches.close()
         await Self.stopServing(api, reconcilers)
         return true
       }
@@ -125,6 +126,7 @@ public struct Server: Sendable {
     }
     return Running(api: api, kubeconfig: keys.kubeconfig) { [renewing] in
       logger.info("stopping")
+      parts.hosts?.watches.close()
       for task in background { task.cancel() }
       removal.finish()
       if await !leaving.value { await Self.stopServing(api, reconcilers) }

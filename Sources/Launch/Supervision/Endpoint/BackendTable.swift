@@ -28,6 +28,14 @@ public struct BackendTable: Sendable {
     case refused
   }
 
+  /// The source from which a host with a `ServerWatch` learns a server's health.
+  enum Duty: Sendable, Hashable {
+    case poll
+    case watch
+    /// The heartbeats of another server.
+    case rest
+  }
+
   private struct Backend: Sendable {
     var address: HostPort
     var connections = 0
@@ -44,6 +52,8 @@ public struct BackendTable: Sendable {
     var isRetired: Bool = false
     /// Nil until inspected, and after a refused connection: another server may take the address.
     var standing: ServerInspection.Standing?
+    /// The servers that its last heartbeat has reported as healthy, and the expiry of that report.
+    var peers: (addresses: [HostPort], untilMilliseconds: Int64) = ([], 0)
   }
 
   private var backends: [Backend]
@@ -52,13 +62,19 @@ public struct BackendTable: Sendable {
 
   let preferred: HostPort?
   private let requiresInspection: Bool
+  private let affinity: UInt64?
 
   /// - Parameter preferred: The server on this host. It comes first while it is ready, so that the
   ///   loss of another host interrupts no connection.
   /// - Parameter requiresInspection: Leaves a server out of the order until it is known to be a
   ///   member of the cluster.
-  public init(_ addresses: [HostPort], preferred: HostPort? = nil, requiresInspection: Bool = false)
-  {
+  /// - Parameter affinity: A seed that fixes the order of equally healthy servers, so that a host
+  ///   uses only one. Random seeds spread the hosts evenly.
+  public init(
+    _ addresses: [HostPort], preferred: HostPort? = nil, requiresInspection: Bool = false,
+    affinity: UInt64? = nil
+  ) {
+    self.affinity = affinity
     self.requiresInspection = requiresInspection
     backends = addresses.map { Backend(address: $0) }
     self.preferred = preferred
@@ -103,7 +119,8 @@ public struct BackendTable: Sendable {
     }
     func rank(_ index: Int) -> (Int, Int, Int, Int) {
       (
-        group(index) + (backends[index].standing == .skewed ? 10 : 0), isPenalized(index) ? 1 : 0, backends[index].connections,
+        group(index) + (backends[index].standing == .skewed ? 10 : 0), isPenalized(index) ? 1 : 0,
+        weight(index),
         (index + backends.count - turn) % backends.count
       )
     }
@@ -120,6 +137,41 @@ public struct BackendTable: Sendable {
       backends[own].lastCheck == .ready, !requiresInspection || backends[own].standing == .member
     else { return false }
     return index == own ? members.count == 1 : backends[index].connections == 0
+  }
+
+  /// Orders equally healthy servers: by rendezvous hashing with an affinity, and otherwise by load.
+  private func weight(_ index: Int) -> Int {
+    guard let affinity else { return backends[index].connections }
+    // SplitMix64.
+    var hash = affinity &+ UInt64(index) &* 0x9E37_79B9_7F4A_7C15
+    hash = (hash ^ hash >> 30) &* 0xBF58_476D_1CE4_E5B9
+    hash = (hash ^ hash >> 27) &* 0x94D0_49BB_1331_11EB
+    return Int(truncatingIfNeeded: hash ^ hash >> 31)
+  }
+
+  private func isHealthy(_ index: Int) -> Bool {
+    backends[index].lastCheck == .ready
+      && (!requiresInspection || backends[index].standing == .member)
+  }
+
+  /// Whether a server has connections or gets the next one. Only its own heartbeats then suffice,
+  /// because the path from this host can fail while its peers still reach it.
+  func isInUse(_ index: Int) -> Bool {
+    backends[index].connections > 0
+      || members.filter(isHealthy).min { weight($0) < weight($1) } == index
+  }
+
+  func duty(_ index: Int, nowMilliseconds now: Int64) -> Duty {
+    guard isHealthy(index) else { return .poll }
+    if isInUse(index) { return .watch }
+    let isReported = backends.contains {
+      now < $0.peers.untilMilliseconds && $0.peers.addresses.contains(backends[index].address)
+    }
+    return isReported ? .rest : .poll
+  }
+
+  mutating func heard(_ index: Int, _ heartbeat: ServerHeartbeat, nowMilliseconds now: Int64) {
+    backends[index].peers = (heartbeat.peers, now + heartbeat.lifetimeMilliseconds)
   }
 
   private var hasReadyMember: Bool {
@@ -165,6 +217,8 @@ public struct BackendTable: Sendable {
     backends[index].muteChecks = isMute ? backends[index].muteChecks + 1 : 0
     if result == .ready { backends[index].failedAtMilliseconds = nil }
     if result == .refused { backends[index].standing = nil }
+    // The host checks the alternatives before it gives a server up, but not for one late heartbeat.
+    if backends[index].silentChecks >= Self.hungAfterChecks - 1 { backends[index].peers = ([], 0) }
     let ready = backends.filter {
       $0.lastCheck == .ready && !$0.isRetired && $0.standing ?? .member == .member
     }

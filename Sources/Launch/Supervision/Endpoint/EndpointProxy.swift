@@ -49,19 +49,21 @@ public final class EndpointProxy: Sendable {
 
   /// - Parameter preferred: The server on this host; see `BackendTable`.
   /// - Parameter inspection: If given, only servers that pass it get connections.
+  /// - Parameter affinity: See `BackendTable`.
   public convenience init(
     backends: [HostPort], preferred: HostPort? = nil, inspection: ServerInspection? = nil,
+    affinity: UInt64? = nil,
     group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
     log: (@Sendable (String) -> Void)? = nil
   ) {
     self.init(
-      backends: backends, preferred: preferred, inspection: inspection, group: group,
-      checkTimeoutMilliseconds: HealthCheck.timeoutMilliseconds, log: log)
+      backends: backends, preferred: preferred, inspection: inspection, affinity: affinity,
+      group: group, checkTimeoutMilliseconds: HealthCheck.timeoutMilliseconds, log: log)
   }
 
   init(
     backends: [HostPort], preferred: HostPort? = nil, inspection: ServerInspection? = nil,
-    group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+    affinity: UInt64? = nil, group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
     checkTimeoutMilliseconds: Int64, log: (@Sendable (String) -> Void)? = nil
   ) {
     saturation = SaturationLog(listener: "the endpoint", write: log)
@@ -70,7 +72,8 @@ public final class EndpointProxy: Sendable {
     self.group = group
     self.inspection = inspection
     table = NIOLockedValueBox(
-      BackendTable(backends, preferred: preferred, requiresInspection: inspection != nil))
+      BackendTable(
+        backends, preferred: preferred, requiresInspection: inspection != nil, affinity: affinity))
   }
 
   /// Replaces the servers for new connections. Restart `checkServers` afterwards.
@@ -129,9 +132,12 @@ public final class EndpointProxy: Sendable {
   /// Asks each server over and over whether it is ready, until the task is cancelled: new
   /// connections go to those that are, and connections to one that hangs are closed.
   ///
+  /// - Parameter watch: Replaces the checks of healthy servers.
   /// - Parameter changed: is told in words what has become of a server.
   /// - Throws: where TLS can't be set up.
-  public func checkServers(changed: @escaping @Sendable (String) -> Void = { _ in }) async throws {
+  public func checkServers(
+    watch: (any ServerWatch)? = nil, changed: @escaping @Sendable (String) -> Void = { _ in }
+  ) async throws {
     let tls = try HealthCheck.makeTLS()
     let addresses = table.withLockedValue { table in
       table.members.map { ($0, table.address($0)) }
@@ -143,12 +149,27 @@ public final class EndpointProxy: Sendable {
           timeoutMilliseconds: checkTimeoutMilliseconds)
         tasks.addTask {
           await check.run(
-            inspection: self.inspection, pace: { self.pace },
+            inspection: self.inspection,
+            reader: watch.map { self.reader(of: $0, index, address) }, pace: { self.pace },
             ownServer: self.table.withLockedValue { $0.preferred },
             isOnStandby: { self.table.withLockedValue { $0.isOnStandby(index) } },
             inspected: { self.note(index, address, $0, changed: changed) },
             report: { self.note(index, address, $0, milliseconds: $1, changed: changed) })
         }
+      }
+    }
+  }
+
+  private func reader(of watch: any ServerWatch, _ index: Int, _ address: HostPort)
+    -> HeartbeatReader
+  {
+    HeartbeatReader(watch: watch, address: address, eventLoop: group.next()) { [self] in
+      table.withLockedValue { $0.duty(index, nowMilliseconds: now) }
+    } heard: { [self] heartbeat in
+      table.withLockedValue { table in
+        table.heard(index, heartbeat, nowMilliseconds: now)
+        // An election is no reason to reconnect.
+        return table.isInUse(index) || !heartbeat.isReady
       }
     }
   }

@@ -43,10 +43,12 @@ final class HealthCheck: Sendable {
   ///
   /// - Parameter inspected: Receives each result of `inspection`, which precedes the checks on
   ///   every connection.
+  /// - Parameter reader: Replaces the checks while the server is healthy.
   /// - Parameter ownServer: The server on this host, if it has one.
   /// - Parameter isOnStandby: See `BackendTable.isOnStandby`.
   func run(
-    inspection: ServerInspection? = nil, pace currentPace: @Sendable () -> PollingPace,
+    inspection: ServerInspection? = nil, reader: HeartbeatReader? = nil,
+    pace currentPace: @Sendable () -> PollingPace,
     ownServer: HostPort?, isOnStandby: @Sendable () -> Bool,
     inspected: @Sendable (ServerInspection.Standing) -> Void = { _ in },
     report: @Sendable (BackendTable.CheckResult, Int64) -> Void
@@ -56,7 +58,14 @@ final class HealthCheck: Sendable {
     // The own server has this host's clock, and changes its cluster only by a restart.
     var isOwnMember = false
     var lastReady = NIODeadline.distantPast
+    var backoff = WatchBackoff()
     while !Task.isCancelled {
+      if let reader,
+        let silent = await skipCheck(reader, &backoff, pace: currentPace, report: report)
+      {
+        (silentChecks, lastReady) = (silent, .now())
+        continue
+      }
       let pace = currentPace()
       let usualTimeout = pace.timeout(self.timeoutMilliseconds)
       let timeoutMilliseconds = Self.timeout(usualTimeout, afterSilent: silentChecks)
@@ -84,6 +93,7 @@ final class HealthCheck: Sendable {
       if result == .notReady, timeoutMilliseconds > usualTimeout { result = .silent }
       silentChecks = result == .silent ? silentChecks + 1 : 0
       if result == .refused { lastInspection = nil }
+      backoff.checked(result)
       report(result, (NIODeadline.now() - begin).nanoseconds / 1_000_000)
       if let tick = pace.tick(after: result, onServerHost: ownServer != nil) {
         for _ in 0..<PollingPace.standbyTicks {
@@ -98,7 +108,41 @@ final class HealthCheck: Sendable {
         onServerHost: ownServer != nil)
       try? await Task.sleep(for: .milliseconds(pause))
     }
-    kept.withLock { $0.take() }?.cancel()
+    disconnect()
+  }
+
+  private func disconnect() { kept.withLock { $0.take() }?.cancel() }
+
+  /// Relies on heartbeats until the server's duty may have changed.
+  ///
+  /// - Returns: The number of silent checks in a row by then, or nil if a check is due now.
+  private func skipCheck(
+    _ reader: HeartbeatReader, _ backoff: inout WatchBackoff, pace: () -> PollingPace,
+    report: (BackendTable.CheckResult, Int64) -> Void
+  ) async -> Int? {
+    switch reader.duty() {
+    case .poll: return nil
+    case .rest:
+      disconnect()
+      // Only a check of its own shows a server to be prompt, and so lets another count as hung.
+      report(.ready, .max)
+      await pace().rest()
+      return 0
+    case .watch:
+      guard backoff.allowsWatch, let request = reader.watch.request else { return nil }
+      let monitor = await reader.run(request) {
+        pace().timeout(timeoutMilliseconds)
+      } report: {
+        disconnect()
+        report($0, $1)
+      }
+      backoff.ended(hadHeartbeat: monitor?.hasHeartbeat == true)
+      guard let monitor else { return 0 }
+      // All watches of a server end together, so the hosts of a large cluster spread their checks.
+      let spread = monitor.isLost ? 0 : Self.pauseMilliseconds.lowerBound * (pace().factor - 1)
+      try? await Task.sleep(for: .milliseconds(Int.random(in: 0...spread)))
+      return monitor.silentChecks
+    }
   }
 
   private func needsInspection(after last: NIODeadline?, _ pace: PollingPace) -> Bool {

@@ -2,7 +2,7 @@ import KubernetesCore
 
 /// Spaces a worker's health checks and syncs by the size of its cluster. Pure.
 ///
-/// At the usual pace a host sends ten requests per second, a hundred times its heartbeats. This
+/// At the usual pace a host without a watch sends ten requests per second. This
 /// keeps their sum at that of 50 hosts, until checks are ten seconds apart.
 public struct PollingPace: Sendable, Hashable {
   private static let hostsAtUsualPace: Int = 50
@@ -42,6 +42,12 @@ public struct PollingPace: Sendable, Hashable {
       return
     }
     try? await Task.sleep(for: .milliseconds(usual * factor))
+  }
+
+  /// Sleeps while a server needs no checks, for less than the time between two silent ones.
+  func rest() async {
+    guard factor > 1 else { return await sleep(milliseconds: Int(HealthCheck.timeoutMilliseconds)) }
+    try? await Task.sleep(for: .milliseconds(timeout(HealthCheck.timeoutMilliseconds)))
   }
 
   /// Returns the timeout of a request. Each expiry costs a TLS handshake, which a busy server of

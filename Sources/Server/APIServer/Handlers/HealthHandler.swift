@@ -27,8 +27,8 @@ final class HealthHandler: Sendable {
 
   func markBootstrapped() { bootstrapped.store(true, ordering: .releasing) }
 
-  func respond(_ path: PathRequest) async -> HTTPResponse {
-    let (segments, request) = (path.segments, path.http)
+  /// Runs the checks of a path.
+  func checks(for segments: [String]) async -> [(name: String, failure: String?)] {
     var checks: [(name: String, failure: String?)] = [("ping", nil), ("log", nil)]
     // Clients know the store's check as `etcd`. A restart does not restore a quorum, so liveness
     // includes it only on request.
@@ -43,6 +43,12 @@ final class HealthHandler: Sendable {
         ))
       checks.append(("serving-certificate", servingTLS.current.readinessFailure))
     }
+    return checks
+  }
+
+  func respond(_ path: PathRequest) async -> HTTPResponse {
+    let (segments, request) = (path.segments, path.http)
+    let checks = await checks(for: segments)
     if segments.count > 1 {
       let name = segments.dropFirst().joined(separator: "/")
       guard let check = checks.first(where: { $0.name == name }) else {

@@ -2,6 +2,7 @@ import ClusterConfiguration
 import ControllerManager
 import HostEnrollment
 import JSONDocument
+import Keyspace
 import KubernetesClient
 import KubernetesCore
 
@@ -10,6 +11,11 @@ struct HostObjects: Sendable {
   static let namespace: String = "kube-system"
 
   let client: any KubernetesClient
+
+  static func recordKey(host: String) -> Key {
+    Key(
+      resource: "secrets", group: "", namespace: namespace, name: HostRecord.objectName(host: host))
+  }
 
   func token(id: String) async throws -> TokenRecord? {
     guard JoinToken.isID(id) else { return nil }

@@ -103,7 +103,7 @@ extension HostService {
   }
 
   /// The certificate is not verified: a wrong clock invalidates it, and nothing secret is sent.
-  private static func client(of server: HostPort) -> HTTPSClient? {
+  static func client(of server: HostPort) -> HTTPSClient? {
     try? HTTPSClient(
       configuration: KubeConfiguration(server: "https://\(server)", skipsVerification: true),
       options: .init(

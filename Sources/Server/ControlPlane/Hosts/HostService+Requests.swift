@@ -99,12 +99,15 @@ extension HostService {
     return response
   }
 
+  func requireCluster(of request: HostRequest) throws(EnrollmentError) {
+    guard request.cluster?.includes(identity) == false else { return }
+    throw EnrollmentError(
+      EnrollmentError.misdirected, "server \(host.name) belongs to another cluster")
+  }
+
   /// Serves a request of a host that has joined.
   func respond(to request: HostRequest) async throws -> HostResponse {
-    guard request.action == .rejoin || request.cluster?.includes(identity) != false else {
-      throw EnrollmentError(
-        EnrollmentError.misdirected, "server \(host.name) belongs to another cluster")
-    }
+    if request.action != .rejoin { try requireCluster(of: request) }
     let objects = try objects()
     try await ledger.requireCurrent(for: request, server: host.name)
     let record = try await authenticate(request, objects)
@@ -150,6 +153,7 @@ extension HostService {
       (response.hostCount, response.enrollment) = (hostCount, record.enrollment)
       let marks = reverts.exchange(request.mark, of: request.name)
       (response.mark, response.isReverted) = (marks.mark, marks.isReverted)
+      if record.host.serverID == nil { response.viewVersion = try response.view.version() }
     }
     if request.action == .sync, let keys = request.keys {
       guard keys.isValid else { throw EnrollmentError(400, "the public keys are not P-256 keys") }
@@ -158,10 +162,8 @@ extension HostService {
     return response
   }
 
-  private var hostCount: Int {
-    let records = Key(
-      resource: "secrets", group: "", namespace: HostObjects.namespace,
-      name: HostRecord.objectName(host: ""))
+  var hostCount: Int {
+    let records = HostObjects.recordKey(host: "")
     return store.base.current().count(from: records, to: records.prefixEnd)
   }
 

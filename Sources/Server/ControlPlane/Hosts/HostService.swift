@@ -44,6 +44,7 @@ final class HostService: Sendable {
   let usable: Mutex<Set<Int>?> = Mutex(nil)
   let reverts: RevertDetector
   let ledger: HostLedger
+  let watches: HostWatches = HostWatches()
   let leases: Mutex<LeaseObservations> = Mutex(LeaseObservations())
   /// Nil until this server has registered itself.
   private let registered: Mutex<HostObjects?> = Mutex(nil)
@@ -94,6 +95,7 @@ final class HostService: Sendable {
         try await self.join(Self.decode($0.body), from: $0.clientAddress)
       },
       route(.post, Wire.hostPath) { try await self.respond(to: Self.decode($0.body)) },
+      publicRoute(.post, Wire.watchPath) { try await self.watch(Self.decode($0.body)) },
     ]
   }
 
@@ -105,6 +107,10 @@ final class HostService: Sendable {
       client: InProcessClient(api: api, user: user, agent: "taffrail-hosts", logger: logger))
     let probes = Task { await probeServers() }
     defer { probes.cancel() }
+    let heartbeats = Task(executorPreference: watches.executor) {
+      await self.sendHeartbeats(api: api)
+    }
+    defer { heartbeats.cancel() }
     var live = LiveServers()
     var lastError = ""
     var hasAddedHosts = false
@@ -217,9 +223,7 @@ final class HostService: Sendable {
   /// Records this server once per start, which also covers a new or restored cluster, and again
   /// whenever its directory entry or its record is lost.
   private func register(with objects: HostObjects) async throws {
-    let key = Key(
-      resource: "secrets", group: "", namespace: HostObjects.namespace,
-      name: HostRecord.objectName(host: host.name))
+    let key = HostObjects.recordKey(host: host.name)
     guard let server = host.server,
       registered.withLock({ $0 == nil }) || directory[server.id] != server
         || store.base.current().get(key) == nil
@@ -299,11 +303,20 @@ final class HostService: Sendable {
     _ method: NonResourceRoute.Method, _ path: String,
     handler: @escaping @Sendable (NonResourceRequest) async throws -> Response
   ) -> NonResourceRoute {
+    publicRoute(method, path) {
+      NonResourceResponse(
+        contentType: "application/json", bytes: try Wire.encode(try await handler($0)))
+    }
+  }
+
+  /// Returns a route that responds to failures with an `EnrollmentError`.
+  private func publicRoute(
+    _ method: NonResourceRoute.Method, _ path: String, handler: @escaping NonResourceRoute.Handler
+  ) -> NonResourceRoute {
     NonResourceRoute(method, path, isPublic: true) { request in
       let failure: EnrollmentError
       do {
-        let body = try Wire.encode(try await handler(request))
-        return NonResourceResponse(contentType: "application/json", bytes: body)
+        return try await handler(request)
       } catch let error as EnrollmentError {
         failure = error
       } catch let status as APIStatus {

@@ -21,13 +21,17 @@ final class RevertDetector: Sendable {
     startRevision = isAlone ? try? await store.base.barrier() : nil
   }
 
+  var mark: StoreMark {
+    StoreMark(
+      serverID: Int(clamping: store.memberID), process: process,
+      revision: store.base.current().revision)
+  }
+
   /// Returns the mark for a host, and whether the store has lost the revision of its previous one.
   ///
   /// - Precondition: The request has made a linearizable read.
   func exchange(_ earlier: StoreMark?, of host: String) -> (mark: StoreMark, isReverted: Bool) {
-    let mark = StoreMark(
-      serverID: Int(clamping: store.memberID), process: process,
-      revision: store.base.current().revision)
+    let mark = mark
     guard let earlier, mark.hasLost(earlier, startRevision: startRevision) else {
       return (mark, false)
     }

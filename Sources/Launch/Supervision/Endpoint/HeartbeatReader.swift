@@ -1,0 +1,92 @@
+import ClusterConfiguration
+import HTTPRelay
+import NIOCore
+import NIOHTTP1
+import Outbound
+
+/// Follows the `ServerWatch` of one server.
+struct HeartbeatReader: Sendable {
+  private enum Event: Sendable {
+    case bytes(ByteBuffer)
+    case timer
+  }
+
+  /// With more unread events, the watch ends.
+  private static let maximumEvents: Int = 256
+
+  let watch: any ServerWatch
+  let address: HostPort
+  let eventLoop: any EventLoop
+  /// See `BackendTable.duty`.
+  let duty: @Sendable () -> BackendTable.Duty
+  /// Receives each heartbeat after its result, and returns whether the watch is still needed.
+  let heard: @Sendable (ServerHeartbeat) -> Bool
+
+  private var now: Int64 { Int64(NIODeadline.now().uptimeNanoseconds / 1_000_000) }
+
+  /// Runs one watch until it ends, is lost, or is no longer needed, or the task is cancelled.
+  ///
+  /// - Parameter timeout: Returns the timeout of a check, in milliseconds.
+  /// - Returns: The final state; nil if no watch began. The check that follows reports any fault.
+  func run(
+    _ request: ServerWatchRequest, timeout: () -> Int64,
+    report: (BackendTable.CheckResult, Int64) -> Void
+  ) async -> HeartbeatMonitor? {
+    guard let exchange = await open(request, within: timeout()) else { return nil }
+    defer { exchange.cancel() }
+    guard exchange.head.status == .ok else { return nil }
+    let (events, stream) = AsyncStream.makeStream(
+      of: Event.self, bufferingPolicy: .bufferingOldest(Self.maximumEvents))
+    exchange.take { part in
+      guard case .bytes(let bytes) = part, case .enqueued = stream.yield(.bytes(bytes)) else {
+        return stream.finish()
+      }
+    }
+    var monitor = HeartbeatMonitor(now: now, timeout: timeout())
+    defer { if monitor.hasHeartbeat { watch.didEnd() } }
+    var (iterator, pending) = (events.makeAsyncIterator(), [UInt8]())
+    while !monitor.isLost, pending.count <= HealthCheck.maximumAnswerBytes {
+      let timer = eventLoop.scheduleTask(in: .milliseconds(monitor.deadline - now)) {
+        _ = stream.yield(.timer)
+      }
+      defer { timer.cancel() }
+      switch await iterator.next() {
+      case nil: return monitor
+      case .timer: if monitor.expire(now: now, timeout: timeout()) { report(.silent, timeout()) }
+      case .bytes(let bytes): pending += bytes.readableBytesView
+      }
+      while let end = pending.firstIndex(of: UInt8(ascii: "\n")) {
+        guard let heartbeat = watch.receive(Array(pending[..<end]), isFirst: !monitor.hasHeartbeat)
+        else { return monitor }
+        pending.removeSubrange(...end)
+        guard let delay = monitor.receive(heartbeat, now: now, timeout: timeout()) else { continue }
+        report(heartbeat.isReady ? .ready : .notReady, delay)
+        guard heard(heartbeat) else { return monitor }
+      }
+    }
+    return monitor
+  }
+
+  /// The timeout covers only the response's head.
+  private func open(_ request: ServerWatchRequest, within milliseconds: Int64) async
+    -> BackendExchange?
+  {
+    let headers: HTTPHeaders = [
+      "Host": "\(address)", "User-Agent": "taffrail-host", "Content-Type": "application/json",
+      "Content-Length": String(request.body.count),
+    ]
+    let opening = Task {
+      let context = try TLSClientContext(
+        trust: .bundle(Array(request.authority.utf8)), shutdownTimeout: .milliseconds(100))
+      let tls = TLSClient(context: context, serverName: request.serverName)
+      return try await BackendExchange.begin(
+        HTTPRequestHead(version: .http1_1, method: .POST, uri: request.path, headers: headers),
+        body: .bytes(ByteBuffer(bytes: request.body)),
+        to: Backend(host: address.host, port: address.port, tls: tls), on: eventLoop,
+        connectTimeout: .milliseconds(milliseconds))
+    }
+    let timer = eventLoop.scheduleTask(in: .milliseconds(milliseconds)) { opening.cancel() }
+    defer { timer.cancel() }
+    return try? await opening.value
+  }
+}

@@ -1,0 +1,46 @@
+import ClusterConfiguration
+import HostEnrollment
+import KubernetesClient
+import Synchronization
+
+/// Checks another server on behalf of all hosts that watch this one.
+final class PeerProbe: Sendable {
+  private static let interval: Duration = .seconds(1)
+  /// An inspection also follows each failure.
+  private static let checksPerInspection: Int = 4
+
+  private let lastPass: Mutex<ContinuousClock.Instant?> = Mutex(nil)
+  private let task: Mutex<Task<Void, Never>?> = Mutex(nil)
+
+  /// Runs until `cancel`.
+  ///
+  /// - Parameter accepts: Returns whether hosts may use a server that describes itself so.
+  init(
+    _ address: HostPort, watches: HostWatches,
+    accepts: @escaping @Sendable (AuthorityResponse) -> Bool
+  ) {
+    let running = Task(executorPreference: watches.executor) { [self] in
+      guard let client = HostService.client(of: address) else { return }
+      defer { client.shutDown() }
+      var passes = 0
+      repeat {
+        var isUsable = (try? await client.raw(method: "GET", path: "/readyz"))?.status == 200
+        if isUsable, passes.isMultiple(of: Self.checksPerInspection) {
+          let body = try? await client.raw(method: "GET", path: Wire.authorityPath).body
+          isUsable =
+            (try? Wire.decode(AuthorityResponse.self, from: body ?? [])).map(accepts) == true
+        }
+        passes = isUsable ? passes + 1 : 0
+        if isUsable { lastPass.withLock { $0 = .now } }
+      } while await watches.tick(Self.interval)
+    }
+    task.withLock { $0 = running }
+  }
+
+  func cancel() { task.withLock { $0.take() }?.cancel() }
+
+  /// Returns whether the server has passed a check, and the next pass is at most `delay` overdue.
+  func passes(tolerating delay: Duration) -> Bool {
+    lastPass.withLock { $0 }.map { .now - $0 <= Self.interval + delay } ?? false
+  }
+}
