@@ -47,7 +47,8 @@ struct SyncSchedule: Sendable {
   mutating func receive(_ heartbeat: HostHeartbeat, validUntil: Duration) {
     if heartbeat.isSyncDue || heartbeat.viewVersion != viewVersion { changes += 1 }
     guard heartbeat.isReady else { return }
-    watchedUntil = validUntil
+    // A host whose Node is missing syncs repeatedly, and so keeps its connection.
+    watchedUntil = heartbeat.isSyncDue ? .zero : validUntil
     // The server of a new watch may be reverted, which only the earlier mark can show.
     if completed?.changes == changes { mark = heartbeat.mark ?? mark }
   }

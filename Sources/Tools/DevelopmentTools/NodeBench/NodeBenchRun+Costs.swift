@@ -88,8 +88,8 @@ extension NodeBenchRun {
     // A connection that is being replaced overlaps its successor, so there is a small excess.
     let connections = (100 * Double(fleet.connections) / Double(idle.nodes)).rounded() / 100
     report.add("per node", "connections", connections, "connections")
-    // Two of the kubelet, one for the checks of each server, and one for syncs.
-    targets.append(BenchTarget(name: "connections per node", value: connections, bound: .atMost(6)))
+    // Two of the kubelet, one for the host's watch, and one that lasts until its syncs end.
+    targets.append(BenchTarget(name: "connections per node", value: connections, bound: .atMost(4)))
     for (part, few, many) in [
       ("Node status update", small.nodeUpdate, full.nodeUpdate),
       ("pod status update", small.podUpdate, full.podUpdate),
@@ -108,8 +108,10 @@ extension NodeBenchRun {
     -> Double
   {
     let (start, count) = (ContinuousClock.now, Self.updatesPerSecond * size.windowSeconds)
+    // Many concurrent patches of one object would conflict.
+    let lanes = min(Self.updateLanes, idle.nodes, idle.pods)
     let cores = try await window {
-      _ = try await measure(workers: min(Self.updateLanes, idle.nodes), count: count) { number in
+      _ = try await measure(workers: lanes, count: count) { number in
         try await Task.sleep(until: start + .seconds(number) / Self.updatesPerSecond)
         try await NodeBenchWorkload.retrying { try await update(number) }
       }

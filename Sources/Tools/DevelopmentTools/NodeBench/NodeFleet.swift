@@ -6,7 +6,7 @@ import Foundation
 /// The processes that simulate kubelets for `NodeBench`.
 ///
 /// Each group of nodes has its own endpoint, which relays for the proxies of their hosts. Each node
-/// polls the servers as its host would.
+/// watches the servers as its host would.
 final class NodeFleet {
   private struct Group {
     var name: String
