@@ -1,10 +1,11 @@
 import JSONDocument
-import KubernetesClient
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import ControllerFixtures
 @testable import ControllerManager
+@testable import KubernetesClient
 
 @Suite struct ControllerDescriptorTests {
   private struct EmptyClient: ClientStub {
@@ -45,6 +46,27 @@ import Testing
     let read = informers.resources.union(Self.inputsWithoutInformer[name] ?? [])
     #expect(Set(controller.requiredInputs + controller.toleratedInputs) == read)
     #expect(Set(controller.requiredInputs).isDisjoint(with: controller.toleratedInputs))
+  }
+
+  @Test func noInformerOutlivesItsTerm() async throws {
+    func runTerm() async throws -> [() -> GroupVersionResource?] {
+      let term = LeaderTerm {}
+      let informers = SharedInformers(client: EmptyClient(), term: term)
+      let running = Task {
+        try await ControllerManager(client: EmptyClient()).run(informers: informers)
+      }
+      try await eventually { term.phase != .preparing }
+      running.cancel()
+      _ = await running.result
+      return informers.resources.compactMap(informers.existing).map { informer in
+        { [weak informer] in informer?.resource }
+      }
+    }
+    let survivors = try await runTerm()
+    #expect(!survivors.isEmpty)
+    try await eventually("the release of \(survivors.compactMap { $0() })") {
+      survivors.allSatisfy { $0() == nil }
+    }
   }
 
   @Test func namesAreUnique() {

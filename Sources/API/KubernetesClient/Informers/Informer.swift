@@ -16,6 +16,8 @@ public final class Informer: Sendable {
     var store = ObjectStore()
     var handlers: [Handler] = []
     var hasStarted = false
+    /// Whether `run` has returned. The store then takes no more changes.
+    var hasEnded: Bool = false
     var version: String?
     /// The informers that mirror this one.
     var mirrors: [Informer] = []
@@ -200,7 +202,7 @@ public final class Informer: Sendable {
       precondition(!state.hasStarted, "an informer runs once")
       state.hasStarted = true
     }
-    defer { ReconcileScope.current?.remove(self) }
+    defer { end() }
     if let source { return await mirror(source) }
     // The first tries come fast: after a server's death the next one answers within moments.
     var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 5_000)
@@ -221,6 +223,18 @@ public final class Informer: Sendable {
       if advanced { continue }
       try? await backoff.wait()
     }
+  }
+
+  /// Releases the handlers and index functions. They capture informers, and these cycles would keep
+  /// the objects and queues of every past term in memory.
+  private func end() {
+    ReconcileScope.current?.remove(self)
+    let released = state.withLockedValue { state in
+      state.hasEnded = true
+      return (exchange(&state.handlers, with: []), state.store.takeIndexFunctions())
+    }
+    // The captures are deallocated outside the lock.
+    withExtendedLifetime(released) {}
   }
 
   private func follow() async throws {
@@ -276,7 +290,7 @@ public final class Informer: Sendable {
     let (deltas, handlers, mirrors) = state.withLockedValue { state in
       var deltas: [InformerDelta] = []
       deltas.reserveCapacity(kept.count)
-      for event in kept {
+      for event in kept where !state.hasEnded {
         if let delta = state.store.apply(event) { deltas.append(delta) }
         if let version = event.object.at("metadata", "resourceVersion")?.stringValue {
           state.version = version
@@ -353,7 +367,7 @@ public final class Informer: Sendable {
         for delta in deltas { state.deferred?[delta.key] = delta }
         return []
       }
-      for delta in deltas { state.store.set(delta.key, delta.new) }
+      for delta in deltas where !state.hasEnded { state.store.set(delta.key, delta.new) }
       return state.handlers
     }
     call(handlers, with: deltas[...])

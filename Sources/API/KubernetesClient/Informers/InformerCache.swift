@@ -31,6 +31,7 @@ public final class InformerCache: Sendable {
         let object = Informer.withoutManagedFields(object)
         return sharing.withLockedValue { $0.share(object) }
       }
+      source.addHandler { delta in sharing.withLockedValue { $0.observe(delta) } }
       sources[resource] = source
       add.yield(source)
       return source

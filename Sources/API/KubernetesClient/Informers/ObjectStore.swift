@@ -27,6 +27,12 @@ struct ObjectStore {
     indexes[name] = index
   }
 
+  /// Removes and returns the index functions. The indexes stay valid while no object changes.
+  mutating func takeIndexFunctions() -> [IndexFunction] {
+    defer { indexes = indexes.mapValues { Index(values: { _ in [] }, keys: $0.keys) } }
+    return indexes.values.map(\.values)
+  }
+
   /// Sets or (with nil) removes; returns what was there.
   @discardableResult
   mutating func set(_ key: ObjectKey, _ object: JSONValue?) -> JSONValue? {

@@ -10,8 +10,7 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
     var nextWaiter: UInt64 = 0
     /// The running reconciles; at most one per worker.
     var reconciliations: [Key: Reconciliation] = [:]
-    /// When the timer that is set goes off.
-    var timerDeadline: Int64?
+    var timers: QueueTimers = QueueTimers()
     var isShutDown = false
     /// Keys from the time on standby; see `StandbyQueues`.
     var backlog: Backlog<Key>?
@@ -203,9 +202,8 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
         woken.append((state.waiters.removeFirst().continuation, item))
       }
       guard let deadline = state.core.nextDeadline, !state.isShutDown,
-        deadline < state.timerDeadline ?? .max
+        state.timers.start(for: deadline)
       else { return nil }
-      state.timerDeadline = deadline
       return deadline
     }
     for (continuation, item) in woken { continuation.resume(returning: item) }
@@ -222,9 +220,7 @@ public final class WorkQueue<Key: Hashable & Sendable>: Sendable {
   }
 
   private func timerFired(_ deadline: Int64) {
-    state.withLockedValue { state in
-      if state.timerDeadline == deadline { state.timerDeadline = nil }
-    }
+    state.withLockedValue { $0.timers.fired(deadline) }
     change { $0.advance(to: MonotonicClock.nowNanoseconds) }
   }
 }

@@ -43,6 +43,13 @@ struct HorizontalPodAutoscalerController: Sendable {
 
   @Sendable private func reconcile(_ key: ObjectKey) async throws -> Requeue? {
     guard let autoscaler = autoscalers[key], !autoscaler.meta.isBeingDeleted else { return nil }
+    defer {
+      // The handler of the deletion may have run before this pass stored its selector and history.
+      if autoscalers[key]?.meta.uid != autoscaler.meta.uid {
+        selectors.withLockedValue { $0[key] = nil }
+        histories.withLockedValue { $0[autoscaler.meta.uid] = nil }
+      }
+    }
     // A requeue would keep the cause of this pass, and later ones are caused by the clock.
     queue.add(key, cause: 0, afterMilliseconds: Self.periodMilliseconds)
     var cause = await WriteContext.resolve()

@@ -70,6 +70,12 @@ struct JobController: Sendable {
       written.withLockedValue { $0.forget(key) }
       return nil
     }
+    defer {
+      // The handler of the deletion may have run before this pass stored its backoff.
+      if members.owners[key]?.meta.uid != job.meta.uid {
+        backoffs.withLockedValue { $0[job.meta.uid] = nil }
+      }
+    }
     // Pods that were counted and let go would be missed, and made once more.
     if try await isOutdated(job) { return nil }
     let facts = JobFacts(object: job)
