@@ -1,6 +1,7 @@
 import JSONDocument
 import Keyspace
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import APIRegistry
@@ -22,6 +23,33 @@ import Testing
     #expect(events.due(at: 99, limit: 10).map(\.seconds) == [30])
     events.removeFirst(1)
     #expect(events.due(at: 99, limit: 10) == [])
+  }
+
+  @Test func onlyTheLastWritesOfStoredEventsAreKept() async throws {
+    try await TestServer.run { server in
+      let path = "/api/v1/namespaces/default/events"
+      let expiry = EventExpiry(registry: server.api.registry, seconds: 3_600)
+      let follower = expiry.follow()
+      for name in ["a", "b", "b"] {
+        _ = try await server.admin.send(.DELETE, "\(path)/\(name)")
+        let event: JSONValue = [
+          "metadata": ["name": .string(name)], "involvedObject": ["namespace": "default"],
+        ]
+        #expect(try await server.admin.send(.POST, path, event).status == 201)
+      }
+      _ = try await server.admin.send(.DELETE, path + "/a")
+      try await eventually { follower.withState { $0.events.pending.count } == 3 }
+      let last = follower.withState { $0.events.pending.suffix(1) }
+      expiry.dropSuperseded(follower)
+      #expect(follower.withState { $0.events.pending } == last)
+    }
+  }
+
+  @Test func aReplacementKeepsLaterWrites() {
+    var events = ExpiringEvents((1...5).map { Self.write("a", $0) })
+    events.removeFirst(1)
+    events.replaceFirst(3, with: [Self.write("a", 3)])
+    #expect(events.pending.map(\.seconds) == [3, 5])
   }
 
   @Test func anObjectSaysWhenItWasWritten() {

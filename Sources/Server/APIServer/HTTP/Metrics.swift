@@ -35,6 +35,7 @@ final class Metrics: Sendable {
     /// Those that are open.
     var watches: [Label: Int] = [:]
     var watchesStarted = 0
+    weak var routes: RouteTable?
   }
 
   /// A bound on label combinations, since resources come from paths.
@@ -99,7 +100,28 @@ final class Metrics: Sendable {
     }
   }
 
+  /// Makes each scrape drop the series of resources that have left `routes`, as a deleted CRD's do.
+  func follow(_ routes: RouteTable) { state.withLock { $0.routes = routes } }
+
+  private func dropUnroutedSeries() {
+    let (labels, routes) = state.withLock { (Array($0.requests.keys), $0.routes) }
+    let unrouted = labels.filter { label in
+      var info = RequestInfo()
+      (info.group, info.version, info.resource) = (label.group, label.version, label.resource)
+      info.isResource = true
+      return !label.resource.isEmpty && routes?.hasRoute(for: info) == false
+    }
+    state.withLock { state in
+      for var label in unrouted {
+        state.requests[label] = nil
+        label.code = 0
+        state.durations[label] = nil
+      }
+    }
+  }
+
   func families(limiter: RequestLimiter) -> [MetricFamily] {
+    dropUnroutedSeries()
     let snapshot = state.withLock { $0 }
     var requests = MetricFamily(
       "apiserver_request_total", .counter,

@@ -15,6 +15,7 @@ final class RequestDispatcher: Sendable {
     self.routes = routes
     self.handlers = handlers
     self.auditor = auditor
+    handlers.metrics.requests.follow(routes)
   }
 
   func respond(to request: APIRequest) async -> HTTPResponse {
@@ -107,9 +108,14 @@ final class RequestDispatcher: Sendable {
   private func count(
     _ response: HTTPResponse, to request: APIRequest, since start: ContinuousClock.Instant
   ) {
+    // A scrape would drop the denials for an unknown resource if they carried its name.
+    let isNamed =
+      response.status == .notFound
+      ? routes.serves(request.info)
+      : response.status.code < 300 || routes.hasRoute(for: request.info)
     handlers.metrics.requests.count(
       request, code: Int(response.status.code), duration: ContinuousClock.now - start,
-      isNamed: response.status != .notFound || routes.serves(request.info))
+      isNamed: isNamed)
   }
 
   /// The 404 of a path without a route: a `Status` inside an API group, and text elsewhere.

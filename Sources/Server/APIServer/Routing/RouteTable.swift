@@ -99,6 +99,14 @@ final class RouteTable: Sendable {
     info.isConnect || aggregatedAPIs.service(of: info) != nil
   }
 
+  /// Whether a handler or an aggregated API takes requests for the resource.
+  func hasRoute(for info: RequestInfo) -> Bool {
+    switch try? route(for: info) {
+    case nil, .unknownGroup: false
+    default: true
+    }
+  }
+
   /// Whether the request's resource and subresource exist.
   func serves(_ info: RequestInfo) -> Bool {
     guard info.isResource,

@@ -8,7 +8,7 @@ import KubernetesCore
 /// deletes what is due, many in one transaction. They look at different times: whichever is first leaves
 /// nothing to the others.
 package final class EventExpiry: Sendable {
-  private struct State: FollowerState {
+  struct State: FollowerState {
     var events: ExpiringEvents
     var isFollowing = true
 
@@ -44,12 +44,27 @@ package final class EventExpiry: Sendable {
     // A server that has just started has enough to do without reading all events.
     while (try? await Task.sleep(for: .seconds(Double.random(in: pauses)))) != nil {
       if follower?.withState({ $0.isFollowing }) != true { follower = follow() }
-      if let follower { await deleteDue(follower) }
+      guard let follower else { continue }
+      await deleteDue(follower)
+      dropSuperseded(follower)
     }
   }
 
+  /// Drops the writes of events that were rewritten or deleted, once they outnumber the events.
+  func dropSuperseded(_ follower: StoreFollower<State>) {
+    let reader = registry.store.current()
+    let stored = reader.count(from: Self.prefix, to: Self.prefix.prefixEnd)
+    let pending = follower.withState { $0.events.pending }
+    guard pending.count > 2 * stored else { return }
+    // The lookups run outside the lock, which the store's thread takes for every write.
+    let kept = pending.filter {
+      $0.revision > reader.revision || reader.get($0.key)?.modRevision == $0.revision
+    }
+    follower.withState { $0.events.replaceFirst(pending.count, with: kept) }
+  }
+
   /// Notes what there is, and then what is written.
-  private func follow() -> StoreFollower<State> {
+  func follow() -> StoreFollower<State> {
     let reader = registry.store.current()
     let now = WallClock.seconds()
     var writes: [ExpiringEvents.Write] = []

@@ -32,6 +32,14 @@ struct ExpiringEvents: Sendable {
     head = 0
   }
 
+  /// The writes that have not been removed.
+  var pending: ArraySlice<Write> { writes[head...] }
+
+  /// Replaces the first `count` pending writes by a subsequence of them.
+  mutating func replaceFirst(_ count: Int, with kept: [Write]) {
+    (writes, head) = (kept + pending.dropFirst(count), 0)
+  }
+
   /// When an object was last written, as far as it says so itself.
   static func lastWrite(of object: JSONValue) -> Int64? {
     let entries = object.at("metadata", "managedFields")?.arrayValue ?? []

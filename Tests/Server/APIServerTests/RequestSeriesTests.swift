@@ -1,0 +1,26 @@
+import JSONDocument
+import NIOHTTP1
+import TestSupport
+import Testing
+
+struct RequestSeriesTests {
+  @Test func theSeriesOfACustomResourceEndWithItsCRD() async throws {
+    try await TestServer.run { server in
+      let (admin, crds, path) = (
+        server.admin, CustomResourceTests.definitions, CustomResourceTests.path
+      )
+      func series(_ text: String) async throws -> Int {
+        try await admin.get("/metrics").text.split(separator: "\n").count { $0.contains(text) }
+      }
+      #expect(try await admin.send(.POST, crds, CustomResourceTests.definition()).status == 201)
+      try await eventually { try await admin.get(path).status == 200 }
+      #expect(try await series(#"code="200",component="apiserver",group="example.com""#) == 1)
+      #expect(try await admin.send(.DELETE, crds + "/widgets.example.com").status == 200)
+      try await eventually { try await admin.get(path).status == 404 }
+      #expect(try await server.nobody.get(path).status == 401)
+      #expect(try await series("widgets") == 0)
+      #expect(try await series(#"code="401",component="apiserver",group="",resource="""#) == 1)
+      #expect(try await series(#"code="201",component="apiserver",group="apiextensions"#) == 1)
+    }
+  }
+}
