@@ -8,6 +8,10 @@ struct ToolingTests {
     try await runScript("EndToEnd/Tooling/build-cache").expect("All checks passed.", status: 0)
   }
 
+  @Test func theSoakTellsLeaksFromNoise() async throws {
+    try await runScript("EndToEnd/Soak/test_growth.py").expect("\nOK", status: 0)
+  }
+
   @Test(.enabled(if: PrivateNetwork.isAvailable, "needs root"))
   func theRunnerLimitsAndIsolatesItsJobs() async throws {
     try await runScript("EndToEnd/Tooling/test_runner.py").expect("\nOK", status: 0)

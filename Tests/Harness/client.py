@@ -63,7 +63,7 @@ class Client:
         """Yields the unread response. A patch is a merge patch unless `headers` has a Content-Type."""
         media_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         fields = {"Content-Type": media_type, "User-Agent": "python", **self.headers, **(headers or {})}
-        with contextlib.closing(self._connection()) as connection:
+        with contextlib.closing(self.connection()) as connection:
             connection.request(method, path, None if body is None else json.dumps(body), fields)
             with connection.getresponse() as response:
                 yield response
@@ -80,7 +80,8 @@ class Client:
             raise APIError(f"{method} {path}: {response.status} {response.text}")
         return response.json()
 
-    def _connection(self) -> http.client.HTTPConnection:
+    def connection(self) -> http.client.HTTPConnection:
+        """Returns a new connection, for a caller that sends many requests and then closes it."""
         address = urllib.parse.urlsplit(self.url)
         if address.scheme == "unix":
             return _UnixConnection(address.path)

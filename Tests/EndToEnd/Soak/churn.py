@@ -1,7 +1,10 @@
-"""The work of the soak. Each step leaves the cluster with the objects that it had before."""
+"""The work of the soak. Each round deletes the objects that it creates."""
 
+import contextlib
+import json
 import subprocess
 
+from Harness.client import CONNECTION_ERRORS
 from Harness.wait import until
 
 JOBS_PER_ROUND = 20
@@ -22,32 +25,72 @@ def definition(group):
     }
 
 
+def send(connection, method, path, body=None, accepted=(200, 201)):
+    """Repeats a request until its status is accepted, so that an election or a 429 does not end the soak."""
+    attempts = 0
+
+    def attempt():
+        nonlocal attempts
+        attempts += 1
+        try:
+            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            return response.status, response.read()
+        except CONNECTION_ERRORS:
+            connection.close()
+            raise
+
+    def is_done(response):
+        was_applied = attempts > 1 and (method, response[0]) in (("POST", 409), ("DELETE", 404))
+        return response[0] in accepted or was_applied
+
+    until(f"{method} {path}", attempt, is_done, tolerate=CONNECTION_ERRORS, pause=0.1)
+
+
+def watch(api, path, marker, count):
+    """Drops a watch as soon as it has shown `marker` in `count` objects."""
+
+    def attempt():
+        names = set()
+        with api.stream("GET", path + "?watch=true") as events:
+            for line in events:
+                if marker in line:
+                    names.add(json.loads(line)["object"]["metadata"]["name"])
+                if len(names) == count:
+                    break
+        return len(names)
+
+    until(f"{marker} in {path}", attempt, lambda seen: seen == count, tolerate=CONNECTION_ERRORS, pause=0.1)
+
+
+def roots(number):
+    """Returns the paths of a round's namespace and CRD."""
+    return f"/api/v1/namespaces/round-{number}", f"{DEFINITIONS}/widgets.g{number}.example.com"
+
+
 def run_round(api, number):
-    """Runs Jobs in a new namespace, beside a new CRD and watches that are dropped."""
+    """Runs Jobs in a new namespace, beside a new CRD and watches that are dropped, and starts their deletion."""
     name, group = f"round-{number}", f"g{number}.example.com"
-    namespace, jobs = f"/api/v1/namespaces/{name}", f"/apis/batch/v1/namespaces/{name}/jobs"
-    widgets = f"/apis/{group}/v1/namespaces/{name}/widgets"
-
-    def await_status(path, status):
-        until(f"{status} for {path}", lambda: api.request("GET", path).status == status, pause=0.3)
-
-    def await_all(path, is_done):
-        def observe():
-            return list(filter(is_done, api.call("GET", path)["items"]))
-
-        return until(path, observe, lambda items: len(items) == JOBS_PER_ROUND, pause=0.5)
-
-    api.call("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
-    api.call("POST", DEFINITIONS, definition(group))
-    await_status(widgets, 200)
-    with api.stream("GET", widgets + "?watch=true"), api.stream("GET", jobs + "?watch=true"):
-        api.call("POST", widgets, {"apiVersion": f"{group}/v1", "kind": "Widget", "metadata": {"name": name}})
+    jobs, widgets = f"/apis/batch/v1/namespaces/{name}/jobs", f"/apis/{group}/v1/namespaces/{name}/widgets"
+    with contextlib.closing(api.connection()) as connection:
+        send(connection, "POST", "/api/v1/namespaces", {"metadata": {"name": name}})
+        send(connection, "POST", DEFINITIONS, definition(group))
+        send(connection, "POST", widgets, {"apiVersion": f"{group}/v1", "kind": "Widget", "metadata": {"name": name}})
         for index in range(JOBS_PER_ROUND):
-            api.call("POST", jobs, {"metadata": {"name": f"{name}-{index}"}, "spec": {"template": {"spec": POD}}})
-    await_all(jobs, lambda job: "completionTime" in job["status"])
-    for path in (namespace, f"{DEFINITIONS}/widgets.{group}"):
-        api.call("DELETE", path)
-        await_status(path, 404)
+            job = {"metadata": {"name": f"{name}-{index}"}, "spec": {"template": {"spec": POD}}}
+            send(connection, "POST", jobs, job)
+        watch(api, widgets, b'"ADDED"', 1)
+        watch(api, jobs, b'"completionTime"', JOBS_PER_ROUND)
+        for path in roots(number):
+            send(connection, "DELETE", path)
+
+
+def await_deleted(api, numbers):
+    """Waits until the namespaces and CRDs of these rounds are gone."""
+    with contextlib.closing(api.connection()) as connection:
+        for number in numbers:
+            for path in roots(number):
+                send(connection, "GET", path, accepted=(404,))
 
 
 def interrupt_streams(pod):

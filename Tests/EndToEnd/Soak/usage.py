@@ -1,28 +1,40 @@
-"""Samples of the resources that a cluster's processes hold, and the rule for their growth."""
+"""Samples of the resources that a cluster's processes hold."""
 
 import contextlib
 import os
 import pathlib
 import re
-import statistics
 import subprocess
 
-# A series is flat if it grows by no more than this share, or than the noise of its unit.
-TOLERANCE = 0.05
-NOISE = {"memory (MB)": 2, "descriptors": 4, "metric series": 10, "disk (MB)": 16}
 
-
-def of_processes(binary):
-    """Yields the name, unit and value for each process of `binary` that names the working directory."""
+def processes(binary):
+    """Returns the start time and ID, by name, of each process of `binary` that names the working directory."""
+    found = {}
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError, PermissionError):
-            command = (process / "cmdline").read_text().replace("\0", " ")
-            if os.getcwd() not in command or not (process / "exe").samefile(binary):
+            if not (process / "exe").samefile(binary):
                 continue
-            subcommand = next(word for word in command.split()[1:] if word.isalpha())
+            command = (process / "cmdline").read_text().replace("\0", " ")
+            if os.getcwd() not in command:
+                continue
+            subcommand = next((word for word in command.split()[1:] if word.isalpha()), "")
             name = " ".join([subcommand, *re.findall(r"--id \d+|--hollow", command)])
-            yield name, "memory (MB)", int(re.search(r"RssAnon:\s+(\d+)", (process / "status").read_text())[1]) / 1024
-            yield name, "descriptors", len(os.listdir(process / "fd"))
+            identity = int((process / "stat").read_text().rpartition(")")[2].split()[19]), int(process.name)
+            # Until its exec, a child looks like its parent.
+            found[name] = min(identity, found.get(name, identity))
+    return found
+
+
+def of_process(pid):
+    """Yields units and their values."""
+    status = pathlib.Path(f"/proc/{pid}/status").read_text()
+    yield "memory (MB)", sum(map(int, re.findall(r"(?:RssAnon|VmSwap):\s+(\d+)", status))) / 1024
+    yield "descriptors", len(os.listdir(f"/proc/{pid}/fd"))
+
+
+def cpu_seconds(pid):
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def megabytes(directory):
@@ -30,14 +42,9 @@ def megabytes(directory):
     return int(subprocess.run(["du", "-smx", directory], capture_output=True).stdout.split()[0])
 
 
-def series(client, path="/metrics"):
+def metrics(client, path="/metrics"):
+    """Returns the value of each series."""
     response = client.request("GET", path)
     assert response.status == 200, response
-    return sum(not line.startswith("#") for line in response.text.splitlines())
-
-
-def trend(values, unit):
-    """Returns the medians of the two halves of the last third, and whether they are flat."""
-    half = len(values) // 6
-    before, after = statistics.median(values[-2 * half : -half]), statistics.median(values[-half:])
-    return before, after, after - before <= max(before * TOLERANCE, NOISE[unit])
+    lines = (line.rpartition(" ") for line in response.text.splitlines() if not line.startswith("#"))
+    return {series: float(value) for series, _, value in lines}
