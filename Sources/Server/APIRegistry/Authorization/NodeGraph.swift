@@ -29,6 +29,9 @@ package struct NodeGraph: Sendable {
 
   package init() {}
 
+  /// The number of bound pods.
+  package var podCount: Int { pods.count }
+
   /// Notes a pod as it is now; `nil` for one that is gone.
   package mutating func set(_ key: String, _ pod: JSONValue?) {
     if let old = pods.removeValue(forKey: key) {

@@ -3,14 +3,14 @@ import Keyspace
 /// The bounded queue of a follower's unread events, so that the apply thread parses nothing. Pure.
 package struct EventBacklog: FollowerState {
   /// The bound beyond which the backlog is invalidated.
-  package enum Limit: Sendable {
+  package enum Limit: Sendable, Equatable {
     case events(Int)
     case bytes(Int)
   }
 
   /// The revision through which all events are acknowledged. Writes to other keys advance it.
   package private(set) var processedRevision: Revision
-  private let limit: Limit
+  package var limit: Limit
   /// Nil once events are lost.
   private var events: [Event]? = []
   /// The size of `events` if the limit is in bytes.

@@ -8,12 +8,17 @@ import PeerViews
 /// The graph of pods is made when the first node asks, and follows the store from then on; events
 /// wait until somebody asks again, so that writes of pods cost nothing here.
 final class NodeAuthorizer: Sendable {
-  private struct BoundPods: StoreIndex {
+  struct BoundPods: StoreIndex {
     static let prefixes: [Key] = [NodeAuthorizer.pods]
 
     var graph: NodeGraph = NodeGraph()
     /// The last parsed pod, whose equal parts the next one reuses.
     var sample: JSONValue = .null
+
+    /// A longer backlog would cost more than a rebuild, and each event holds a whole pod.
+    var backlogLimit: EventBacklog.Limit? {
+      .events(min(max(512, 2 * graph.podCount), NodeAuthorizer.maximumPending))
+    }
 
     mutating func set(_ key: Key, to pod: JSONValue?) { graph.set(key.description, pod) }
 

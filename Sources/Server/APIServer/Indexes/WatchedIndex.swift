@@ -8,6 +8,9 @@ protocol StoreIndex: Sendable {
 
   init()
 
+  /// A bound on waiting events that follows the size of the index; `nil` keeps the initial one.
+  var backlogLimit: EventBacklog.Limit? { get }
+
   /// Replaces the object with this key; `nil` removes it.
   mutating func set(_ key: Key, to object: JSONValue?)
 
@@ -16,6 +19,8 @@ protocol StoreIndex: Sendable {
 }
 
 extension StoreIndex {
+  var backlogLimit: EventBacklog.Limit? { nil }
+
   mutating func parse(_ bytes: [UInt8]) -> JSONValue? { try? JSONValue(parsing: bytes) }
 
   fileprivate mutating func store(_ bytes: [UInt8]?, at key: Key) {
@@ -68,6 +73,7 @@ final class WatchedIndex<Index: StoreIndex>: Sendable {
       } else {
         rebuild(&state)
       }
+      if let limit = state.index.backlogLimit { state.inbox?.withState { $0.limit = limit } }
       return body(state.index)
     }
   }
