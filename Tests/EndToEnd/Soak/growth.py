@@ -1,7 +1,8 @@
 """The rules that tell a leak from noise, and a restart from a flat series."""
 
 # Per unit: the growth that is noise, and the share of its level by which a series may drift.
-LIMITS = {"memory (MB)": (2, 0.05), "descriptors": (4, 0), "metric series": (10, 0.05), "disk (MB)": (16, 0.05)}
+# A server gains series whenever a client with other requests moves to it.
+LIMITS = {"memory (MB)": (2, 0.05), "descriptors": (4, 0), "metric series": (10, 0.25), "disk (MB)": (16, 0.05)}
 
 
 def bounds(values):

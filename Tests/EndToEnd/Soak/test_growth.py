@@ -31,6 +31,9 @@ class GrowthTests(unittest.TestCase):
     def test_a_cache_may_fill_before_the_last_third(self):
         self.assertTrue(is_flat(lambda n: 3 * min(n, 35)))
 
+    def test_a_new_client_may_add_series(self):
+        self.assertTrue(is_flat(lambda n: 200 if n < 42 else 240, "metric series"))
+
     def test_spikes_decide_nothing(self):
         self.assertTrue(is_flat(lambda n: 900 if n > 57 else 100))
         self.assertFalse(is_flat(lambda n: 900 if n == 30 else 100 + n))

@@ -43,8 +43,8 @@ def megabytes(directory):
 
 
 def metrics(client, path="/metrics"):
-    """Returns the value of each series."""
+    """Returns the value of each series, without the buckets of histograms."""
     response = client.request("GET", path)
     assert response.status == 200, response
     lines = (line.rpartition(" ") for line in response.text.splitlines() if not line.startswith("#"))
-    return {series: float(value) for series, _, value in lines}
+    return {series: float(value) for series, _, value in lines if "_bucket{" not in series}
