@@ -48,7 +48,7 @@ frontend_wrapper() {
   if [ "$profile" = quick ]; then echo tools/build/quick-frontend; else echo tools/build/swift-frontend; fi
 }
 
-# default_profile: prints the profile of tools/up. The unoptimized kubelet crashes on ARM64.
+# default_profile: prints the profile of tools/up. No quick build has run pods on ARM64.
 default_profile() { if [ "$(uname -m)" = x86_64 ]; then echo quick; else echo release; fi; }
 
 # compile_product PROFILE NAME: builds one product of the package in the working directory.
