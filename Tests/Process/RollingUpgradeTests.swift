@@ -17,6 +17,9 @@ struct RollingUpgradeTests {
     let acknowledged: Mutex<Set<String>> = Mutex([])
     let failures: Mutex<[String]> = Mutex([])
     let isStopping: Atomic<Bool> = Atomic(false)
+    private let slowdown: Mutex<ContinuousClock.Instant?> = Mutex(nil)
+
+    private var isSlow: Bool { slowdown.withLock { $0.map { $0 < .now } ?? false } }
 
     /// Creates objects on a kept-alive connection, and never repeats a request.
     func run(_ resource: GroupVersionResource, writer: Int, client: HTTPSClient) async {
@@ -32,7 +35,16 @@ struct RollingUpgradeTests {
           failures.withLock { $0.append("\(name): \(error)") }
         }
         try? await Task.sleep(for: .milliseconds(5))
+        for _ in 0..<50 where isSlow { try? await Task.sleep(for: .milliseconds(100)) }
       }
+    }
+
+    /// Runs `start`, which waits for a new process. After 3 seconds, each writer slows to one write
+    /// in 5 seconds: at the full rate, emulated servers leave that process almost no CPU.
+    func yielding(to start: () async throws -> Void) async rethrows {
+      slowdown.withLock { $0 = .now + .seconds(3) }
+      defer { slowdown.withLock { $0 = nil } }
+      try await start()
     }
 
     /// Returns after 20 more writes have been acknowledged.
@@ -74,13 +86,17 @@ struct RollingUpgradeTests {
 
     for id in 1...3 {
       // The hardest case: each server is the leader when it stops.
-      try await home.run("cluster", "transfer", String(id)).expect(status: 0)
+      try await writes.yielding {
+        try await home.run("cluster", "transfer", String(id)).expect(status: 0)
+      }
       try await writes.progress()
       try await servers[id - 1].stop().expect(status: 0)
       try await writes.progress()
       servers[id - 1] = try home.start(id)
-      try await servers[id - 1].printed("serving")
-      try await home.client(id).untilReady(servers[id - 1])
+      try await writes.yielding {
+        try await servers[id - 1].printed("serving")
+        try await home.client(id).untilReady(servers[id - 1])
+      }
     }
     try await writes.progress()
     writes.isStopping.store(true, ordering: .relaxed)
