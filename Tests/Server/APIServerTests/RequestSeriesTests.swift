@@ -4,6 +4,20 @@ import TestSupport
 import Testing
 
 struct RequestSeriesTests {
+  @Test func namesThatAClientMakesUpAddNoSeries() async throws {
+    try await TestServer.run { server in
+      let pod = "/api/v1/namespaces/default/pods/p"
+      for path in ["\(pod)/madeup", "/apis/metrics.k8s.io/v1beta1/madeup", "\(pod)/status"] {
+        #expect(try await server.nobody.get(path).status == 401)
+      }
+      #expect(try await server.nobody.send(.PROPFIND, pod, [:]).status == 401)
+      let denials = try await server.admin.get("/metrics").text.split(separator: "\n")
+        .filter { $0.contains(#"code="401""#) }.joined()
+      #expect(!denials.contains("madeup") && !denials.contains("PROPFIND"))
+      #expect(denials.contains(#"subresource="status""#))
+    }
+  }
+
   @Test func theSeriesOfACustomResourceEndWithItsCRD() async throws {
     try await TestServer.run { server in
       let (admin, crds, path) = (

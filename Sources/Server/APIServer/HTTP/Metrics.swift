@@ -74,7 +74,10 @@ final class Metrics: Sendable {
       case _ where isApply: "APPLY"
       case "create": "POST"
       case "update": "PUT"
-      default: info.verb.uppercased()
+      case "get", "list", "watch", "patch", "delete", "deletecollection", "post", "put", "head",
+        "options":
+        info.verb.uppercased()
+      default: "other"
       }
     guard info.isResource, isNamed else { return Label(verb: verb, code: code) }
     let isOfOne = !info.name.isEmpty || info.verb == "create"

@@ -108,11 +108,11 @@ final class RequestDispatcher: Sendable {
   private func count(
     _ response: HTTPResponse, to request: APIRequest, since start: ContinuousClock.Instant
   ) {
-    // A scrape would drop the denials for an unknown resource if they carried its name.
+    // Any client can make up names, and each would add series.
     let isNamed =
-      response.status == .notFound
-      ? routes.serves(request.info)
-      : response.status.code < 300 || routes.hasRoute(for: request.info)
+      response.status.code < 300 || routes.serves(request.info)
+      || response.status.code >= 500 && request.info.subresource.isEmpty
+        && routes.hasRoute(for: request.info)
     handlers.metrics.requests.count(
       request, code: Int(response.status.code), duration: ContinuousClock.now - start,
       isNamed: isNamed)
