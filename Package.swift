@@ -776,6 +776,21 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
+#if arch(arm64)
+  let targetsARM64: Bool = true
+#else
+  // `tools/cross-build` sets the variable.
+  let targetsARM64: Bool = Context.environment["TAFFRAIL_TARGET"]?.hasPrefix("aarch64") == true
+#endif
+
+// Unoptimized ARM64 code comes from LLVM's GlobalISel, which puts a 128-bit argument of a tail call,
+// and all later ones, into the wrong registers. Every async call is a tail call, and `IPAddress` and
+// `Quantity` hold such integers. See https://github.com/swiftlang/swift/issues/91204.
+for target in modules + testTargets where targetsARM64 {
+  target.swiftSettings =
+    (target.swiftSettings ?? []) + [.unsafeFlags(["-Xllvm", "-aarch64-enable-global-isel-at-O=-1"])]
+}
+
 /// Returns the named targets of this package, and those that they depend on at any depth.
 func closure(of names: [String], in targets: [Target]) -> Set<String> {
   var found: Set<String> = []
@@ -807,19 +822,4 @@ for target in package.targets {
   let direct = importedTargets(of: target)
   target.dependencies += closure(of: direct, in: package.targets).subtracting(direct).sorted()
     .map { .target(name: $0) }
-}
-
-#if arch(arm64)
-  let targetsARM64: Bool = true
-#else
-  // `tools/cross-build` sets the variable.
-  let targetsARM64: Bool = Context.environment["TAFFRAIL_TARGET"]?.hasPrefix("aarch64") == true
-#endif
-
-// Unoptimized ARM64 code comes from LLVM's GlobalISel, which puts a 128-bit argument of a tail call,
-// and all later ones, into the wrong registers. Every async call is a tail call, and `IPAddress` and
-// `Quantity` hold such integers. See https://github.com/swiftlang/swift/issues/91204.
-for target in modules + testTargets where targetsARM64 {
-  target.swiftSettings =
-    (target.swiftSettings ?? []) + [.unsafeFlags(["-Xllvm", "-aarch64-enable-global-isel-at-O=-1"])]
 }
