@@ -18,6 +18,32 @@ struct RequestSeriesTests {
     }
   }
 
+  @Test func deletedCRDsDoNotFillTheLabelsOfAServerWithoutScrapes() async throws {
+    try await TestServer.run { server in
+      let (admin, crds) = (server.admin, CustomResourceTests.definitions)
+      let versions = (1...32).map {
+        CustomResourceTests.version("v\($0)", storage: $0 == 1, CustomResourceTests.spec)
+      }
+      // 4,608 labels, of which 4,096 fit.
+      for plural in (1...16).map({ "widget\($0)s" }) {
+        let definition = CustomResourceTests.definition(plural, versions: .array(versions))
+        let list = "/apis/example.com/v1/\(plural)"
+        #expect(try await admin.send(.POST, crds, definition).status == 201)
+        try await eventually { try await admin.get(list).status == 200 }
+        for version in 1...versions.count {
+          let path = "/apis/example.com/v\(version)/namespaces/default/\(plural)"
+          for method in [HTTPMethod.GET, .DELETE, .PUT, .PATCH] {
+            for name in ["", "/a"] { _ = try await server.nobody.send(method, path + name) }
+          }
+          #expect(try await admin.get(path).status == 200)
+        }
+        #expect(try await admin.send(.DELETE, "\(crds)/\(plural).example.com").status == 200)
+        try await eventually { try await admin.get(list).status == 404 }
+      }
+      #expect(try await !admin.get("/metrics").text.contains(#"verb="other""#))
+    }
+  }
+
   @Test func theSeriesOfACustomResourceEndWithItsCRD() async throws {
     try await TestServer.run { server in
       let (admin, crds, path) = (

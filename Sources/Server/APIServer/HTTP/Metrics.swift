@@ -35,11 +35,14 @@ final class Metrics: Sendable {
     /// Those that are open.
     var watches: [Label: Int] = [:]
     var watchesStarted = 0
+    /// Counts the requests whose label was not in `requests`.
+    var misses: Int = 0
     weak var routes: RouteTable?
   }
 
   /// A bound on label combinations, since resources come from paths.
   private static let maximumLabels = 4096
+  private static let missesPerPruning: Int = 256
   private let state = Mutex(State())
 
   /// - Parameters:
@@ -52,17 +55,24 @@ final class Metrics: Sendable {
     let nanoseconds =
       UInt64(clamping: seconds) &* 1_000_000_000 &+ UInt64(clamping: attoseconds / 1_000_000_000)
     let isTimed = !info.isLongRunning
-    state.withLock { state in
-      if state.requests.count >= Self.maximumLabels, state.requests[label] == nil {
-        label = Label(verb: "other", code: code)
+    let isPruningDue = state.withLock { state in
+      var isPruningDue = false
+      if let index = state.requests.index(forKey: label) {
+        state.requests.values[index] += 1
+      } else {
+        state.misses += 1
+        isPruningDue = state.misses.isMultiple(of: Self.missesPerPruning)
+        if state.requests.count >= Self.maximumLabels { label = Label(verb: "other", code: code) }
+        state.requests[label, default: 0] += 1
       }
-      state.requests[label, default: 0] += 1
-      guard isTimed else { return }
+      guard isTimed else { return isPruningDue }
       label.code = 0
       state.durations[
         label, default: LatencyHistogram(bounds: LatencyHistogram.requestBounds)
       ].record(nanoseconds: nanoseconds)
+      return isPruningDue
     }
+    if isPruningDue { dropUnroutedSeries() }
   }
 
   private static func label(
@@ -103,7 +113,7 @@ final class Metrics: Sendable {
     }
   }
 
-  /// Makes each scrape drop the series of resources that have left `routes`, as a deleted CRD's do.
+  /// Drops the series of resources that leave `routes`, at each scrape and as new series arrive.
   func follow(_ routes: RouteTable) { state.withLock { $0.routes = routes } }
 
   private func dropUnroutedSeries() {
