@@ -28,7 +28,7 @@ extension StoreBench {
       for task in 0..<2 {
         group.addTask {
           var count = task
-          while ContinuousClock.now < end {
+          while ContinuousClock.now < end, !Task.isCancelled {
             for _ in 0..<256 {
               guard replica.current().get(keys[count % keys.count]) != nil else { return 0 }
               count += 1

@@ -86,6 +86,7 @@ extension StoreBench {
           var number = 0
           var begun = ContinuousClock.now
           while begun < end {
+            try Task.checkCancellation()
             try await body(task, number)
             number += 1
             let now = ContinuousClock.now

@@ -43,7 +43,7 @@ struct BenchClusterCommand: AsyncParsableCommand {
   func validate() throws { _ = try bench() }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       var bench = try bench()
       do { try await bench.run() } catch {
         try bench.report.publish(targets: bench.targets, jsonPath: json)

@@ -142,7 +142,9 @@ struct BenchCommand: AsyncParsableCommand {
       return parts
     }
 
-    func run() async throws {
+    func run() async throws { try await Signals.unlessStopped { try await measure() } }
+
+    private func measure() async throws {
       let earlier = try compare.map(Self.report)
       let home = FileManager.default.temporaryDirectory
         .appendingPathComponent("taffrail-bench-\(getpid())").path
@@ -204,6 +206,7 @@ struct BenchCommand: AsyncParsableCommand {
         try await FailoverBench(clients: clients, failovers: failovers).run(
           into: &report, progress: { progress($0) })
       }
+      try Task.checkCancellation()
       let table = report.table(comparedWith: earlier)
       print(ColumnText.render(header: table.header, rows: table.rows))
       let targets = APIBench.targets(in: report)

@@ -25,7 +25,7 @@ struct BenchEnvtestCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       let scratch = FileManager.default.temporaryDirectory.path + "/taffrail-bench-\(getpid())"
       defer { try? FileManager.default.removeItem(atPath: scratch) }
       try AssetDirectory.write(to: scratch + "/assets", executable: BenchCommand.Run.binary)

@@ -37,7 +37,7 @@ struct BenchGrowthCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       var bench = GrowthBench(
         binary: binary ?? BenchCommand.Run.binary,
         directory: FileManager.default.temporaryDirectory.path + "/taffrail-bench-\(getpid())"

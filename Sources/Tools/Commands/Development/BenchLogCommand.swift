@@ -28,7 +28,7 @@ struct BenchLogCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       var bench = LogBench(
         binary: BenchCommand.Run.binary,
         directory: FileManager.default.temporaryDirectory.path + "/taffrail-bench-\(getpid())",

@@ -73,7 +73,7 @@ struct BenchNodesCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       var bench = NodeBench(
         binary: BenchCommand.Run.binary,
         directory: FileManager.default.temporaryDirectory.path + "/taffrail-bench-\(getpid())"

@@ -27,7 +27,7 @@ struct BenchPlanCommand: AsyncParsableCommand {
   func validate() throws { _ = try bench() }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       let (report, targets) = try await bench().run()
       try report.publish(targets: targets, jsonPath: json)
     }

@@ -30,7 +30,7 @@ struct BenchPodsCommand: AsyncParsableCommand {
     let clients = try await cluster.connect(userAgent: "taffrail-bench")
     defer { clients.shutDown() }
     let bench = PodBench(client: clients.endpoint, node: node, image: image, pods: pods)
-    try await Signals.untilStopped(withinMilliseconds: 30_000) { [json] in
+    try await Signals.unlessStopped { [json] in
       let (report, targets) = try await bench.run()
       try report.publish(targets: targets, jsonPath: json)
     }

@@ -26,7 +26,7 @@ struct BenchResumeCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       let (report, targets) = try await ResumeBench(
         binary: BenchCommand.Run.binary,
         directory: FileManager.default.temporaryDirectory.path + "/taffrail-bench-\(getpid())",

@@ -35,7 +35,7 @@ struct BenchTakeoverCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    try await Signals.untilStopped(withinMilliseconds: 30_000) {
+    try await Signals.unlessStopped {
       var bench = TakeoverBench(
         binary: BenchCommand.Run.binary,
         directory: FileManager.default.temporaryDirectory.path + "/taffrail-bench-\(getpid())"

@@ -25,7 +25,9 @@ struct FuzzCommand: AsyncParsableCommand {
     if !(10...100_000_000).contains(count) { throw ValidationError("--count must be 10 to 100000000") }
   }
 
-  func run() async throws {
+  func run() async throws { try await Signals.unlessStopped { try await fuzz() } }
+
+  private func fuzz() async throws {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("taffrail-fuzz-\(getpid())").path
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
@@ -33,6 +35,7 @@ struct FuzzCommand: AsyncParsableCommand {
     let outcome = try await FuzzRun(
       binary: BenchCommand.Run.binary, folder: folder, count: count, seed: seed
     ).run { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
+    try Task.checkCancellation()
     let statuses = outcome.byStatus.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }
     print(
       """

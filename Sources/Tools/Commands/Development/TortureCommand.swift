@@ -57,17 +57,17 @@ struct TortureCommand: AsyncParsableCommand {
     try settings.override([("--api-threads", "apiThreads", apiThreads.map { String($0) })])
   }
 
-  func run() async throws {
+  func run() async throws { try await Signals.unlessStopped { try await torture() } }
+
+  private func torture() async throws {
     if !isolated, !loopback, !etcd {
       if let reason = Self.missing {
         print("network faults are disabled: \(reason)")
       } else {
-        throw ExitCode(try rerunIsolated())
+        throw ExitCode(try await rerunIsolated())
       }
     }
-    let folder = FileManager.default.temporaryDirectory
-      .appendingPathComponent("taffrail-torture-\(UUID().uuidString.prefix(8).lowercased())").path
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    let folder = try Self.makeDirectory()
     defer { try? FileManager.default.removeItem(atPath: folder) }
     var run = TortureRun(
       binary: BenchCommand.Run.binary, folder: folder, seconds: seconds, seed: seed,
@@ -75,6 +75,7 @@ struct TortureCommand: AsyncParsableCommand {
     run.usesEtcd = etcd
     run.apiThreads = apiThreads
     let outcome = try await run.run { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
+    try Task.checkCancellation()
     report(outcome)
     let failed = !outcome.violations.isEmpty || outcome.undecided > 0
     if let file = history ?? (failed ? "torture-\(seed).jsonl" : nil) {
@@ -121,13 +122,29 @@ struct TortureCommand: AsyncParsableCommand {
 
   /// Runs again in network and process namespaces of its own: everything that it starts or sets up
   /// ends with it, however it ends.
-  private func rerunIsolated() throws -> Int32 {
+  private func rerunIsolated() async throws -> Int32 {
+    let directory = try Self.makeDirectory()
+    defer { try? FileManager.default.removeItem(atPath: directory) }
     let process = try ChildProcess.start(
       [
         "unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c",
         "ip link set lo up && exec \"$0\" \"$@\"", BenchCommand.Run.binary,
       ] + CommandLine.arguments.dropFirst() + ["--isolated"],
-      .init(input: .inherited, output: .inherited, errors: .inherited))
-    return process.wait().status
+      .init(
+        input: .inherited, output: .inherited, errors: .inherited,
+        environment: ["TMPDIR": directory]))
+    return await withTaskCancellationHandler {
+      await process.waited().status
+    } onCancel: {
+      // unshare ignores SIGTERM.
+      process.signal(SIGKILL)
+    }
+  }
+
+  private static func makeDirectory() throws -> String {
+    let path = FileManager.default.temporaryDirectory
+      .appendingPathComponent("taffrail-torture-\(UUID().uuidString.prefix(8).lowercased())").path
+    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+    return path
   }
 }

@@ -47,6 +47,7 @@ public struct FuzzRun: Sendable {
     var outcome = Outcome()
     var connections = try await generator.connect(1)
     for number in 0..<count {
+      try Task.checkCancellation()
       if number == count / 10 {
         outcome.megabytesBefore = ProcessFigures.of(server.pid)?.residentMegabytes ?? 0
         outcome.descriptorsBefore = Self.descriptors(server.pid)

@@ -101,13 +101,20 @@ final class LoadGenerator: Sendable {
       workers: Int, count: Int, seconds: Double? = nil, status: Int, minimumBytes: Int = 0,
       request: @escaping @Sendable (Int) -> LoadRequest
     ) async throws -> LoadResult {
-      try await loop.flatSubmit { () -> EventLoopFuture<LoadResult> in
+      try Task.checkCancellation()
+      let result = loop.flatSubmit { () -> EventLoopFuture<LoadResult> in
         let run = LoadRun(
           loop: loop, count: count, seconds: seconds, status: status, minimumBytes: minimumBytes,
           request: request)
         for worker in 0..<workers { run.next(on: bound[worker % bound.count].value) }
         return run.done.futureResult
-      }.get()
+      }
+      return try await withTaskCancellationHandler {
+        try await result.get()
+      } onCancel: {
+        // The requests in flight then fail.
+        loop.execute { for connection in bound { connection.value.close() } }
+      }
     }
 
     /// One request; the answer with up to `keptBytes` of its body.
