@@ -1,10 +1,10 @@
 # shellcheck shell=bash
 # The results of tools/release-check, each for the sources that it ran on.
 
-# release_sources: prints a digest of the inputs of the executable and its packages.
+# release_sources: prints a digest of the inputs of the native, optimized executable and its packages.
 release_sources() {
-  (cd "${root:?}" && find Package.swift Sources tools/{build,packaging,package} -type f -print0 | digest_files) |
-    cut -c1-16
+  (cd "${root:?}" && find Package.swift Sources tools/{build,packaging,package} -type f \
+    ! -regex 'tools/build/\(cross-frontend\|debian.sh\|emulate\|quick-frontend\)' -print0 | digest_files) | cut -c1-16
 }
 
 # open_results: sets $sources and $results, and locks the checkout's results with descriptor 8.
@@ -16,11 +16,12 @@ open_results() {
 }
 
 # result_file NAME: prints the path of a check's result. It changes with the files that the
-# caller's check_inputs lists for that check.
+# caller's check_inputs lists for that check, and with the caller's function check_NAME.
 result_file() {
-  local inputs
+  local inputs files
   mapfile -t inputs < <(check_inputs "$1")
-  echo "$results/$1.$(cd "$root" && find -H "${inputs[@]}" -type f ! -name '*.pyc' -print0 | digest_files | cut -c1-16)"
+  files=$(cd "$root" && find -H "${inputs[@]}" -type f ! -name '*.pyc' -print0 | digest_files)
+  echo "$results/$1.$({ echo "$files" && declare -f "check_$1"; } | sha256sum | cut -c1-16)"
 }
 
 has_passed() { grep -qs ' passed$' "$(result_file "$1")"; }

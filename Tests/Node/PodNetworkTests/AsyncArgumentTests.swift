@@ -1,7 +1,7 @@
 import KubernetesCore
 import Testing
 
-/// Fails on ARM64 without the code generator flag at the end of `Package.swift`.
+/// Fails on ARM64 without the code generator flag in `Package.swift`.
 struct AsyncArgumentTests {
   private func describe(_ address: IPAddress, _ port: Int) async -> String { "\(address) \(port)" }
 
