@@ -162,12 +162,15 @@ class Testbed:
         lines = output(self.binary, "log", "list", "-A", "-o", "json", *arguments).splitlines()
         return [json.loads(line) for line in lines]
 
-    def await_recorded(self, revision):
-        """Waits until the recording has passed a revision of the cluster, and returns its own latest revision."""
+    def await_recorded(self, revision, *objects):
+        """Waits until the recording has passed a revision of the cluster, and returns its own latest revision.
+
+        Resources are recorded out of order, so without the busy writer, `objects` must name the write's object.
+        """
 
         def latest():
             self.recorder.assert_running()
-            return self.events("--data", self.recording, "--tail", "1")[-1]
+            return next(iter(self.events(*objects, "--data", self.recording, "--tail", "1")), {})
 
         return until("the recorder", latest, lambda event: resource_version(event) >= revision, pause=0.5)["revision"]
 

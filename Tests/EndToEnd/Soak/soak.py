@@ -30,6 +30,8 @@ from testbed import Testbed, enter_network_namespace, output, run
 
 HERE = pathlib.Path(__file__).resolve().parent
 SAMPLES = 60
+# Three batches must stay under the 20,000 writes by which the alerts may lag.
+ROUNDS_PER_BATCH = 12
 MEMORY_LIMIT_MB = 8000
 RECORDER, ALERTS = "127.0.0.1:9090", "127.0.0.1:9091"
 PROCESSES = [f"server --id {number}" for number in (1, 2, 3)]
@@ -73,11 +75,19 @@ def cpu_seconds(processes):
     return collections.Counter(used, driver=sum(os.times()[:4]))
 
 
-def write_marker(api, step):
-    """Returns the revision of a write that the recorder must record."""
-    patch = {"metadata": {"annotations": {"soak-step": str(step)}}}
-    write = functools.partial(api.call, "PATCH", "/api/v1/namespaces/default", patch)
-    return int(until("a write", write, tolerate=(APIError, *CONNECTION_ERRORS))["metadata"]["resourceVersion"])
+def write_marker(testbed):
+    """Returns the revisions of a new write in the cluster and in the recording."""
+    patch = {"metadata": {"annotations": {"soak-marker": str(time.monotonic_ns())}}}
+    write = functools.partial(testbed.api.call, "PATCH", "/api/v1/namespaces/default", patch)
+    revision = int(until("a write", write, tolerate=(APIError, *CONNECTION_ERRORS))["metadata"]["resourceVersion"])
+    return revision, testbed.await_recorded(revision, "namespaces/default")
+
+
+def await_checked(recorded):
+    def checked():
+        return usage.metrics(Client(f"http://{ALERTS}"))["taffrail_alerts_checked_revision"]
+
+    until(f"the alerts to reach revision {recorded}", checked, lambda found: found >= recorded, pause=0.2)
 
 
 def await_compactions(testbed, servers, revision, recorded):
@@ -110,17 +120,23 @@ def start_stream_source(api):
     output("kubectl", "cordon", "worker-1")
 
 
-def run_step(api, rounds, step):
-    """Returns the number of rounds so far."""
+def run_step(testbed, rounds, step):
+    """Returns the number of rounds so far. The load keeps to the pace of the recorder and the alerts."""
 
     def numbers(step):
         return range(max(0, rounds * step // SAMPLES), rounds * (step + 1) // SAMPLES)
 
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        list(pool.map(functools.partial(churn.run_round, api), numbers(step)))
+        earlier = []
+        for start in range(0, len(numbers(step)), ROUNDS_PER_BATCH):
+            batch = pool.map(functools.partial(churn.run_round, testbed.api), numbers(step)[start:][:ROUNDS_PER_BATCH])
+            await_checked(write_marker(testbed)[1])
+            list(earlier)
+            earlier = batch
+        list(earlier)
     churn.interrupt_streams("ticker")
     # A namespace takes five seconds to terminate, so its deletion overlaps the next steps.
-    churn.await_deleted(api, numbers(step - 2))
+    churn.await_deleted(testbed.api, numbers(step - 2))
     return numbers(step).stop
 
 
@@ -136,16 +152,14 @@ def soak(testbed, alerts, rounds, table):
         if step == SAMPLES // 3:
             baseline = running(testbed)
             earlier_lapses, earlier_cpu = lapses(alerts), cpu_seconds(baseline)
-        done = run_step(testbed.api, rounds, step)
+        done = run_step(testbed, rounds, step)
         # The caches of a restarted server need time to fill before they are compared.
         if step < SAMPLES // 6 and step % 2 == 0:
             output(testbed.binary, "cluster", "kill-leader")
             for server in servers.values():
                 await_served(server, "/readyz")
-        revision = write_marker(testbed.api, step)
-        recorded = testbed.await_recorded(revision)
         if step == SAMPLES * 2 // 3:
-            due_for_compaction = revision, recorded
+            due_for_compaction = write_marker(testbed)
         for name, unit, value in sample(testbed, servers, running(testbed, baseline)):
             samples[name, unit].append(value)
             print(done, name, unit, round(value, 2), sep="\t", file=table, flush=True)

@@ -38,7 +38,7 @@ public struct FindingFollower {
   private var tracker: IncidentTracker
   private var losses: LossTracker = LossTracker()
   private var state: FollowedState?
-  private var position: Incident.Moment?
+  private(set) var position: Incident.Moment?
   /// The moment at which it last read a state without the changes before it.
   private var beginning: Incident.Moment?
   private var replayTime: Duration = .zero

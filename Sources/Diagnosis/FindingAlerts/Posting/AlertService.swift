@@ -21,6 +21,7 @@ public final class AlertService: Sendable {
     var health: AlertHealth = AlertHealth()
     var messages: [Alert.State: Int] = [:]
     var failures: Int = 0
+    var revision: UInt64 = 0
   }
 
   private static let saveInterval: Duration = .seconds(60)
@@ -55,6 +56,9 @@ public final class AlertService: Sendable {
       MetricFamily(
         "taffrail_alerts_checking", .gauge, "Whether the checks see the cluster's present.",
         value: status.health.isChecking ? 1 : 0),
+      MetricFamily(
+        "taffrail_alerts_checked_revision", .gauge, "The last revision that the checks have seen.",
+        value: Int(clamping: status.revision)),
       MetricFamily(
         "taffrail_alerts_unsent", .gauge, "Alerts that wait for the webhook.",
         value: journal.unsent.count),
@@ -116,8 +120,9 @@ public final class AlertService: Sendable {
         let text = "Skipped to the present; losses and short faults in between were not checked."
         alerts.append(Alert(state: .notice, detail: text))
       }
-      let saveFailure = store.saveFailure
+      let (saveFailure, revision) = (store.saveFailure, follower.position?.revision)
       status.withLock {
+        $0.revision = revision ?? 0
         $0.health.isChecking = outage == nil
         if let notice = $0.health.notice(ofSaveFailure: saveFailure) { alerts.append(notice) }
       }
