@@ -70,7 +70,7 @@ struct ToolTests {
       open_results; record_check a true; record_check b false; passed
       (record_check c touch Sources/New.swift) 2>/dev/null; passed
       rm Sources/New.swift; echo 1 >b; passed
-      (check_a() { false; }; passed)
+      check_a() { false; }; passed; unset -f check_a
       echo 1 >a; passed
       """#
     #expect(try bash(script, directory.path).outputText == "a.\n.\na.\n.\n.\n")

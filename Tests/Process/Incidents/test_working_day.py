@@ -89,6 +89,9 @@ class OnTaffrail(unittest.TestCase):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/metrics") as response:
             return response.read().decode()
 
+    def checked_revision(self):
+        return float(self.metrics().partition("\ntaffrail_alerts_checked_revision ")[2].split()[0])
+
     def posted(self, state):
         return [message for message in self.hook.messages[1:] if message["state"] == state]
 
@@ -102,7 +105,9 @@ class OnTaffrail(unittest.TestCase):
         self.follow()
         (summary,) = until("the summary", lambda: self.hook.messages)
         self.assertRegex(summary["text"], "(?s)(?=.*services/old/one)(?=.*services/old/two).*Cluster: prod")
+        first = self.checked_revision()
         self.do_ordinary_work()
+        until("the checks' progress", self.checked_revision, lambda revision: revision > first > 0)
         until("the delivery", self.metrics, lambda text: "taffrail_alerts_unsent 0" in text)
         self.hook.status = 404
         self.break_five_things()

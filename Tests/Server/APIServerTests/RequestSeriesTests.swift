@@ -33,9 +33,9 @@ struct RequestSeriesTests {
         for version in 1...versions.count {
           let path = "/apis/example.com/v\(version)/namespaces/default/\(plural)"
           for method in [HTTPMethod.GET, .DELETE, .PUT, .PATCH] {
-            for name in ["", "/a"] { _ = try await server.nobody.send(method, path + name) }
+            for name in ["", "/a"] { _ = try await admin.send(method, path + name) }
           }
-          #expect(try await admin.get(path).status == 200)
+          #expect(try await admin.get("/apis/example.com/v\(version)/\(plural)").status == 200)
         }
         #expect(try await admin.send(.DELETE, "\(crds)/\(plural).example.com").status == 200)
         try await eventually { try await admin.get(list).status == 404 }

@@ -191,8 +191,8 @@ struct BenchCommand: AsyncParsableCommand {
         try await bench.run(into: &report, progress: { progress($0) })
       }
       if part != .store, !readsOnly, servers != .one {
-        try Self.command("up", "--config", file)
         defer { try? Self.command("down", "--wipe", "--config", file) }
+        try Self.command("up", "--config", file)
         let clients = try ClusterClients(
           configuration: configuration, home: clusterHome, userAgent: "taffrail-bench")
         defer { clients.shutDown() }

@@ -21,6 +21,8 @@ final class BenchedServer {
         binary, "server", "--standalone", "--data", data, "--api", "127.0.0.1:0", "--controllers",
         "none", "--disable-admission-plugins", "ServiceAccount",
       ] + arguments, .init(errors: .inherited))
+    var isReady = false
+    defer { if !isReady { process.killAndWait() } }
     // The file is written once the server is ready, and says on which port.
     while !FileManager.default.fileExists(atPath: path) {
       guard process.isRunning else {
@@ -33,11 +35,12 @@ final class BenchedServer {
       configuration: kubeconfig,
       options: .init(
         userAgent: "taffrail-bench", requestTimeoutSeconds: 60, retryBudgetMilliseconds: 0))
+    defer { client.shutDown() }
     while try await client.raw(method: "GET", path: "/readyz").status != 200 {
       try await Task.sleep(for: .milliseconds(2))
     }
     let elapsed = Double(nanoseconds(ContinuousClock.now - start)) / 1e6
-    client.shutDown()
+    isReady = true
     return BenchedServer(process: process, kubeconfig: kubeconfig, readyMilliseconds: elapsed)
   }
 
