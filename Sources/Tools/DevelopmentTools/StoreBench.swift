@@ -82,6 +82,16 @@ public struct StoreBench: Sendable {
     let replica = try await Self.start(configuration, home, id: 1)
     let cluster = BenchCluster(
       replica: replica, processes: [getpid()] + followers.map(\.pid))
+    do { try await measure(cluster, into: &report, progress: progress) } catch {
+      await replica.shutdown()
+      throw error
+    }
+    await replica.shutdown()
+  }
+
+  private func measure(
+    _ cluster: BenchCluster, into report: inout BenchReport, progress: (String) -> Void
+  ) async throws {
     try await cluster.awaitLeadership()
     if parts.contains(.idle) {
       progress("measuring idle load")
@@ -102,7 +112,6 @@ public struct StoreBench: Sendable {
       progress("watching")
       try await watches(cluster, into: &report)
     }
-    await replica.shutdown()
   }
 }
 
