@@ -9,12 +9,14 @@ struct RequestSeriesTests {
       let pod = "/api/v1/namespaces/default/pods/p"
       for path in ["\(pod)/madeup", "/apis/metrics.k8s.io/v1beta1/madeup", "\(pod)/status"] {
         #expect(try await server.nobody.get(path).status == 401)
+        #expect(try await server.admin.get(path).status == 404)
       }
       #expect(try await server.nobody.send(.PROPFIND, pod, [:]).status == 401)
-      let denials = try await server.admin.get("/metrics").text.split(separator: "\n")
-        .filter { $0.contains(#"code="401""#) }.joined()
-      #expect(!denials.contains("madeup") && !denials.contains("PROPFIND"))
-      #expect(denials.contains(#"subresource="status""#))
+      let text = try await server.admin.get("/metrics").text
+      #expect(!text.contains("madeup") && !text.contains("PROPFIND"))
+      #expect(text.contains(#"resource="pods",scope="resource",subresource="status""#))
+      let denials = text.split(separator: "\n").filter { $0.contains(#"code="401""#) }
+      #expect(denials.map { $0.contains(#",resource="","#) } == [true, true])
     }
   }
 

@@ -108,14 +108,14 @@ final class RequestDispatcher: Sendable {
   private func count(
     _ response: HTTPResponse, to request: APIRequest, since start: ContinuousClock.Instant
   ) {
-    // Any client can make up names, and each would add series.
+    // Any client can make up names, and each would add series. A 401 names no resource at all.
     let isNamed =
       response.status.code < 300 || routes.serves(request.info)
       || response.status.code >= 500 && request.info.subresource.isEmpty
         && routes.hasRoute(for: request.info)
     handlers.metrics.requests.count(
       request, code: Int(response.status.code), duration: ContinuousClock.now - start,
-      isNamed: isNamed)
+      isNamed: isNamed && response.status != .unauthorized)
   }
 
   /// The 404 of a path without a route: a `Status` inside an API group, and text elsewhere.
