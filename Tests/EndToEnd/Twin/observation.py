@@ -100,7 +100,11 @@ class Observer:
 
         def is_at_rest(status):
             if "running" in status["state"]:
-                return (logs[status["name"]] or "").rstrip().endswith("idle")
+                log = logs[status["name"]] or ""
+                # A kubelet serves the log of a new instance before it has reported the restart.
+                attempt = re.match(r"attempt (\d+)", log)
+                is_reported = not attempt or int(attempt[1]) <= status["restartCount"] + 1
+                return is_reported and log.rstrip().endswith("idle")
             policy = policies[status["name"]] or spec["restartPolicy"].replace("Always", "OnFailure")
             code = status["state"].get("terminated", {}).get("exitCode")
             return code is not None and (policy == "Never" or policy == "OnFailure" and code == 0)
