@@ -114,6 +114,15 @@ def compare(recording):
     return counts
 
 
+def await_startup(cluster):
+    """Waits for the server's last writes of its start, which would be 4% of a sample."""
+    until(
+        "the status of the FlowSchemas",
+        lambda: cluster.api.call("GET", "/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas")["items"],
+        lambda schemas: schemas and all(each.get("status", {}).get("conditions") for each in schemas),
+    )
+
+
 def main():
     cases = [case for case in OUTAGES if case.name in sys.argv] or OUTAGES[
         :: 1 if "TAFFRAIL_TEST_EVERY_CASE" in os.environ else 10
@@ -124,6 +133,7 @@ def main():
         for is_upstream in False, True:
             cluster = Cluster(is_upstream=is_upstream)
             stack.callback(cluster.close)
+            await_startup(cluster)
             recordings.append(Recording(cluster, "recording").start())
         for index, case in enumerate(cases, 1):
             own, upstream = pool.map(lambda recording: guilty_objects(recording, case), recordings)
