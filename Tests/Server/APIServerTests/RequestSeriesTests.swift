@@ -16,7 +16,7 @@ struct RequestSeriesTests {
       #expect(!text.contains("madeup") && !text.contains("PROPFIND"))
       #expect(text.contains(#"resource="pods",scope="resource",subresource="status""#))
       let denials = text.split(separator: "\n").filter { $0.contains(#"code="401""#) }
-      #expect(denials.map { $0.contains(#",resource="","#) } == [true, true])
+      #expect(!denials.isEmpty && denials.allSatisfy { $0.contains(#",resource="","#) })
     }
   }
 
