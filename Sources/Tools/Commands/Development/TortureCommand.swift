@@ -5,6 +5,7 @@ import ClusterTools
 import DevelopmentTools
 import Foundation
 import LogTools
+import Synchronization
 
 /// `taffrail torture`: linearizability and watches of real servers under faults.
 struct TortureCommand: AsyncParsableCommand {
@@ -133,12 +134,24 @@ struct TortureCommand: AsyncParsableCommand {
       .init(
         input: .inherited, output: .inherited, errors: .inherited,
         environment: ["TMPDIR": directory]))
-    return await withTaskCancellationHandler {
+    let namespaceInit = Mutex<pid_t?>(nil)
+    let status = await withTaskCancellationHandler {
       await process.waited().status
     } onCancel: {
+      namespaceInit.withLock { $0 = Self.firstChild(of: process.pid) }
       // unshare ignores SIGTERM.
       process.signal(SIGKILL)
     }
+    // The servers can write to the directory until then: init is the last process to end.
+    if let pid = namespaceInit.withLock(\.self) {
+      ProcessWatch.waitForEnd(pid: pid, timeoutMilliseconds: 20_000)
+    }
+    return status
+  }
+
+  private static func firstChild(of pid: pid_t) -> pid_t? {
+    let children = try? FileHandle(forReadingAtPath: "/proc/\(pid)/task/\(pid)/children")?.readToEnd()
+    return pid_t(String(decoding: children ?? Data(), as: UTF8.self).prefix(while: \.isNumber))
   }
 
   private static func makeDirectory() throws -> String {
