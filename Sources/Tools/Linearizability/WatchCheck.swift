@@ -23,6 +23,7 @@ public struct WatchCheck: Sendable {
   public var refused: Set<Int> = []
   /// What a list returned when all was over, and every stream had been given time to come so far.
   public var final: [String: (value: Int, revision: UInt64)] = [:]
+  /// The revision of that list. Requests that timed out can still take effect after it.
   public var finalRevision: UInt64 = 0
 
   private static let maximumViolations = 50
@@ -36,6 +37,7 @@ public struct WatchCheck: Sendable {
     let (events, contradictions) = union
     violations += contradictions
     violations += replay(events)
+    violations += differencesFromList(events)
     for stream in streams { violations += gaps(in: stream, events) }
     let byRevision = Dictionary(events.map { ($0.revision, $0) }, uniquingKeysWith: { $1 })
     for write in acknowledged {
@@ -117,12 +119,26 @@ public struct WatchCheck: Sendable {
       case .bookmark: break
       }
     }
+    return violations
+  }
+
+  /// Compares the final list with the watched state at its revision.
+  private func differencesFromList(_ events: [WatchedEvent]) -> [String] {
+    var violations: [String] = []
+    if let latest = acknowledged.map(\.revision).max(), latest > finalRevision {
+      violations.append(
+        "the final list has revision \(finalRevision), although \(latest) was acknowledged")
+    }
+    var present: [String: (value: Int, revision: UInt64)] = [:]
+    for event in events where event.revision <= finalRevision {
+      present[event.key] = event.kind == .deleted ? nil : (event.value, event.revision)
+    }
     for key in Set(present.keys).union(final.keys).sorted() {
       let (watched, listed) = (present[key], final[key])
       if watched?.value != listed?.value || watched?.revision != listed?.revision {
         violations.append(
-          "\(key) is listed as \(listed.map { "\($0)" } ?? "absent"), but the watches end with "
-            + "\(watched.map { "\($0)" } ?? "absent")")
+          "\(key) is listed as \(listed.map { "\($0)" } ?? "absent") at revision \(finalRevision), "
+            + "where the watches have \(watched.map { "\($0)" } ?? "absent")")
       }
     }
     return violations
@@ -132,7 +148,9 @@ public struct WatchCheck: Sendable {
   /// end, and what it was told last covers all before.
   private func gaps(in stream: WatchStream, _ events: [WatchedEvent]) -> [String] {
     let expected = Self.selected(events, stream.selects).filter { $0.revision > stream.start }
-    let given = stream.events.filter { $0.kind != .bookmark }
+    // The watches stop one by one, so one with a selector can be ahead of all without.
+    let end = streams.filter { $0.selects == nil }.map(\.position).reduce(finalRevision, max)
+    let given = stream.events.filter { $0.kind != .bookmark && $0.revision <= end }
     var violations: [String] = []
     var next = expected.startIndex
     for event in given {

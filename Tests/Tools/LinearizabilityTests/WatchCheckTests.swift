@@ -106,6 +106,25 @@ import Testing
     }
   }
 
+  @Test(arguments: [[0], [3], [0, 3], [0, 1, 3]], [WatchedEvent.Kind.modified, .deleted])
+  func aWriteAfterTheListMayReachAnyWatches(streams: [Int], kind: WatchedEvent.Kind) {
+    var check = Self.right
+    let late = WatchedEvent(kind: kind, key: "b", value: kind == .deleted ? 5 : 7, revision: 13)
+    for stream in streams { check.streams[stream].events.append(late) }
+    #expect(check.violations == [])
+    check.finalRevision = 13
+    #expect(check.violations != [])
+  }
+
+  @Test func aStaleListIsAViolation() {
+    expect("the final list has revision 4, although 6 was acknowledged") {
+      ($0.final, $0.finalRevision) = (["a": (1, 3), "b": (2, 4)], 4)
+    }
+    expect("b is listed as (value: 2, revision: 4) at revision 7, where the watches have absent") {
+      ($0.final, $0.finalRevision) = (["a": (4, 6), "b": (2, 4)], 7)
+    }
+  }
+
   @Test func writesAreWhatWasSaid() {
     expect("was acknowledged as revision 6, which is") { $0.acknowledged[0].value = 5 }
     expect("but that write was rejected") { $0.refused = [4] }

@@ -206,24 +206,37 @@ public struct TortureRun: Sendable {
   private func settle(
     _ clients: [Int: HTTPSClient], _ servers: TortureServers, _ watchers: [TortureWatcher]
   ) async throws -> (values: [String: (value: Int, revision: UInt64)], revision: UInt64) {
-    // Last writes of both parities, of which each watch must see what it selects.
-    let last = "k-last-"
-    for value in [1, 2] {
-      try await Self.retrying(servers) {
+    let markers = try await Self.writeMarkers([-1, -2], clients, servers)
+    let final = try await Self.settledList(clients, servers)
+    guard markers.allSatisfy({ final.values[$0] != nil }) else {
+      throw Failure(description: "the list at revision \(final.revision) lacks the last writes")
+    }
+    // A watch that has seen a later write has passed the list's revision.
+    try await Self.writeMarkers([-3, -4], clients, servers)
+    // What a watch has not been given by then, it has missed.
+    let deadline = ContinuousClock.now + Self.patience
+    while !watchers.allSatisfy({ $0.hasSeen(values: [-3, -4]) }), ContinuousClock.now < deadline {
+      try await Task.sleep(for: .milliseconds(20))
+    }
+    return (final.values, final.revision)
+  }
+
+  /// Creates a key for each value, and returns the keys. Values of both parities reach every watch.
+  @discardableResult
+  private static func writeMarkers(
+    _ values: [Int], _ clients: [Int: HTTPSClient], _ servers: TortureServers
+  ) async throws -> [String] {
+    let keys = values.map { "k-last\($0)" }
+    for (key, value) in zip(keys, values) {
+      try await retrying(servers) {
         do {
-          _ = try await Self.one(clients).create(
+          _ = try await one(clients).create(
             .configMaps, namespace: TortureClient.namespace,
-            object: TortureClient.configMap("\(last)\(value)", -value))
+            object: TortureClient.configMap(key, value))
         } catch let status as APIStatus where status.reason == "AlreadyExists" {}
       }
     }
-    let final = try await Self.settledList(clients, servers)
-    // What a watch has not been given by then, it has missed.
-    let deadline = ContinuousClock.now + Self.patience
-    while !watchers.allSatisfy({ $0.hasSeen(values: [-1, -2]) }), ContinuousClock.now < deadline {
-      try await Task.sleep(for: .milliseconds(20))
-    }
-    return (final, final.values.map(\.revision).max() ?? 0)
+    return keys
   }
 
   private struct List {
@@ -247,7 +260,7 @@ public struct TortureRun: Sendable {
   /// moments differ. A later one must never be of an earlier state, whichever server answers.
   private static func settledList(
     _ clients: [Int: HTTPSClient], _ servers: TortureServers
-  ) async throws -> [String: (value: Int, revision: UInt64)] {
+  ) async throws -> List {
     let deadline = ContinuousClock.now + Self.patience
     var before: List?
     while true {
@@ -265,7 +278,7 @@ public struct TortureRun: Sendable {
       }
       guard let first = lists.first else { throw Failure(description: "cannot list the objects") }
       let differences = lists.dropFirst().flatMap { $0.differences(from: first) }
-      if differences.isEmpty { return first.values }
+      if differences.isEmpty { return first }
       guard ContinuousClock.now < deadline else {
         throw Failure(
           description: "the servers' final lists differ: "
