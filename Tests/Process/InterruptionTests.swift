@@ -26,4 +26,20 @@ import Testing
     try await eventually { try commands(with: directory.path).isEmpty }
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == [])
   }
+
+  @Test(arguments: [SIGTERM, SIGINT, SIGHUP])
+  func aSignalAtTheFirstFileLeavesNothing(number: Int32) async throws {
+    for _ in 1...5 {
+      let directory = try TemporaryDirectory()
+      let process = try ServerProcess(
+        ["torture", "--loopback"], environment: ["TMPDIR": directory.path])
+      // Any pause would give a late handler the time to be installed.
+      while process.isRunning,
+        try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty
+      {}
+      try await process.stop(number).expect("interrupted; the run is incomplete", status: 130)
+      #expect(try commands(with: directory.path) == [])
+      #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == [])
+    }
+  }
 }

@@ -107,11 +107,9 @@ struct ClusterCommand: AsyncParsableCommand {
       let clients = try await target.connect(userAgent: "taffrail-drill")
       defer { clients.shutDown() }
       let (times, writers, silent) = (times, writers, silent)
-      let drills = Task { try await Self.run(clients, times: times, writers: writers, silent: silent) }
       // An interrupted drill still resumes a paused leader and deletes its namespace.
-      Task.detached {
-        await Signals.waitForStop()
-        drills.cancel()
+      let drills = await Signals.interruptibleTask {
+        try await Self.run(clients, times: times, writers: writers, silent: silent)
       }
       do {
         try await drills.value

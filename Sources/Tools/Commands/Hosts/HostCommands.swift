@@ -82,13 +82,12 @@ struct RunCommand: AsyncParsableCommand {
       return print(unit, terminator: "")
     }
     logFormat.apply()
+    let stop = await Signals.listen(for: [SIGTERM, SIGINT, SIGPWR])
     try await HostRun.run(
       home: .host(), storedView: { ClusterView(replicaDirectory: $0) },
       lastWrite: { LocalReplica(path: $0)?.lastWrite },
       log: logFormat.lines(of: "taffrail.host"),
-      waitForStop: {
-        await StopReason.of(signal: Signals.waitForFirst(of: [SIGTERM, SIGINT, SIGPWR]))
-      })
+      waitForStop: { await StopReason.of(signal: stop.value) })
   }
 }
 

@@ -150,11 +150,7 @@ struct InitCommand: AsyncParsableCommand {
 
   /// Turns a signal into a cancellation, so that the setup removes the keys that it has written.
   private func runInterruptibly(_ setup: HostInit) async throws {
-    let task = Task { try await setup.run() }
-    Task.detached {
-      await Signals.waitForStop()
-      task.cancel()
-    }
+    let task = await Signals.interruptibleTask { try await setup.run() }
     do { try await task.value } catch  where task.isCancelled {
       let isDone = (try? HostConfiguration.load(home: .host())) != nil
       throw ClusterAccessError(

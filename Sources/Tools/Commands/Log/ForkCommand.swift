@@ -30,7 +30,7 @@ struct ForkCommand: AsyncParsableCommand {
     for note in state.notes { LogOutput.note(TerminalText.escaped(note)) }
     var logger = Logger(label: "taffrail.fork")
     logger.logLevel = .error
-    let stop = ServingOptions.stopSignal()
+    let stop = await ServingOptions.stopSignal()
     let fork = try await Fork.start(
       state,
       options: ForkOptions(

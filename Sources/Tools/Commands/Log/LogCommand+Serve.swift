@@ -28,7 +28,7 @@ extension LogCommand {
       for note in state.notes { LogOutput.note(TerminalText.escaped(note)) }
       var logger = Logger(label: "taffrail.log.serve")
       logger.logLevel = .error
-      let stop = ServingOptions.stopSignal()
+      let stop = await ServingOptions.stopSignal()
       let server = try await PastServer.start(
         state, namespace: namespace ?? contextNamespace,
         redactionAdvice: serving.redactionAdvice(command: "log serve"), logger: logger)

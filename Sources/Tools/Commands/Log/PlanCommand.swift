@@ -94,7 +94,7 @@ struct PlanCommand: AsyncParsableCommand {
       namespace: nil, showsSecrets: true, scope: namespace)
     for note in past.notes { LogOutput.note(TerminalText.escaped(note)) }
 
-    let stop = ServingOptions.stopSignal()
+    let stop = await ServingOptions.stopSignal()
     let planning = Task {
       try await plan(
         manifests, on: past, namespace: contextNamespace, contexts: contexts, gate: gate)

@@ -17,10 +17,10 @@ struct ServingOptions: ParsableArguments {
 
   /// Returns a task that ends on a stop signal, or when the terminal closes unless nohup is used.
   /// Call it before creating credentials, so that an early signal also removes them.
-  static func stopSignal() -> Task<Void, Never> {
-    let stop = Task { await Signals.waitForStop() }
-    if let ignored = signal(SIGHUP, { _ in kill(getpid(), SIGTERM) }) { signal(SIGHUP, ignored) }
-    return stop
+  static func stopSignal() async -> Task<Void, Never> {
+    let stop = await Signals.listen()
+    Signals.stopOnHangup()
+    return Task { _ = await stop.value }
   }
 
   /// Prints a shell command that selects the kubeconfig.

@@ -40,8 +40,9 @@ struct UICommand: AsyncParsableCommand {
   func run() async throws {
     let server =
       if let data { try await serve(recordingIn: data) } else { try await serveCluster() }
+    let stop = await Signals.listen()
     FileHandle.standardOutput.write(Data("Open \(server.url)\nPress Ctrl-C to stop.\n".utf8))
-    await Signals.waitForStop()
+    _ = await stop.value
     await server.stop()
   }
 

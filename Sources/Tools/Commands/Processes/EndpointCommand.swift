@@ -17,10 +17,11 @@ struct EndpointCommand: AsyncParsableCommand {
     logFormat.apply()
     OOMProtection.protectCurrentProcess()
     let (configuration, _) = try options.load()
+    let stop = await Signals.listen()
     try await EndpointRun.run(
       configuration: configuration, log: logFormat.lines(of: "taffrail.endpoint")
     ) {
-      await Signals.waitForStop()
+      _ = await stop.value
     }
   }
 }

@@ -42,12 +42,13 @@ struct ServerCommand: AsyncParsableCommand {
     var server = Server(spec, logger: logger)
     server.build = Taffrail.build
     let running = try await server.start()
+    let stop = await Signals.listen()
     if spec.isStandalone, let data = standalone.data {
       // Not `print`, which would keep the line back where the output is a pipe.
       FileHandle.standardOutput.write(
         Data("ready: export KUBECONFIG=\(data)/kubeconfig\n".utf8))
     }
-    await Signals.waitForStop()
+    _ = await stop.value
     await running.shutdown()
   }
 

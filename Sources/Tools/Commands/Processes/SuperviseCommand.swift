@@ -22,8 +22,9 @@ struct SuperviseCommand: AsyncParsableCommand {
       pki: try ClusterPKI.ensure(configuration: configuration, home: home),
       executable: Supervisor.ownExecutable(),
       runsContainers: NodeRequirements.missing().isEmpty)
+    let stop = await Signals.listen()
     try await SupervisorRun.run(plan: plan, log: logFormat.lines(of: "taffrail.supervisor")) {
-      await Signals.waitForStop()
+      _ = await stop.value
     }
   }
 }

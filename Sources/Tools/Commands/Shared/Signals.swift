@@ -6,11 +6,25 @@ enum Signals {
   /// Returns at the first SIGTERM or SIGINT. A second one ends the process at once, for what
   /// hangs while it stops.
   static func waitForStop() async {
-    _ = await waitForFirst(of: [SIGTERM, SIGINT])
+    _ = await listen().value
+  }
+
+  /// Installs the handlers, and returns a task that ends with the first of `numbers` that arrives.
+  /// Call it before starting anything that needs cleanup: an earlier signal kills the process.
+  static func listen(for numbers: [Int32] = [SIGTERM, SIGINT]) async -> Task<Int32, Never> {
+    let installation = DispatchGroup()
+    for _ in numbers { installation.enter() }
+    let first = Task { await waitForFirst(of: numbers) { installation.leave() } }
+    await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+      installation.notify(queue: .global()) { continuation.resume() }
+    }
+    return first
   }
 
   /// Returns the first of `numbers` that arrives. A second signal ends the process at once.
-  static func waitForFirst(of numbers: [Int32]) async -> Int32 {
+  private static func waitForFirst(
+    of numbers: [Int32], installed: @escaping @Sendable () -> Void
+  ) async -> Int32 {
     signal(SIGPIPE, SIG_IGN)
     // Dispatch installs its handler asynchronously. Ignoring a signal until then would lose it.
     let sources = numbers.map { DispatchSource.makeSignalSource(signal: $0, queue: .global()) }
@@ -20,6 +34,7 @@ enum Signals {
         source.setEventHandler {
           if once.claim() { continuation.resume(returning: number) } else { _exit(130) }
         }
+        source.setRegistrationHandler { installed() }
         source.resume()
       }
     }
@@ -35,10 +50,7 @@ enum Signals {
   static func untilStopped(
     withinMilliseconds: Int = 2_000, _ work: @escaping @Sendable () async throws -> Void
   ) async throws {
-    let task = Task { try await work() }
-    Task.detached {
-      await waitForStop()
-      task.cancel()
+    let task = await interruptibleTask(work) {
       try? await Task.sleep(for: .milliseconds(withinMilliseconds))
       exit(0)
     }
