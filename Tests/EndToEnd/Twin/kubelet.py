@@ -113,11 +113,8 @@ def run_case(sides, case, runs):
         except APIError as error:
             latest = {"request": (str(error), "")}
         if not latest:
-            print(
-                f"ok    {case.name}" + (f" (run {number + 1}; before: {list(found)[:3]})" if found else "") + "\n",
-                end="",
-                flush=True,
-            )
+            retry = f" (run {number + 1}; before, as upstream and Taffrail: {found!r:.600})" if found else ""
+            print(f"ok    {case.name}{retry}\n", end="", flush=True)
             return True
         found = latest
         print(f"      {case.name}: run {number + 1} of {runs} differs\n", end="", flush=True)

@@ -220,7 +220,7 @@ TABLE = [
 ]
 
 SLOW = [
-    # It prints each back-off in units of ten seconds.
+    # It prints the step of each back-off: 0, 10, 20 or 40 s. Upstream can restart more than 10 s after one has ended.
     Case(
         "crash-loop",
         pod(
@@ -230,7 +230,8 @@ SLOW = [
                     "exit 1",
                     "exit 0",
                     "exit 2",
-                    "awk 'NR > 1 { print int(($1 - last) / 10) } { last = $1 }' /state/starts; " + IDLE,
+                    "awk 'NR > 1 { s = $1 - last; print (s >= 10) + (s >= 20) + (s >= 40) } { last = $1 }' "
+                    "/state/starts; " + IDLE,
                 )
             )
         ),
