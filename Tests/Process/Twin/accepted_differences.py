@@ -69,9 +69,26 @@ ACCEPTED_STEPS = {
         '"Indexed"' in title and len(paths) == 2 and all(path.startswith("Pod web-") for path in paths)
     ),
 }
+OVERCHARGED_QUOTA = "Quota usage after a create that fails with `AlreadyExists`"
 
 
-def explanation(upstream, title, locations):
+def is_overcharged(upstream, location, upstreams_value, our_value):
+    """Returns whether only upstream counts more pods than exist, while an orphan has a StatefulSet's pod name."""
+    pods = [pod for pod in upstream.list("Pod") if pod["status"]["phase"] in ("Pending", "Running")]
+    return (
+        ".".join(location) == "ResourceQuota web.0.status.used.pods"
+        and upstream.get("StatefulSet")
+        and any(not pod["metadata"].get("ownerReferences") for pod in pods)
+        and our_value == str(len(pods))
+        and upstreams_value.isdigit()
+        and int(upstreams_value) > len(pods)
+    )
+
+
+def explanation(upstream, title, differences):
+    if all(is_overcharged(upstream, *difference) for difference in differences):
+        return OVERCHARGED_QUOTA
+    locations = [location for location, *_ in differences]
     kinds, paths = {location[0].split()[0] for location in locations}, [".".join(each) for each in locations]
     return next((topic for topic, explains in ACCEPTED_STEPS.items() if explains(title, paths)), None) or next(
         (topic for topic, explains in ACCEPTED.items() if explains(upstream, kinds)), None
@@ -81,4 +98,4 @@ def explanation(upstream, title, locations):
 def undocumented():
     with open(f"{ROOT}/Docs/reference/differences.md") as file:
         page = file.read()
-    return [topic for topic in ACCEPTED | ACCEPTED_STEPS if f"\n| {topic} |" not in page]
+    return [topic for topic in [*ACCEPTED, *ACCEPTED_STEPS, OVERCHARGED_QUOTA] if f"\n| {topic} |" not in page]

@@ -125,7 +125,7 @@ class Twin:
                 found = settle(mirrors, 0 if step.is_immediate else quiet, patience, is_observed)
                 found += differences(*outputs.values(), ("Output",))
                 if found:
-                    topic = accepted_differences.explanation(mirrors[0], titles[-1], [each[0] for each in found])
+                    topic = accepted_differences.explanation(mirrors[0], titles[-1], found)
                     if topic:
                         return "accepted", [topic]
                     return "different", titles[-3 if step.is_immediate else 0 :] + [
