@@ -45,6 +45,8 @@ class Case:
     # Whether the pod must end before the sides are compared.
     ends: bool = False
     is_quick: bool = True
+    # Whether the pod measures time, which other pods on its node would distort.
+    runs_alone: bool = False
 
     def named(self, name):
         """Returns the objects to create, the pod last, and the edits."""

@@ -171,7 +171,9 @@ def main():
             print(f"The {side.kind} cluster is ready.", flush=True)
             for item in SHARED:
                 side.create(item)
-        results = list(pool.map(lambda case: run_case(sides, case, max(options.runs, 1)), cases))
+        runs = max(options.runs, 1)
+        results = [run_case(sides, case, runs) for case in cases if case.runs_alone]
+        results += pool.map(lambda case: run_case(sides, case, runs), (case for case in cases if not case.runs_alone))
     finally:
         interrupted.set()
         pool.shutdown(cancel_futures=True)

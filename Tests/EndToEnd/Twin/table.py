@@ -235,6 +235,7 @@ SLOW = [
                 )
             )
         ),
+        runs_alone=True,
     ),
     Case(
         "sidecar-restarts",
