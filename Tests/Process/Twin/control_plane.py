@@ -187,6 +187,10 @@ class NamespaceMirror:
             status.pop("startTime", None)
         elif kind == "Deployment" and status["conditions"].get("Progressing", {}).get("reason") in IN_PROGRESS:
             status["conditions"]["Progressing"] |= {"reason": "IN_PROGRESS", "message": ""}
+        elif kind == "PodDisruptionBudget" and "SyncFailed" in str(status):
+            # A failed sync keeps these, so they are set only if the first sync preceded the first pod.
+            status.pop("observedGeneration", None)
+            status["conditions"]["DisruptionAllowed"].pop("observedGeneration", None)
         elif kind == "CronJob":
             status["active"] = sorted(job["name"] for job in status.get("active", []))
         elif kind == "PersistentVolumeClaim":
