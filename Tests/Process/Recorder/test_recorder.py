@@ -1,6 +1,8 @@
 """`taffrail record` and the commands on its directory, against upstream's control plane."""
 
 import base64
+import concurrent.futures
+import contextlib
 import http.server
 import json
 import os
@@ -21,6 +23,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "TimelinePage"
 
 from browser import Browser
 from cases import ROLL, WEB, claim, with_claim
+from Harness.client import CONNECTION_ERRORS
 from Harness.cluster import Cluster
 from Harness.ports import allocate_port
 from Harness.wait import LIMIT, Timeout, until
@@ -510,17 +513,17 @@ class RecorderTests(unittest.TestCase):
             if rng.random() < 0.03:
                 path, body = definitions, crd
             target = path if method == "POST" else f"{path}/{body['metadata']['name']}"
-            # The body stays unread, because a restart of the API server may cut it short.
-            with cluster.api.stream(method, target, None if method == "DELETE" else body):
-                pass
+            # The proxy drops the connection if the API server is killed during its response.
+            with contextlib.suppress(*CONNECTION_ERRORS):
+                if cluster.api.request(method, target, None if method == "DELETE" else body).status < 300:
+                    written.set()
 
         def keep_writing(rng):
             while not stop.wait(0.02):
                 write(rng)
 
-        recording = self.record("random", "--secret-values")
-        writer = threading.Thread(target=keep_writing, args=[random.Random(seed + 1)], daemon=True)
-        writer.start()
+        recording, written = self.record("random", "--secret-values"), threading.Event()
+        writer = concurrent.futures.ThreadPoolExecutor(1).submit(keep_writing, random.Random(seed + 1))
         self.addCleanup(stop.set)
         rounds = 5 if "TAFFRAIL_TEST_EVERY_CASE" in os.environ else 1
         for fault in choices.sample(["kill", "kill", "early kill", "early kill", "compaction"] * rounds, 5 * rounds):
@@ -531,9 +534,10 @@ class RecorderTests(unittest.TestCase):
             else:
                 recording.stop()
                 recording.start(waits=fault == "kill")
-        self.assertTrue(writer.is_alive())
+        written.clear()
+        until("a write after the faults", lambda: written.is_set() or writer.done())
         stop.set()
-        writer.join()
+        writer.result()
         ns.await_success("a custom object", crd, make("Widget", "last", {}, apiVersion="example.com/v1"))
         resources = set(cluster.run("kubectl api-resources --verbs list,watch -o name").stdout.split())
         resources = ",".join(resources - {"events.events.k8s.io"})
