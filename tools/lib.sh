@@ -265,7 +265,6 @@ package_of() {
     kube-apiserver.1.30) echo kubernetes-server=1.30.3 ;;
     kube-apiserver.1.33) echo kubernetes-server=1.33.4 ;;
     kube-proxy | kubeadm | kubelet) echo kubernetes-node=1.34.3 ;;
-    nginx) echo nginx=1.31.1 ;;
     node) echo nodejs=22.22.3 ;;
     prometheus) echo prometheus=2.34.0 ;;
     redis-server) echo redis-server=8.8.0 ;;

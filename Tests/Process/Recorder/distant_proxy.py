@@ -1,9 +1,7 @@
 """nginx with its default timeouts and only HTTP/1.1, at a distance from its clients."""
 
 import asyncio
-import os
 import pathlib
-import shutil
 import threading
 import time
 
@@ -29,7 +27,7 @@ def start_distant_proxy(cluster):
             location / {{ proxy_pass {cluster.upstream.api.url}; proxy_http_version 1.1; proxy_buffering off; }}
           }}
         }}""")
-    cluster.start(os.path.realpath(shutil.which("nginx")), "-e", "stderr", "-c", configuration)
+    cluster.start("nginx", "-e", "stderr", "-c", configuration)
     threading.Thread(target=asyncio.run, args=[_relay(far_port, port)], daemon=True).start()
     direct = pathlib.Path(cluster.upstream.kubeconfig).read_text()
     path = cluster.write(direct.replace(cluster.upstream.api.url, f"https://127.0.0.1:{far_port}"))
