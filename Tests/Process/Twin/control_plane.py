@@ -187,7 +187,7 @@ class NamespaceMirror:
             status.pop("startTime", None)
         elif kind == "Deployment" and status["conditions"].get("Progressing", {}).get("reason") in IN_PROGRESS:
             status["conditions"]["Progressing"] |= {"reason": "IN_PROGRESS", "message": ""}
-        elif kind == "PodDisruptionBudget" and "SyncFailed" in str(status):
+        elif kind == "PodDisruptionBudget" and "SyncFailed" in str(status) and status.get("observedGeneration", 0) <= 1:
             # A failed sync keeps these, so they are set only if the first sync preceded the first pod.
             status.pop("observedGeneration", None)
             status["conditions"]["DisruptionAllowed"].pop("observedGeneration", None)
