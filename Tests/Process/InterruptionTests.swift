@@ -34,9 +34,12 @@ import Testing
       let process = try ServerProcess(
         ["torture", "--loopback"], environment: ["TMPDIR": directory.path])
       // Any pause would give a late handler the time to be installed.
+      var wait = Wait()
       while process.isRunning,
         try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty
-      {}
+      {
+        guard wait.nextPause() != nil else { throw WaitTimeout("torture created no file") }
+      }
       try await process.stop(number).expect("interrupted; the run is incomplete", status: 130)
       #expect(try commands(with: directory.path) == [])
       #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == [])
