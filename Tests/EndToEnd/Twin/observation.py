@@ -16,6 +16,7 @@ BLOCKING_EVENTS = {"FailedMount", "FailedCreatePodSandBox"}
 # Events that depend on timing: a slow API server, and a mount or probe for a pod that has just stopped.
 RACY_EVENT = re.compile(
     r"failed to sync (configmap|secret) cache|not registered$"
+    r'|failed to fetch token: pod "[^"]*" not found$'
     r"|probe errored .*(code = NotFound|CONTAINER_EXITED|stopped|deleted state)"
 )
 VOLATILE = [
@@ -46,6 +47,11 @@ def statuses(pod):
 
 def is_terminal(pod):
     return pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
+
+
+def has_sandbox(pod):
+    conditions = pod["status"].get("conditions", [])
+    return any(each["type"] == "PodReadyToStartContainers" and each["status"] == "True" for each in conditions)
 
 
 def flatten(value, path, into):
@@ -85,8 +91,11 @@ class Observer:
 
     def is_settled(self, pod, events, logs):
         """Whether the pod has ended, is blocked, or has only containers that are idle or have ended for good."""
+        # Upstream reports the containers' end, the final phase and the sandbox's end in separate updates.
         if is_terminal(pod):
-            return True
+            return not has_sandbox(pod)
+        if statuses(pod) and all("terminated" in status["state"] for status in statuses(pod)):
+            return False
         if any(event["reason"] in BLOCKING_EVENTS or event["message"] == "Error: ImagePullBackOff" for event in events):
             return True
         if any(status["state"].get("waiting", {}).get("reason") in BLOCKING_REASONS for status in statuses(pod)):
