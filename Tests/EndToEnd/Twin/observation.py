@@ -16,9 +16,10 @@ BLOCKING_EVENTS = {"FailedMount", "FailedCreatePodSandBox"}
 # Events that depend on timing: a slow API server, and a mount or probe for a pod that has just stopped.
 RACY_EVENT = re.compile(
     r"failed to sync (configmap|secret) cache|not registered$"
-    r'|failed to fetch token: pod "[^"]*" not found$'
     r"|probe errored .*(code = NotFound|CONTAINER_EXITED|stopped|deleted state)"
 )
+# An Event that only upstream leaves, for a new pod on a busy machine.
+UPSTREAM_RACY_EVENT = re.compile(r'failed to fetch token: pod "[^"]*" not found$')
 VOLATILE = [
     (r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "UID"),
     (r"[0-9a-f]{64}", "ID"),
@@ -133,6 +134,8 @@ class Observer:
             for event in list(self.side.events[self.name].values())
             if event["source"].get("component") == "kubelet" and not RACY_EVENT.search(event["message"])
         ]
+        if self.side.kind == "upstream":
+            events = [event for event in events if not UPSTREAM_RACY_EVENT.search(event["message"])]
         logs = {status["name"]: self.log(status) if has_logs else None for status in statuses(pod)}
         view = {}
         flatten(pod["status"], "status", view)
