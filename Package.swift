@@ -150,6 +150,7 @@ let cTargets: [Target] = [
 
 // A group imports only from itself and the groups above it, which `tools/check-imports` enforces.
 let modules: [Target] = [
+  module("Support/AdaptiveTimeout"),
   module("Support/ChildProcesses", ["CProcess", "UserText"]),
   module("Support/UserText"),
   module("Support/ConnectionSupport", ["UserText", logging, nio, nioPosix, nioSSL]),
@@ -502,6 +503,7 @@ let testTargets: [Target] = [
     "Server/ControllerFixtures",
     ["ControllerManager", "JSONDocument", "KubernetesClient", "KubernetesCore"]),
 
+  tests("Support/AdaptiveTimeoutTests", ["AdaptiveTimeout"]),
   tests("Support/ChildProcessesTests", ["ChildProcesses"]),
   tests("Support/ConnectionSupportTests", ["ConnectionSupport"]),
   tests("Support/HTTPRelayTests", ["HTTPRelay", "Outbound", nio, nioHTTP1, nioPosix]),

@@ -15,6 +15,10 @@ public struct ReplicaStatus: Sendable, Hashable {
     public var snapshot: SnapshotProgress?
     /// Whether the peer responded within the last two election timeouts; false on followers.
     public var isResponsive: Bool = false
+    /// The recent round trip to the peer; nil without a connection or a measurement.
+    public var roundTripMilliseconds: Int? = nil
+    /// The sync time that the peer last reported; nil without a connection or a report.
+    public var syncMilliseconds: Int? = nil
   }
 
   public var id: ReplicaID
@@ -42,4 +46,6 @@ public struct ReplicaStatus: Sendable, Hashable {
   /// Segments of the log that were found damaged, and that the state on disk does not cover yet.
   public var damage: [String]
   public var peers: [Peer]
+  /// The recent duration of a sync of the log, or the age of the sync in flight if that is longer.
+  public var syncMilliseconds: Int = 0
 }
