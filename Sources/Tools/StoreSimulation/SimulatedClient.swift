@@ -28,6 +28,11 @@ struct SimulatedClient {
   var avoids: ReplicaID = 0
   /// Only reads, and from this one; 0: does as the others.
   var readsFrom: ReplicaID = 0
+  /// Asks only this one, with writes and reads in turn; 0: does as the others.
+  var staysAt: ReplicaID = 0
+  var writesNext: Bool = true
+  /// The writes among `answers`.
+  var writes: Int = 0
 
   init(replica: ReplicaID) { self.replica = replica }
 }

@@ -10,9 +10,11 @@ extension Simulation {
       guard phase != .peace || hasTainted else { return }
       clients[client].operationNumber += 1
       clients[client].attemptNumber = 0
-      clients[client].operation =
-        clients[client].readsFrom == 0 && random.chance(70)
-        ? .write(makeTransaction(client)) : .read
+      let writes =
+        clients[client].staysAt != 0
+        ? clients[client].writesNext : clients[client].readsFrom == 0 && random.chance(70)
+      clients[client].writesNext = !writes
+      clients[client].operation = writes ? .write(makeTransaction(client)) : .read
     }
     guard let operation = clients[client].operation else { return }
     let avoided = clients[client].avoids
@@ -22,12 +24,15 @@ extension Simulation {
       clients[client].replica = random.pick(servers.filter { $0 != avoided })
     }
     if clients[client].readsFrom != 0 { clients[client].replica = clients[client].readsFrom }
+    if clients[client].staysAt != 0 { clients[client].replica = clients[client].staysAt }
     clients[client].attemptNumber += 1
     let attempt = SimulatedClient.Attempt(
       client: client, operation: clients[client].operationNumber,
       number: clients[client].attemptNumber, floor: oracle.acknowledgedRevision)
     let replica = replica(clients[client].replica)
-    guard replica.isRunning else { return retry(attempt, in: random.next(in: 200...2_000)) }
+    guard replica.isRunning else {
+      return retry(attempt, in: random.next(in: scenario == .slowness ? profile.thinkTime : 200...2_000))
+    }
     let id = nextLocalID
     nextLocalID += 1
     replica.waiting[id] = attempt
@@ -39,7 +44,7 @@ extension Simulation {
       trace("client \(client) reads on \(replica.id)")
       give(.barrier(id: id), to: replica)
     }
-    schedule(.clientTimesOut(attempt), in: 40 * Self.tick)
+    schedule(.clientTimesOut(attempt), in: profile.clientTimeoutTicks * Self.tick)
   }
 
   /// Whom clients ask.
@@ -67,7 +72,10 @@ extension Simulation {
       if random.chance(15) {
         mutations.append(.delete(key: key))
       } else {
-        let value = (0..<random.next(in: 1...profile.valueBytes)).map { _ in
+        let isLarge = offset == 0 && slownessRun?.writesLargeValues == true && random.chance(40)
+        let count =
+          isLarge ? LastingSlowness.largeValueBytes : random.next(in: 1...profile.valueBytes)
+        let value = (0..<count).map { _ in
           UInt8(truncatingIfNeeded: random.next())
         }
         mutations.append(.put(key: key, value: value, revisionOffset: nil))
@@ -112,6 +120,8 @@ extension Simulation {
       else { return }
       trace("client \(attempt.client): \(transaction.requestID) \(result)")
       oracle.acknowledges(replica.id, requestID: transaction.requestID, result)
+      clients[attempt.client].writes += 1
+      noteWrite(requestID: transaction.requestID)
       finish(attempt)
     case .failure(let error): fail(attempt, error)
     }
@@ -134,6 +144,7 @@ extension Simulation {
     if case .invalid(let reason) = error {
       oracle.fail("a transaction was rejected: \(reason)")
     }
+    if isCurrent(attempt) { noteFailure(of: attempt, "\(error)") }
     retry(attempt, in: random.next(in: 100...2_000))
   }
 

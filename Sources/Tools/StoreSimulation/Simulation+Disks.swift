@@ -69,8 +69,8 @@ extension Simulation {
         .synced(replica.id, life: replica.life), in: replica.stalledUntil - now + 100)
     }
     let delay =
-      now < replica.slowDiskUntil
-      ? random.next(in: 2_000...20_000) : random.next(in: 20...300)
+      lastingSync(of: replica.id)
+      ?? random.next(in: now < replica.slowDiskUntil ? 2_000...20_000 : 20...300)
     schedule(.synced(replica.id, life: replica.life), in: delay)
   }
 

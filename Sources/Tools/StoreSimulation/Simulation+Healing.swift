@@ -44,6 +44,7 @@ extension Simulation {
     for client in clients.indices {
       clients[client].avoids = 0
       clients[client].readsFrom = 0
+      clients[client].staysAt = 0
     }
     answeredAtCore = clients.map(\.answers)
     for client in clients.indices where clients[client].operation == nil {

@@ -97,10 +97,11 @@ extension Simulation {
     tickMilliseconds: tick, clockRateBoundPercent: 50)
 
   /// Also some seeds with other troubles, unless their clocks differ by more than leases bear.
-  private var readsByLease: Bool {
+  var readsByLease: Bool {
     switch scenario {
     case .leaseReads: true
     case .anything: seed % 4 == 1 && !profile.faults.contains(.clock)
+    case .slowness: seed % 3 == 0
     case .shortReigns, .flappingFollower, .silentLeader: false
     }
   }
@@ -114,7 +115,8 @@ extension Simulation {
         maximumLogBytes: profile.maximumLogBytes,
         maximumUnappliedBytes: profile.maximumUnappliedBytes, seed: random.next()
       ).mutated(by: mutations),
-      deadlineTicks: 60, resendTicks: 8, seed: random.next(), recordsMembership: true)
+      deadlineTicks: profile.deadlineTicks, resendTicks: profile.resendTicks, seed: random.next(),
+      recordsMembership: true)
     // The oracle compares all states itself, and at once; but replicas must do so too.
     configuration.comparesStates = scenario == .anything
     configuration.raft.lease = readsByLease ? Self.lease : nil

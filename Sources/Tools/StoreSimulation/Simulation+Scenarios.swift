@@ -12,6 +12,7 @@ extension Simulation {
     case .shortReigns: schedule(.fault, in: random.next(in: profile.faultInterval))
     case .flappingFollower: schedule(.scenario, in: Self.settlingTicks * Self.tick)
     case .silentLeader: schedule(.scenario, in: 4 * Self.settlingTicks * Self.tick)
+    case .slowness: schedule(.scenario, in: 5 * Self.second)
     case .leaseReads:
       schedule(.scenario, in: Self.settlingTicks * Self.tick / 2)
       schedule(.fault, in: random.next(in: profile.faultInterval))
@@ -26,11 +27,12 @@ extension Simulation {
     case .flappingFollower: flap()
     case .silentLeader: silence()
     case .leaseReads: stretchLease()
+    case .slowness: advanceSlowness()
     }
   }
 
   /// The one replica that leads and is followed by a majority.
-  private var establishedLeader: SimulatedReplica? {
+  var establishedLeader: SimulatedReplica? {
     replicas.filter { $0.core?.raft.role == .leader }
       .max { ($0.core?.raft.term ?? 0) < ($1.core?.raft.term ?? 0) }
   }
@@ -69,6 +71,7 @@ extension Simulation {
   /// Requests for votes take their time, and come twice: several replicas stand in one term, and
   /// a request meets a replica that has voted before and been restarted since.
   func arrivals(of message: OutgoingMessage, from replica: SimulatedReplica) -> [Int] {
+    if scenario == .slowness { return orderedArrivals(of: message, from: replica.id) }
     let arrivals = network.arrivals(from: replica.id, to: message.to, &random)
     guard scenario == .shortReigns, case .raft(let raft) = message.message,
       case .requestVote = raft.body

@@ -64,6 +64,7 @@ final class Simulation {
   var isFlapping = false
   /// The leader that fell silent, and how many writes had been acknowledged then.
   var silenced: (id: ReplicaID, acknowledged: Int)?
+  var slownessRun: SlownessRun?
   private let isTracing: Bool
 
   init(seed: UInt64, trace: Bool, options: SimulationOptions) {
@@ -75,13 +76,14 @@ final class Simulation {
     replicas = (1...profile.replicas).map {
       SimulatedReplica(id: ReplicaID($0), tickInterval: random.next(in: 850...1_150))
     }
+    slownessRun = profile.slowness.map { SlownessRun(slowness: $0) }
     self.random = random
     outcome = SimulationOutcome(seed: seed)
     isTracing = trace
   }
 
   /// Who begins; the others come in later.
-  var founders: [ReplicaID] { Array(ids.prefix(3)) }
+  var founders: [ReplicaID] { Array(ids.prefix(profile.founders)) }
   var ids: [ReplicaID] { replicas.map(\.id) }
   func replica(_ id: ReplicaID) -> SimulatedReplica { replicas[Int(id) - 1] }
 
@@ -104,6 +106,7 @@ final class Simulation {
     for replica in replicas { start(replica) }
     for client in 0..<profile.clients {
       clients.append(SimulatedClient(replica: random.pick(ids)))
+      if scenario == .slowness { clients[client].staysAt = ids[client] }
       schedule(.clientActs(client), in: random.next(in: profile.thinkTime))
     }
     for number in 0..<profile.watches {

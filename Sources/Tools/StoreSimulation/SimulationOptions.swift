@@ -16,9 +16,12 @@ public struct SimulationOptions: Sendable {
     /// Reads by the leader's lease: the leader is cut off from the others, but not from its readers,
     /// while its clock runs slow and the others' run fast, as far as they may.
     case leaseReads
+    /// With the timers of production, disks or links stay slow: every replica must serve writes and
+    /// reads under a stable leader, also after a leader kill.
+    case slowness
   }
 
-  /// `nil`: each seed has its own, three of four `anything`.
+  /// `nil`: each seed has its own, most of them `anything`.
   public var scenario: Scenario?
   /// Which rules of the consensus are switched off: so the tests are tested.
   package var mutations: RaftMutations = []
@@ -34,6 +37,7 @@ public struct SimulationOptions: Sendable {
     case 8: return .flappingFollower
     case 9: return .silentLeader
     case 3: return .leaseReads
+    case 19: return .slowness
     default: return .anything
     }
   }

@@ -28,6 +28,12 @@ struct SimulationProfile: Sendable {
   var electionTicks = 10
   /// Those beyond three are blank, and no members at first.
   var replicas = 3
+  /// The replicas that are voters from the start.
+  var founders: Int = 3
+  var deadlineTicks: Int = 60
+  var resendTicks: Int = 8
+  var clientTimeoutTicks: Int = 40
+  var slowness: LastingSlowness?
 
   init(
     _ random: inout SimulationRandom, _ scenario: SimulationOptions.Scenario = .anything
@@ -68,6 +74,21 @@ struct SimulationProfile: Sendable {
       clients = 6
       watches = 1
       thinkTime = 100...700
+    case .slowness:
+      slowness = LastingSlowness(&random)
+      replicas = random.pick([3, 3, 5])
+      (founders, clients, watches) = (replicas, replicas, 0)
+      // As `ReplicaConfiguration` has them. The scenario ends by itself.
+      (electionTicks, heartbeatTicks, deadlineTicks, resendTicks) = (30, 8, 500, 50)
+      (ticks, clientTimeoutTicks) = (360_000, 6_000)
+      maximumLogBytes = (8 << 20) / LastingSlowness.byteScale
+      maximumUnappliedBytes = (16 << 20) / LastingSlowness.byteScale
+      maximumAppendBytes = (512 << 10) / LastingSlowness.byteScale
+      maximumInFlightAppends = 64
+      segmentBytes = 128_000
+      checkpointInterval = 500_000...1_000_000
+      thinkTime = 30_000...150_000
+      valueBytes = 8
     }
   }
 
