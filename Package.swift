@@ -182,12 +182,13 @@ let modules: [Target] = [
       "MetricFamilies", "Outbound", "UserText", grpc, grpcProtobuf, grpcTransport, logging, nio,
       nioPosix, protobuf,
     ]),
-  module("Store/Raft"),
+  module("Store/Raft", ["AdaptiveTimeout"]),
   module(
     "Store/EventStore",
     [
-      "CLZ4", "CMalloc", "CSQLite", "ChildProcesses", "ConnectionSupport", "EventLog", "Keyspace",
-      "MetricFamilies", "Raft", "UserText", logging, nio, nioLocks, nioPosix, nioSSL, nioTLS, x509,
+      "AdaptiveTimeout", "CLZ4", "CMalloc", "CSQLite", "ChildProcesses", "ConnectionSupport",
+      "EventLog", "Keyspace", "MetricFamilies", "Raft", "UserText", logging, nio, nioLocks, nioPosix,
+      nioSSL, nioTLS, x509,
     ]),
   module(
     "Store/SecretEncryption",

@@ -83,7 +83,7 @@ public struct ReplicaConfiguration: Sendable {
   /// Ticks without a leader's sign of life, at least, before a replica stands for election. Only
   /// silent failures wait for it: a broken connection is noticed at once.
   public var electionTicks: Int
-  /// Ticks after which an unanswered write or barrier fails as unavailable.
+  /// Ticks after which an unanswered write or barrier fails as unavailable, at least.
   public var deadlineTicks: Int
   public var emptyFolder = EmptyFolder.asksPeers
   /// Milliseconds between two readings of the log's old segments; 0: they are not read again.

@@ -21,6 +21,8 @@ struct Progress: Sendable {
   var state: State = .probe
   /// In `probe`: a message is on its way; wait for its answer, or for a sign of life.
   var probeSent = false
+  /// In `probe`: the probe has no entries, because the next one is too large to repeat.
+  var withholdsEntry: Bool = false
   /// Entries after this one are being read from the disk for the follower; nothing else is sent
   /// meanwhile.
   var readingAfter: LogIndex?
@@ -32,8 +34,10 @@ struct Progress: Sendable {
   var commitSent: LogIndex = 0
   /// Heard from since the last check of the quorum.
   var recentlyActive = false
-  /// The same of the period before.
+  /// At the last check, silent for less than `RaftNode.silenceTicks(of:)`.
   var wasActive = false
+  /// The checks in a row at which it had not been heard from.
+  var silentPeriods: Int = 0
   /// The newest read round that the follower confirmed.
   var readRound: UInt64 = 0
   /// The newest round with which the follower promised to stay away from elections.
@@ -46,6 +50,7 @@ struct Progress: Sendable {
   mutating func becomeProbe() {
     state = .probe
     probeSent = false
+    withholdsEntry = false
     readingAfter = nil
     forgetSent()
     next = match + 1

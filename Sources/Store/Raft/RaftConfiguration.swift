@@ -9,12 +9,15 @@ public struct RaftConfiguration: Sendable, Hashable {
   /// Ticks without a word from the leader after which a follower stands; the actual timeout is
   /// drawn from `electionTicks ..< 2 * electionTicks` (Raft §5.2). Also the period in which a
   /// leader must hear from a majority, and for which followers refuse votes against a leader they
-  /// hear from.
+  /// hear from. Slow disks and links stretch the first two; see `RaftNode.extraElectionTicks`.
   public var electionTicks: Int
   /// Ticks between heartbeats.
   public var heartbeatTicks: Int
   /// Payload of one append message; a single larger entry still travels, alone.
   public var maximumAppendBytes: Int
+  /// Payload of an append that probes a follower's log. Each heartbeat response repeats the probe,
+  /// so a larger entry waits for the response.
+  public var maximumProbeBytes: Int = 4 << 10
   /// Append messages on their way to one follower.
   public var maximumInFlightAppends: Int
   /// Bytes of entries on their way to one follower, beyond which no further append is sent.

@@ -25,10 +25,13 @@ package struct RaftMutations: OptionSet, Sendable, Hashable, CaseIterable {
   package static let forgetsPromise = RaftMutations(rawValue: 1 << 7)
   /// A lease lasts as if all clocks ran alike.
   package static let ignoresClockRates = RaftMutations(rawValue: 1 << 8)
+  /// The lease lasts as long as the adaptive timeout, while the promises keep their fixed time.
+  package static let leaseFollowsEstimate: RaftMutations = RaftMutations(rawValue: 1 << 9)
 
   package static let allCases: [RaftMutations] = [
     .forgetsVote, .forgetsTerm, .commitsEarlierTerms, .ignoresLogMismatch, .preVoteRaisesTerm,
     .preVoteIgnoresLease, .forgetsOutgoing, .forgetsPromise, .ignoresClockRates,
+    .leaseFollowsEstimate,
   ]
 }
 

@@ -17,11 +17,22 @@ extension RaftNode {
     }
   }
 
+  mutating func tickElection() {
+    if isAlone { return campaign() }
+    // No peer can respond to a vote that is still waiting for this replica's disk.
+    if leader == 0, syncs.isVotePending { return }
+    electionElapsed += 1
+    guard electionElapsed >= electionTimeout,
+      electionElapsed >= electionTimeout + extraElectionTicks
+    else { return }
+    campaign()
+  }
+
   /// The connection to a peer broke, which says sooner than a timer that it may be gone.
   ///
   /// A follower whose leader it was forgets the leader and pre-votes at once; from then on it
   /// grants votes too. Two followers that do so together don't split the vote: see
-  /// `handlePreVote`.
+  /// `handlePreVote`. A slow follower leaves the first attempt to the faster ones.
   public mutating func connectionLost(to peer: ReplicaID) {
     guard peer != id, let position = position(of: peer) else { return }
     switch role {
@@ -32,13 +43,14 @@ extension RaftNode {
       progress[position].next = log.lastIndex + 1
       progress[position].matchAtHeartbeat = nil
       progress[position].wasActive = false
-    case .follower where leader == peer: campaign()
+    case .follower where leader == peer:
+      if hasFasterCandidate { becomeFollower(term: term, leader: 0) } else { campaign() }
     case .follower, .preCandidate, .candidate: break
     }
   }
 
   /// Leader: hands over to `peer` as soon as it has the whole log; takes no proposals meanwhile.
-  /// Given up after an election timeout.
+  /// Given up after an election timeout, plus the time that the peer's link and disk need.
   public mutating func transferLeadership(to peer: ReplicaID) {
     guard role == .leader, peer != id, let position = position(of: peer),
       incoming.contains(position)
@@ -52,6 +64,11 @@ extension RaftNode {
   /// A follower that hears from its leader takes no part in elections (dissertation §4.2.3).
   private var hasLease: Bool {
     isBoundByPromise || leader != 0 && electionElapsed < configuration.electionTicks
+  }
+
+  /// Whether the election of this term may still succeed, so that a later term would only void it.
+  private var awaitsVotes: Bool {
+    leader == 0 && syncs.isVotePending || role == .candidate && electionElapsed < votingTicks
   }
 
   /// Takes over the later term of a message. Returns false where the message must be ignored.
@@ -90,6 +107,7 @@ extension RaftNode {
       becomeFollower(term: message.term, leader: 0)
     }
     if hasLease, !configuration.mutations.contains(.preVoteIgnoresLease) { return }
+    if awaitsVotes { return }
     let acceptable =
       message.term > term && log.isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm)
     let equal = (lastTerm, lastIndex) == (log.lastTerm, log.lastIndex)
@@ -101,8 +119,14 @@ extension RaftNode {
     }
     guard acceptable else { return }
     // Whoever is about to stand too would split the vote: the other one gets a moment.
-    electionTimeout = max(
-      electionTimeout, electionElapsed + max(1, configuration.electionTicks / 10))
+    var moment = max(1, configuration.electionTicks / 10)
+    if !hasYielded {
+      // Only once, because a candidate that hears no response asks again and again.
+      hasYielded = true
+      moment += votingTicks
+      if role == .preCandidate { for peer in votes.indices { votes[peer] = nil } }
+    }
+    electionTimeout = max(electionTimeout, electionElapsed + moment - extraElectionTicks)
     // A pre-vote promises nothing, so nothing has to be on disk first.
     actions.messages.append(
       Message(
@@ -128,16 +152,20 @@ extension RaftNode {
     if granted {
       vote = peer
       electionElapsed = 0
+      if leader == 0, ballots == nil { ballots = [] }
     }
     sendAfterPersist(.voteResponse(granted: granted), to: peer)
   }
 
   mutating func handleVoteResponse(from peer: Int, granted: Bool) {
-    guard role == .candidate else { return }
-    votes[peer] = granted
-    if hasQuorum({ votes[$0] == true }) {
+    // A vote counts for its whole term, also after this replica's timer has expired.
+    guard vote == id, ballots != nil else { return }
+    if granted { ballots?.insert(peers[peer]) }
+    if role == .candidate { votes[peer] = granted }
+    if hasQuorum({ ballots?.contains(peers[$0]) == true }) {
       becomeLeader()
-    } else if isLost {
+    } else if role == .candidate, isLost {
+      ballots = nil
       becomeFollower(term: term, leader: 0)
       // The vote was split, and nobody leads: no need to wait as long as for a leader's word.
       drawElectionTimeout(least: max(2, configuration.electionTicks / 3))
@@ -155,6 +183,8 @@ extension RaftNode {
   mutating func becomeFollower(term newTerm: Term, leader newLeader: ReplicaID) {
     precondition(newTerm >= term)
     if newTerm > term || newLeader != leader { failReads() }
+    if newTerm > term || newLeader != 0 { (ballots, hasYielded) = (nil, false) }
+    if newLeader != 0 { electionBackoff.reset() }
     if newTerm > term {
       term = newTerm
       vote = 0
@@ -167,6 +197,7 @@ extension RaftNode {
 
   private mutating func becomePreCandidate() {
     if leader != 0 { failReads() }
+    if role != .preCandidate, ballots != nil { electionBackoff.expire() }
     role = .preCandidate
     leader = 0
     resetElectionTimer()
@@ -188,6 +219,10 @@ extension RaftNode {
     leader = 0
     term += 1
     vote = id
+    (ballots, hasYielded) = ([id], false)
+    if transfer {
+      handover.patience.observe(Self.linkPatienceFactor * configuration.electionTicks)
+    }
     resetElectionTimer()
     for peer in votes.indices { votes[peer] = peer == own ? true : nil }
     if isAlone { return becomeLeader() }
@@ -202,18 +237,20 @@ extension RaftNode {
   }
 
   private mutating func becomeLeader() {
-    precondition(role == .candidate)
+    precondition(role != .leader && leader == 0 && vote == id)
     role = .leader
     leader = id
     transferee = 0
     electionElapsed = 0
     heartbeatElapsed = 0
-    stalledTicks = 0
+    handover.lostTicks = 0
+    electionBackoff.reset()
     lease = LeaderLease()
     for position in peers.indices {
       progress[position] = Progress(next: log.lastIndex + 1)
-      progress[position].recentlyActive = votes[position] == true
+      progress[position].recentlyActive = ballots?.contains(peers[position]) == true
     }
+    ballots = nil
     log.append([LogEntry(term: term, index: log.lastIndex + 1, kind: .empty, payload: [])])
   }
 

@@ -1,4 +1,4 @@
-/// A leader's clock: heartbeats, check-quorum, its own disk.
+/// A leader's clock: heartbeats, check-quorum, transfers.
 extension RaftNode {
   mutating func tickLeader() {
     heartbeatElapsed += 1
@@ -7,8 +7,8 @@ extension RaftNode {
       electionElapsed = 0
       guard checkQuorum() else { return becomeFollower(term: term, leader: 0) }
     }
-    guard checkDisk() else { return }
     if transferee != 0 { tickTransfer() }
+    tickHandover()
     if heartbeatElapsed >= configuration.heartbeatTicks {
       heartbeatElapsed = 0
       sendHeartbeats()
@@ -18,35 +18,21 @@ extension RaftNode {
   /// A leader that no majority answers can't commit and must not go on as if it could
   /// (dissertation §6.2).
   private mutating func checkQuorum() -> Bool {
-    defer {
-      for position in peers.indices {
-        progress[position].wasActive = progress[position].recentlyActive
-        progress[position].recentlyActive = false
-      }
+    let period = configuration.electionTicks
+    for position in peers.indices {
+      let silent = progress[position].recentlyActive ? 0 : progress[position].silentPeriods + 1
+      progress[position].silentPeriods = silent
+      progress[position].wasActive = silent * period + period / 2 <= silenceTicks(of: peers[position])
+      progress[position].recentlyActive = false
     }
-    return hasQuorum { $0 == own || progress[$0].recentlyActive }
-  }
-
-  /// A leader whose disk stands still holds everybody up: it steps down, and asks the follower
-  /// with the most to take over.
-  private mutating func checkDisk() -> Bool {
-    guard log.persisted < log.handedOut, incoming.contains(where: { $0 != own }) else {
-      stalledTicks = 0
-      return true
-    }
-    stalledTicks += 1
-    guard stalledTicks >= 2 * configuration.electionTicks else { return true }
-    let successor = incoming.filter { $0 != own }.max {
-      progress[$0].match < progress[$1].match
-    }
-    if let successor { send(.timeoutNow, to: peers[successor]) }
-    becomeFollower(term: term, leader: 0)
-    return false
+    return hasQuorum { $0 == own || progress[$0].wasActive }
   }
 
   private mutating func tickTransfer() {
     transferElapsed += 1
-    if transferElapsed >= configuration.electionTicks {
+    // The successor syncs the rest of the log and then its vote, each perhaps after another sync.
+    let needed = speeds[transferee].map { 2 * $0.roundTrip + 3 * $0.sync } ?? 0
+    if transferElapsed >= configuration.electionTicks + needed {
       transferee = 0
     } else if let position = position(of: transferee), progress[position].match == log.lastIndex {
       send(.timeoutNow, to: transferee)

@@ -80,8 +80,12 @@ extension RaftNode {
   /// A majority of the voters, and of the outgoing ones, stays away from elections.
   var leaseHolds: Bool {
     guard role == .leader, !lease.isForfeited, transferee == 0,
-      let duration = configuration.leaseMilliseconds
+      var duration = configuration.leaseMilliseconds
     else { return false }
+    if configuration.mutations.contains(.leaseFollowsEstimate) {
+      let ticks = otherVoters.map(silenceTicks(of:)).max() ?? configuration.electionTicks
+      duration = duration * UInt64(ticks) / UInt64(configuration.electionTicks)
+    }
     if isAlone { return true }
     let promised = quorumValue { $0 == own ? reads.lastRound : progress[$0].promisedRound }
     guard let sent = lease.sentTime(of: promised) else { return false }

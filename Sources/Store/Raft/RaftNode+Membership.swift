@@ -54,6 +54,7 @@ extension RaftNode {
     incoming = membership.voters.compactMap { position(of: $0) }
     outgoing = membership.outgoing.compactMap { position(of: $0) }
     if configuration.mutations.contains(.forgetsOutgoing) { outgoing = [] }
+    adoptPeerTiming()
     if transferee != 0, !membership.voters.contains(transferee) { transferee = 0 }
   }
 

@@ -1,3 +1,5 @@
+import AdaptiveTimeout
+
 /// Reads that are never stale (dissertation §6.4): a leader notes its commit index, makes sure by
 /// a round of heartbeats that it still leads, and only then names the index.
 ///
@@ -19,7 +21,10 @@ struct Reads: Sendable {
   struct Forwarded: Sendable {
     var id: UInt64
     var contexts: [UInt64]
+    /// Ticks since the request was last sent, and until it is sent again.
     var age = 0
+    var resendTimeout: AdaptiveTimeout
+    var resends: Int = 0
   }
 
   var gathering: [Request] = []
@@ -31,6 +36,8 @@ struct Reads: Sendable {
 
   static let maximumRounds = 16
   static let maximumRequests = 65_536
+  /// Resends after which a forwarded read fails. Its callers have timed out by then.
+  static let maximumResends: Int = 32
 
   var requestCount: Int { rounds.reduce(gathering.count) { $0 + $1.requests.count } }
   var forwardedCount: Int {
@@ -126,7 +133,11 @@ extension RaftNode {
     precondition(leader != 0 && leader != id)
     // A random name: an answer to a read of this replica's former life must not fit.
     let name = random.next()
-    reads.forwarded.append(.init(id: name, contexts: reads.gatheringToForward))
+    let ticks = configuration.electionTicks
+    reads.forwarded.append(
+      .init(
+        id: name, contexts: reads.gatheringToForward,
+        resendTimeout: AdaptiveTimeout(minimum: ticks, maximum: 4 * ticks)))
     reads.gatheringToForward.removeAll(keepingCapacity: true)
     send(.readIndex(context: name), to: leader)
   }
@@ -141,10 +152,20 @@ extension RaftNode {
     }
   }
 
+  /// Resends overdue requests under the same name. All copies left after the reads began, so the
+  /// response to any of them counts, however late.
   mutating func ageForwardedReads() {
-    for position in reads.forwarded.indices { reads.forwarded[position].age += 1 }
+    for position in reads.forwarded.indices {
+      reads.forwarded[position].age += 1
+      guard reads.forwarded[position].age >= reads.forwarded[position].resendTimeout.value
+      else { continue }
+      reads.forwarded[position].age = 0
+      reads.forwarded[position].resends += 1
+      reads.forwarded[position].resendTimeout.expire()
+      send(.readIndex(context: reads.forwarded[position].id), to: leader)
+    }
     // Oldest first, so those that waited too long stand in front.
-    while let first = reads.forwarded.first, first.age >= configuration.electionTicks {
+    while let first = reads.forwarded.first, first.resends >= Reads.maximumResends {
       actions.failedReads += first.contexts
       reads.forwarded.removeFirst()
     }

@@ -23,10 +23,7 @@ extension RaftNode {
   public mutating func persisted(index: LogIndex, term: Term) {
     let before = log.persisted
     log.persisted(index: index, term: term)
-    if log.persisted > before {
-      stalledTicks = 0
-      advanceCommit()
-    }
+    if log.persisted > before { advanceCommit() }
   }
 
   /// The state machine has everything up to `index`, which must have been delivered.
@@ -85,6 +82,16 @@ extension RaftNode {
   private mutating func sendAppend(
     to position: Int, previousIndex: LogIndex, previousTerm: Term, entries: [LogEntry]
   ) {
+    var entries = entries
+    if progress[position].state == .probe {
+      var bytes = 0
+      let fitting = entries.prefix {
+        bytes += $0.payload.count
+        return bytes <= configuration.maximumProbeBytes
+      }
+      progress[position].withholdsEntry = fitting.isEmpty && !entries.isEmpty
+      entries = Array(fitting)
+    }
     send(
       .append(
         previousIndex: previousIndex, previousTerm: previousTerm, entries: entries,
@@ -180,7 +187,8 @@ extension RaftNode {
     case .probe:
       // An answer from before the probe says nothing about what is sent next. Taken for the probe's
       // own, it would open the whole window to a follower that refuses all of it, again and again.
-      if advanced || progress[position].match == log.lastIndex {
+      let isEmptyProbe = progress[position].withholdsEntry && index + 1 == progress[position].next
+      if advanced || isEmptyProbe || progress[position].match == log.lastIndex {
         progress[position].becomeReplicate()
       }
     case .snapshot:

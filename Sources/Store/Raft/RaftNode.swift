@@ -1,3 +1,5 @@
+import AdaptiveTimeout
+
 /// One replica's part in the consensus: events in, actions out.
 ///
 /// A plain value without I/O, clock or threads. The shell feeds it ticks, messages, proposals and
@@ -30,8 +32,17 @@ public struct RaftNode: Sendable {
   var electionElapsed = 0
   var electionTimeout = 0
   var heartbeatElapsed = 0
-  /// Leader: ticks in which its own disk made no progress though it had work.
-  var stalledTicks = 0
+  var ticks: Int = 0
+  var syncs: SyncTracker = SyncTracker()
+  var speeds: [ReplicaID: PeerSpeed] = [:]
+  var liveness: [ReplicaID: PeerLiveness] = [:]
+  var handover: Handover
+  /// The votes for this replica in its term, while it has voted and knows no result; otherwise nil.
+  var ballots: Set<ReplicaID>?
+  /// The time for an election, which doubles with each one that has no result.
+  var electionBackoff: AdaptiveTimeout
+  /// Whether this replica has waited for another candidate since its last leader or term.
+  var hasYielded: Bool = false
   /// Leader: who is to take over; 0: nobody.
   var transferee: ReplicaID = 0
   var transferElapsed = 0
@@ -84,6 +95,8 @@ public struct RaftNode: Sendable {
     random = SplitMix64(
       seed: configuration.seed ^ (configuration.id &* 0xD6E8_FEB8_6659_FD93) ^ (term << 32))
     reads = Reads()
+    handover = Handover(electionTicks: configuration.electionTicks)
+    electionBackoff = configuration.adaptiveElectionTimeout
     adoptMembership()
     // What was promised before this start is not known.
     if configuration.lease != nil, term > 0 { promisedTicks = configuration.electionTicks }
@@ -132,12 +145,12 @@ public struct RaftNode: Sendable {
     taken.entries = log.takeUnwritten()
     let current = HardState(term: term, vote: vote, commit: log.committed)
     // The commit index is only a hint: it rides along, but is never itself a reason to sync.
-    if current.term != handedHardState.term || current.vote != handedHardState.vote
-      || (!taken.entries.isEmpty && current != handedHardState)
-    {
+    let isChanged = current.term != handedHardState.term || current.vote != handedHardState.vote
+    if isChanged || (!taken.entries.isEmpty && current != handedHardState) {
       taken.hardState = durable(current)
       handedHardState = current
     }
+    if taken.needsSync { syncs.handOut(hasNewVote: isChanged && vote != 0) }
     taken.committed = log.takeCommitted()
     return taken
   }
@@ -155,13 +168,12 @@ public struct RaftNode: Sendable {
 
   /// Time passes.
   public mutating func tick() {
+    tickTiming()
     ageForwardedReads()
     promisedTicks = max(0, promisedTicks - 1)
     switch role {
     case .leader: tickLeader()
-    case .follower, .preCandidate, .candidate:
-      electionElapsed += 1
-      if electionElapsed >= electionTimeout || isAlone { campaign() }
+    case .follower, .preCandidate, .candidate: tickElection()
     }
   }
 
@@ -188,6 +200,8 @@ public struct RaftNode: Sendable {
     // (dissertation §4.2.2).
     let peer = position(of: message.from)
     switch message.body {
+    case .append, .heartbeat, .appendResponse, .heartbeatResponse:
+      noteArrival(from: message.from, term: message.term)
     case .preVote(let lastIndex, let lastTerm):
       return handlePreVote(message, lastIndex: lastIndex, lastTerm: lastTerm)
     case .preVoteResponse(let granted):

@@ -89,7 +89,7 @@ public struct Message: Sendable, Hashable {
 /// own sync); `hardState` and `entries` go to disk in one sync; `messagesAfterPersist` leave only
 /// when that sync *and those of all earlier batches* are done, also where this batch itself has
 /// nothing to write: they vouch for what was handed out before. Then the shell calls `persisted`,
-/// once for each batch with entries, in the batches' order. `committed` entries are on this
+/// once for each batch with entries, in the batches' order, and `synced`. `committed` entries are on this
 /// replica's disk already, and are applied in order.
 public struct RaftActions: Sendable, Hashable {
   public var messages: [Message] = []

@@ -19,12 +19,15 @@ struct LastingSlowness: Sendable, CustomStringConvertible {
   var roundTrip: Int = 0
   /// The bandwidth of each link of a victim, in both directions; nil for no limit.
   var megabitsPerSecond: Int?
+  /// Whether small messages wait behind entries, as they do in a router's full queue.
+  var hasOneQueue: Bool
 
   /// Ticks have ten milliseconds, as in production.
   static func time(milliseconds: Int) -> Int { milliseconds * Simulation.tick / 10 }
 
   init(_ random: inout SimulationRandom) {
     victim = random.pick(Victim.allCases)
+    hasOneQueue = random.chance(50)
     let kind = random.next(in: 0...6)
     if kind < 3 || kind == 6 {
       sync = Self.time(milliseconds: random.pick([200, 350, 700, 1_000, 1_300, 2_000]))
@@ -45,5 +48,6 @@ struct LastingSlowness: Sendable, CustomStringConvertible {
     let unit = Self.time(milliseconds: 1)
     return "\(victim): syncs of \(sync / unit) ms, round trips of \(roundTrip / unit) ms"
       + (megabitsPerSecond.map { ", \($0) Mbit/s" } ?? "")
+      + (hasOneQueue ? ", one queue" : "")
   }
 }

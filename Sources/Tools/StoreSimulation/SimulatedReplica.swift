@@ -39,6 +39,8 @@ final class SimulatedReplica {
     case receive(PeerMessage, from: ReplicaID)
     case connectionLost(ReplicaID)
     case persisted(index: LogIndex, term: Term)
+    case synced(batches: Int, duration: Int)
+    case bytesArrived(from: ReplicaID)
     case commit(id: UInt64, Transaction)
     case barrier(id: UInt64)
     case snapshotArrived(SimulatedCheckpoint, from: ReplicaID, leaderTerm: Term)
@@ -88,6 +90,8 @@ final class SimulatedReplica {
   var writes: [Write] = []
   /// The batches whose sync is under way.
   var syncing: [ReplicaActions.Persist] = []
+  /// When that sync began, on its monotonic clock.
+  var syncBegan: Int = 0
   var isWriting = false
   var isInstalling = false
   var inbox: [Input] = []

@@ -44,7 +44,8 @@ extension Simulation {
       trace("client \(client) reads on \(replica.id)")
       give(.barrier(id: id), to: replica)
     }
-    schedule(.clientTimesOut(attempt), in: profile.clientTimeoutTicks * Self.tick)
+    // A client that stays at its replica waits for the store's own timeout.
+    schedule(.clientTimesOut(attempt), in: (clients[client].staysAt == 0 ? 40 : 6_000) * Self.tick)
   }
 
   /// Whom clients ask.

@@ -49,9 +49,10 @@ extension Simulation {
         LogRecord(term: $0.term, index: $0.index, kind: $0.kind.rawValue, payload: $0.payload)
       }
     }
-    let needsSync = batches.contains { $0.hardState != nil || !$0.entries.isEmpty }
+    let needsSync = batches.contains(where: \.needsSync)
     replica.isWriting = true
     replica.syncing = batches
+    replica.syncBegan = replica.clock(at: now)
     guard needsSync else { return release(replica) }
     do {
       try append(records, vote: vote, to: replica)
@@ -105,11 +106,15 @@ extension Simulation {
     replica.isWriting = false
     let batches = replica.syncing
     replica.syncing = []
-    for batch in batches {
-      send(batch.messages, from: replica)
-      if let last = batch.entries.last {
-        give(.persisted(index: last.index, term: last.term), to: replica)
-      }
+    let duration = replica.clock(at: now) - replica.syncBegan
+    for batch in batches { send(batch.messages, from: replica) }
+    var inputs: [SimulatedReplica.Input] = batches.compactMap(\.entries.last).map {
+      .persisted(index: $0.index, term: $0.term)
+    }
+    let count = batches.count(where: \.needsSync)
+    if count > 0 { inputs.insert(.synced(batches: count, duration: duration), at: 0) }
+    for input in inputs {
+      give(input, to: replica)
       guard life == replica.life else { return }
     }
     write(replica)

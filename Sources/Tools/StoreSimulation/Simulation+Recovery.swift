@@ -39,7 +39,7 @@ extension Simulation {
     case .snapshotArrived(let state, let from, let leaderTerm):
       take(state, from: from, leaderTerm: leaderTerm, replica)
     case .tick, .connectionLost, .persisted, .commit, .barrier, .snapshotSent, .entriesRead,
-      .transfer, .change:
+      .transfer, .change, .synced, .bytesArrived:
       break
     }
   }

@@ -119,6 +119,9 @@ extension Simulation {
       recordsMembership: true)
     // The oracle compares all states itself, and at once; but replicas must do so too.
     configuration.comparesStates = scenario == .anything
+    configuration.tickMilliseconds = Self.tick
+    configuration.slowestBytesPerTick /= scenario == .slowness ? LastingSlowness.byteScale : 1
+    configuration.raft.maximumProbeBytes = profile.maximumProbeBytes
     configuration.raft.lease = readsByLease ? Self.lease : nil
     return configuration
   }
@@ -153,6 +156,9 @@ extension Simulation {
       trace("replica \(replica.id) loses its connection to \(peer)")
       replica.core?.connectionLost(to: peer)
     case .persisted(let index, let term): replica.core?.persisted(index: index, term: term)
+    case .synced(let batches, let duration):
+      replica.core?.synced(batches: batches, milliseconds: duration)
+    case .bytesArrived(let peer): replica.core?.bytesArrived(from: peer)
     case .commit(let id, let transaction): replica.core?.propose(id: id, transaction: transaction)
     case .barrier(let id): replica.core?.readBarrier(id: id)
     case .snapshotArrived(let state, let from, let leaderTerm):
@@ -238,11 +244,16 @@ extension Simulation {
     oracle.reaches(replica.id, applied: applied, stateHash: hash)
   }
 
+  private func isUnderstood(_ message: OutgoingMessage, from id: ReplicaID) -> Bool {
+    guard case .probe = message.message, let old = profile.replicaWithoutProbes else { return true }
+    return id != old && message.to != old
+  }
+
   func send(_ messages: [OutgoingMessage], from replica: SimulatedReplica) {
     if failureAfter(messages, replica) {
       schedule(.fails(replica.id, life: replica.life), in: random.next(in: 0...30))
     }
-    for message in messages {
+    for message in messages where isUnderstood(message, from: replica.id) {
       for delay in arrivals(of: message, from: replica) {
         schedule(
           .input(message.to, .receive(message.message, from: replica.id), life: nil), in: delay)
@@ -283,7 +294,7 @@ extension Simulation {
       return "T\(message.term) \(message.body)"
     case .propose(let payloads): return "propose \(payloads.count)"
     case .refuse(let requestIDs, let reason): return "refuse \(requestIDs): \(reason)"
-    case .recoveryQuery, .recoveryAnswer, .stateRequest, .stateHash: return "\(message)"
+    case .recoveryQuery, .recoveryAnswer, .stateRequest, .stateHash, .probe: return "\(message)"
     }
   }
 }

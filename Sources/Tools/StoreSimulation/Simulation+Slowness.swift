@@ -23,6 +23,7 @@ struct SlownessRun {
   struct Connection: Hashable {
     var from: ReplicaID
     var to: ReplicaID
+    var carriesEntries: Bool
   }
 
   let slowness: LastingSlowness
@@ -80,7 +81,7 @@ extension Simulation {
     case .recovering: silenceLeader()
     case .silence:
       if !run.hasResumed { failSlowness("the timeouts did not return to their short values") }
-      restartClients()
+      for client in clients.indices { clients[client].operation = nil }
       schedule(.end, in: 0)
     }
   }
@@ -156,8 +157,11 @@ extension Simulation {
     slownessRun?.killed = leader.id
     crash(leader, losesPower: true, restartingIn: (3_600 * Self.second)...(3_600 * Self.second))
     for other in ids where other != leader.id && !isSilent {
-      let delay = arrival(.init(from: leader.id, to: other), bytes: 0)
-      schedule(.input(other, .connectionLost(leader.id), life: nil), in: delay)
+      for carriesEntries in [false, true] {
+        let delay = arrival(
+          .init(from: leader.id, to: other, carriesEntries: carriesEntries), bytes: 0)
+        schedule(.input(other, .connectionLost(leader.id), life: nil), in: delay)
+      }
     }
     // Lease reads delay every failover like a silent one.
     var limit = isSilent || readsByLease ? Self.second : Self.second / 5
@@ -217,7 +221,10 @@ extension Simulation {
   /// The delay of a message on a TCP connection, which loses and reorders nothing.
   func orderedArrivals(of message: OutgoingMessage, from id: ReplicaID) -> [Int] {
     guard !network.isCut(from: id, to: message.to) else { return [] }
-    return [arrival(.init(from: id, to: message.to), bytes: Self.entryBytes(of: message.message))]
+    let connection = SlownessRun.Connection(
+      from: id, to: message.to,
+      carriesEntries: message.message.carriesEntries || slownessRun?.slowness.hasOneQueue == true)
+    return [arrival(connection, bytes: Self.entryBytes(of: message.message))]
   }
 
   private func arrival(_ connection: SlownessRun.Connection, bytes: Int) -> Int {
@@ -229,6 +236,11 @@ extension Simulation {
     let delay = (isSlow ? slowness.roundTrip / 2 : 0) + random.next(in: network.weather.delay)
     let delivered = max(previous.delivered + 1, transmitted + delay)
     slownessRun?.connections[connection] = (transmitted, delivered)
+    // As `PeerFrameHandler` reports the parts of a large frame.
+    for time in stride(from: begun + 5 * Self.tick, to: transmitted, by: 5 * Self.tick) {
+      let input = SimulatedReplica.Input.bytesArrived(from: connection.from)
+      schedule(.input(connection.to, input, life: nil), in: time + delay - now)
+    }
     return delivered - now
   }
 

@@ -33,6 +33,8 @@ public struct SimulationMutant: Sendable, CustomStringConvertible {
       "the leader lease promise is forgotten", .forgetsPromise, .leaseReads, seeds: 60),
     SimulationMutant(
       "a lease ignores clock drift", .ignoresClockRates, .leaseReads, seeds: 60),
+    SimulationMutant(
+      "a lease follows the adaptive timeout", .leaseFollowsEstimate, .leaseReads, seeds: 60),
   ]
 
   /// Runs its seeds until a check fails.

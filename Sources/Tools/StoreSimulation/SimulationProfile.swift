@@ -1,3 +1,5 @@
+import Raft
+
 /// Which troubles a seed has in store. Each seed leaves some out, since rare combinations come
 /// up only where others don't drown them (swarm testing, Groce et al. 2012).
 struct SimulationProfile: Sendable {
@@ -32,7 +34,9 @@ struct SimulationProfile: Sendable {
   var founders: Int = 3
   var deadlineTicks: Int = 60
   var resendTicks: Int = 8
-  var clientTimeoutTicks: Int = 40
+  var maximumProbeBytes: Int = 4 << 10
+  /// A replica whose connections carry no probes, as those of 0.6.0.
+  var replicaWithoutProbes: ReplicaID?
   var slowness: LastingSlowness?
 
   init(
@@ -68,6 +72,7 @@ struct SimulationProfile: Sendable {
       thinkTime = 3_000...10_000
     case .leaseReads:
       faults = [.crash, .powerLoss, .transfer, .weather, .connectionNotice, .members, .heal]
+      faults += [.slowDisk, .flap]
       faultInterval = 10_000...60_000
       replicas = random.pick([3, 3, 4, 5])
       ticks = random.next(in: 300...500)
@@ -80,10 +85,12 @@ struct SimulationProfile: Sendable {
       (founders, clients, watches) = (replicas, replicas, 0)
       // As `ReplicaConfiguration` has them. The scenario ends by itself.
       (electionTicks, heartbeatTicks, deadlineTicks, resendTicks) = (30, 8, 500, 50)
-      (ticks, clientTimeoutTicks) = (360_000, 6_000)
+      ticks = 360_000
       maximumLogBytes = (8 << 20) / LastingSlowness.byteScale
       maximumUnappliedBytes = (16 << 20) / LastingSlowness.byteScale
       maximumAppendBytes = (512 << 10) / LastingSlowness.byteScale
+      maximumProbeBytes = (4 << 10) / LastingSlowness.byteScale
+      replicaWithoutProbes = nil
       maximumInFlightAppends = 64
       segmentBytes = 128_000
       checkpointInterval = 500_000...1_000_000
@@ -111,5 +118,7 @@ struct SimulationProfile: Sendable {
     thinkTime = random.pick([50...500, 500...3_000, 1_000...6_000])
     valueBytes = random.pick([8, 60, 600])
     noticesConnections = random.chance(60)
+    maximumProbeBytes = random.pick([100, 4 << 10])
+    replicaWithoutProbes = random.pick([nil, nil, nil, 2])
   }
 }

@@ -42,6 +42,7 @@ struct Cores {
         if let last = actions.persist?.entries.last {
           cores[id]?.persisted(index: last.index, term: last.term)
         }
+        if actions.persist?.needsSync == true { cores[id]?.synced(batches: 1, milliseconds: 0) }
         for message in actions.messages + (actions.persist?.messages ?? [])
         where !unreachable.contains(message.to) && !unreachable.contains(id) {
           cores[message.to]?.receive(message.message, from: id)

@@ -21,6 +21,8 @@ import Testing
     raft(.heartbeat(commit: 5, readContext: .max)), raft(.heartbeatResponse(readContext: 6)),
     raft(.snapshot(index: 10, term: 2)), raft(.readIndex(context: .max)),
     raft(.readIndexResponse(context: 3, index: 4)), raft(.timeoutNow),
+    .probe(sentAt: .max, isResponse: true, SpeedReport(sync: 2_000, commit: 0)),
+    .probe(sentAt: 1, isResponse: false, SpeedReport(sync: 0, commit: nil)),
   ]
 
   static let frames: [PeerFrame] = [

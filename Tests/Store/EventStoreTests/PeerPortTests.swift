@@ -40,7 +40,7 @@ import Testing
       becameWritable: { _ in }, version: version)
     return try await dialer.dial(
       peer: to, host: "127.0.0.1", port: replica.listenPort, purpose: .messages
-    ).get()
+    ).get().channel
   }
 
   private func expectRefusal(

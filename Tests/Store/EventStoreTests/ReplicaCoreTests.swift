@@ -30,7 +30,8 @@ import Testing
     cores.unreachable = [2, 3]
     request.requestID = 8
     cores.input(1) { $0.propose(id: 12, transaction: request) }
-    cores.tick(90)
+    // Deadlines run at their full rate once the leader has stepped down.
+    cores.tick(110)
     cores.input(1) { $0.propose(id: 13, transaction: request) }
     cores.tick(15)
     #expect(cores.completions[1]?.map(\.id) == [12])

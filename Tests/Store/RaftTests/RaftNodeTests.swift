@@ -323,13 +323,14 @@ import Testing
     accept(&node, 1)
     _ = node.propose([[1]])
     _ = node.takeActions()
+    for peer in ReplicaID(2)...3 { accept(&node, from: peer, 2) }
     var bodies: [Message.Body] = []
-    for _ in 0..<40 where node.status.role == .leader {
+    for _ in 0..<40 where !bodies.contains(.timeoutNow) {
       node.tick()
       node.step(Message(from: 2, to: 1, term: 1, body: .heartbeatResponse(readContext: 0)))
       bodies += node.takeActions().messages.filter { $0.to == 2 }.map(\.body)
     }
-    #expect(node.status.role == .follower)
+    #expect(node.propose([[2]]) == nil)
     #expect(bodies.contains(.timeoutNow))
   }
 

@@ -135,8 +135,8 @@ import Testing
       """)
   }
 
-  /// The question or its answer vanished: the follower says so after an election timeout.
-  @Test func aLostReadFails() {
+  /// The question or its answer vanished: the follower asks again after an election timeout.
+  @Test func aLostReadIsSentAgain() {
     expectTranscript(
       """
       > cluster 1 2 3
@@ -146,7 +146,10 @@ import Testing
       > drop 2 1
       > tick 2 9
       > tick 2
-        2 read 4 failed
+      > run
+        2>1 T1 readIndex
+        1>2 T1 readIndexResponse 1
+        2 read 4 at 1
       """)
   }
 }

@@ -183,6 +183,7 @@ struct Transcript {
       replicas[id]?.waiting.removeFirst()
       replicas[id]?.disk.write(actions)
       for message in actions.messagesAfterPersist { send(message) }
+      if actions.needsSync { replicas[id]?.node.synced(batches: 1, recentTicks: 0) }
       if let last = actions.entries.last {
         act(id) { $0.persisted(index: last.index, term: last.term) }
       }

@@ -56,8 +56,9 @@ import Testing
 
   /// 2183: a storm of appends, each refused one begetting many. The others: the only replica with the
   /// entry that removes it had the best log, and did not stand. 426310: a replica that lagged never
-  /// told its state's hash, so another one's that had changed was not noticed.
-  @Test(arguments: [2_183, 4_113, 22_383, 47_497, 99_987, 426_310] as [UInt64])
+  /// told its state's hash, so another one's that had changed was not noticed. 368: the pre-votes
+  /// of a replica that heard nothing kept a slow one from ever standing.
+  @Test(arguments: [368, 2_183, 4_113, 22_383, 47_497, 99_987, 426_310] as [UInt64])
   func whatOnceFailedDoesNotFailAgain(seed: UInt64) {
     let outcome = runSimulation(seed: seed)
     #expect(outcome.succeeded, "\(outcome)")

@@ -16,6 +16,20 @@ public enum PeerMessage: Sendable, Hashable {
   case stateRequest(atLeast: LogIndex)
   /// The hash of the sender's state after entry `index`. See `StateComparison`.
   case stateHash(index: LogIndex, hash: UInt64)
+  /// Measures the round trip: the response repeats `sentAt`, a time on the prober's clock. 0.6.0
+  /// cannot read it. See `PeerProbes`.
+  case probe(sentAt: UInt64, isResponse: Bool, SpeedReport)
+
+  /// Whether it can be large. All other messages take the connection that has no entries.
+  public var carriesEntries: Bool {
+    switch self {
+    case .propose: return true
+    case .raft(let message):
+      if case .append = message.body { return true }
+      return false
+    default: return false
+    }
+  }
 }
 
 /// Why a leader refused forwarded transactions.

@@ -14,7 +14,6 @@ struct PendingBarriers: Sendable {
 
   private struct Round: Sendable {
     var barriers: [Barrier]
-    var sentAt: Int
   }
 
   /// Bounds the rounds that one busy replica has on their way.
@@ -37,11 +36,11 @@ struct PendingBarriers: Sendable {
   }
 
   /// Begins a round for all that wait, if one may begin.
-  mutating func startRound(now: Int) -> UInt64? {
+  mutating func startRound() -> UInt64? {
     guard !waiting.isEmpty, rounds.count < Self.maximumRounds else { return nil }
     let context = nextContext
     nextContext += 1
-    rounds[context] = Round(barriers: waiting, sentAt: now)
+    rounds[context] = Round(barriers: waiting)
     waiting = []
     return context
   }
@@ -49,11 +48,6 @@ struct PendingBarriers: Sendable {
   /// Gives up all rounds: their callers go into the next one.
   mutating func requeueRounds() {
     for context in rounds.keys.sorted() { requeue(context) }
-  }
-
-  /// Gives up rounds begun at `time` or before: their messages may be lost.
-  mutating func requeueRounds(sentUntil time: Int) {
-    for context in rounds.filter({ $0.value.sentAt <= time }).keys.sorted() { requeue(context) }
   }
 
   private mutating func requeue(_ context: UInt64) {

@@ -153,14 +153,18 @@ struct PendingProposals: Sendable {
     unsent = order.filter { self[$0] != nil }
   }
 
-  /// What was last sent at `time` or before is to be sent again: it may be lost.
-  mutating func markUnsent(sentUntil time: Int) {
+  /// The proposals that were sent and meet a condition, in the callers' order.
+  func sent(where condition: (Waiting) -> Bool) -> [Proposal] {
     let waiting = Set(unsent.map(\.id))
-    let lost = order.filter { place in
-      guard !waiting.contains(place.id), let found = self[place] else { return false }
-      return found.sentAt <= time
+    return order.compactMap { place in
+      guard !waiting.contains(place.id), let found = self[place], condition(found) else { return nil }
+      return found.proposal
     }
-    unsent += lost
+  }
+
+  /// Has proposals from `sent(where:)` sent again: they may be lost.
+  mutating func markUnsent(_ lost: [Proposal]) {
+    unsent += lost.map { Place(requestID: $0.requestID, id: $0.id) }
   }
 
   /// What is to be sent, in the callers' order; the caller sends it or puts it back.

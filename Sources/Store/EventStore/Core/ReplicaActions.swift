@@ -4,7 +4,7 @@ import Raft
 /// What the shell does after inputs were put into a `ReplicaCore`.
 ///
 /// `messages` may leave at once. `persist` goes to the log in one append and one sync; only then
-/// may its `messages` leave, and the shell calls `persisted`. `applied` is in log order; it is
+/// may its `messages` leave, and the shell calls `persisted` and `synced`. `applied` is in log order; it is
 /// published to readers and watchers before `completions` and `barriers` are answered.
 public struct ReplicaActions: Sendable {
   /// What must be on disk together.
@@ -14,6 +14,9 @@ public struct ReplicaActions: Sendable {
     public var entries: [LogEntry]
     /// Leave only once all this is durable.
     public var messages: [OutgoingMessage]
+
+    /// False if it has only messages, which wait for earlier batches.
+    public var needsSync: Bool { hardState != nil || !entries.isEmpty }
 
     public init(hardState: HardState?, entries: [LogEntry], messages: [OutgoingMessage]) {
       self.hardState = hardState

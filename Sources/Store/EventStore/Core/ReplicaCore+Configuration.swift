@@ -3,11 +3,16 @@ import Raft
 extension ReplicaCore {
   public struct Configuration: Sendable {
     public var raft: RaftConfiguration
-    /// Ticks after which an unanswered proposal or barrier fails as unavailable.
+    /// Ticks after which an unanswered proposal or barrier fails as unavailable, at least; see
+    /// `ReplicaCore.requestTimeoutTicks`.
     public var deadlineTicks: Int
-    /// Ticks after which an unanswered proposal or barrier is sent again to the same leader:
+    /// Ticks after which an unanswered proposal is sent again to the same leader, at least:
     /// its message may have been lost.
     public var resendTicks: Int
+    /// The lowest rate of a link, below which a large proposal is sent again while still in flight.
+    public var slowestBytesPerTick: Int = 1 << 10
+    /// The length of a tick on `ReplicaCore.clockMilliseconds`.
+    public var tickMilliseconds: Int = 10
     /// Unanswered proposals and barriers beyond this number are refused.
     public var maximumPending: Int
     /// Encoded bytes of unanswered proposals beyond which more are refused.

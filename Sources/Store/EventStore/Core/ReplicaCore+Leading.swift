@@ -15,23 +15,13 @@ extension ReplicaCore {
 
   /// A leader with a full disk hands over, also one that was full when it was elected.
   mutating func relieve() {
-    guard refusesProposals, now >= nextRelief, let successor = bestSuccessor() else { return }
+    guard refusesProposals, now >= nextRelief, let successor = raft.bestSuccessor else { return }
     nextRelief = now + Self.reliefTicks
     raft.transferLeadership(to: successor)
   }
 
   public mutating func transferLeadership(to peer: ReplicaID? = nil) {
-    guard let target = peer ?? bestSuccessor() else { return }
+    guard let target = peer ?? raft.bestSuccessor else { return }
     raft.transferLeadership(to: target)
-  }
-
-  /// The follower that has the most of the log.
-  private func bestSuccessor() -> ReplicaID? {
-    let status = raft.status
-    guard status.role == .leader else { return nil }
-    return status.peers.filter {
-      $0.id != status.id && $0.recentlyActive && raft.membership.voters.contains($0.id)
-    }
-    .max { ($0.match, $1.id) < ($1.match, $0.id) }?.id
   }
 }

@@ -41,7 +41,7 @@ extension ReplicaCore {
     proposals.insert(
       PendingProposals.Proposal(
         id: id, requestID: transaction.requestID, transaction: transaction, payload: payload,
-        deadline: now + configuration.deadlineTicks))
+        deadline: deadlines.deadline))
   }
 
   /// Why a transaction would take the state beyond its bounds. What makes it smaller, or leaves it
@@ -87,7 +87,7 @@ extension ReplicaCore {
             .unavailable("\(barriers.count) reads are already pending on this replica; try again"))))
       return
     }
-    barriers.insert(.init(id: id, deadline: now + configuration.deadlineTicks))
+    barriers.insert(.init(id: id, deadline: deadlines.deadline))
   }
 
   /// A follower's transactions. If this replica doesn't lead (any more) they are dropped: the
@@ -130,12 +130,11 @@ extension ReplicaCore {
 
   /// Hands unsent proposals to the leader, whoever that is now.
   mutating func dispatchProposals() {
-    guard !proposals.isEmpty else { return }
+    guard !proposals.isEmpty, raft.leader != 0 else { return }
     if raft.leader != sentTo.leader || raft.term != sentTo.term {
       sentTo = (raft.leader, raft.term)
       proposals.markAllUnsent()
     }
-    guard raft.leader != 0 else { return }
     let unsent = proposals.takeUnsent(now: now)
     guard !unsent.isEmpty else { return }
     if raft.leader == configuration.raft.id {
@@ -186,7 +185,7 @@ extension ReplicaCore {
 
   mutating func dispatchBarriers() {
     guard !barriers.isEmpty, raft.leader != 0 else { return }
-    if let context = barriers.startRound(now: now) { raft.readIndex(context: context) }
+    if let context = barriers.startRound() { raft.readIndex(context: context) }
   }
 
   // MARK: Answers
@@ -222,20 +221,35 @@ extension ReplicaCore {
   /// Each tick: fails what waited too long, sends again what may be lost.
   mutating func expire() {
     guard hasPending else { return }
-    for proposal in proposals.removeExpired(now: now) {
+    deadlines.tick(timeoutTicks: requestTimeoutTicks)
+    for proposal in proposals.removeExpired(now: deadlines.now) {
       complete(proposal, .failure(.unavailable(unavailableReason)))
     }
-    for id in barriers.removeExpired(now: now) {
+    for id in barriers.removeExpired(now: deadlines.now) {
       actions.barriers.append(.init(id: id, result: .failure(.unavailable(unavailableReason))))
     }
-    guard now % max(1, configuration.resendTicks / 4) == 0 else { return }
-    proposals.markUnsent(sentUntil: now - configuration.resendTicks)
-    barriers.requeueRounds(sentUntil: now - configuration.resendTicks)
+    if now % max(1, configuration.resendTicks / 4) == 0 { resendLostProposals() }
+  }
+
+  /// A proposal in this replica's log is only slow, and so may be one behind a large message.
+  private mutating func resendLostProposals() {
+    guard raft.leader != 0, leaderBusyAt < now - configuration.resendTicks else { return }
+    let overdue = proposals.sent { waiting in
+      let ticks = resendTicks(bytes: waiting.proposal.payload.count, attempts: waiting.attempts)
+      return now - waiting.sentAt >= ticks
+    }
+    guard !overdue.isEmpty else { return }
+    let appended = Set(raft.unappliedEntries.compactMap { TransactionCodec.requestID(of: $0.payload) })
+    proposals.markUnsent(overdue.filter { !appended.contains($0.requestID) })
   }
 
   private var unavailableReason: String {
     if refusesProposals, raft.role == .leader {
       return "\(fullDisk) is full; writes resume when space is freed"
+    }
+    if raft.pendingSyncTicks >= configuration.deadlineTicks {
+      return "the disk of replica \(configuration.raft.id) has not completed a sync for "
+        + "\(syncMilliseconds / 1_000) s; check that disk, or use another server"
     }
     return raft.status.leader == 0
       ? "no leader: a quorum of replicas is unreachable"

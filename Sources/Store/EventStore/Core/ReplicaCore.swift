@@ -1,3 +1,4 @@
+import AdaptiveTimeout
 import Keyspace
 import Raft
 
@@ -25,12 +26,18 @@ public struct ReplicaCore: Sendable {
   var nextRelief = 0
 
   var now: Int = 0
+  var deadlines: DeadlineClock = DeadlineClock()
+  var probes: PeerProbes = PeerProbes()
+  /// Twice the peak of the recent syncs, in milliseconds.
+  var syncTimeout: AdaptiveTimeout = AdaptiveTimeout(minimum: 1, maximum: 1 << 30)
+  /// The last tick in which a large message from the leader was arriving.
+  var leaderBusyAt: Int = .min
   var identifiers: SplitMix64
   var decoder = TransactionDecoder()
   var proposals = PendingProposals()
   var barriers = PendingBarriers()
   var comparison: StateComparison
-  /// See `RaftNode.clockMilliseconds`.
+  /// See `RaftNode.clockMilliseconds`. It also times the probes.
   public var clockMilliseconds: UInt64 {
     get { raft.clockMilliseconds }
     set { raft.clockMilliseconds = newValue }
@@ -78,6 +85,7 @@ public struct ReplicaCore: Sendable {
   public mutating func tick() {
     now += 1
     raft.tick()
+    tickProbes()
     expire()
     relieve()
     tickMembership()
@@ -114,6 +122,8 @@ public struct ReplicaCore: Sendable {
       // Asked for again until it has come, so nothing is kept in mind here.
       if applied >= atLeast { actions.snapshotsNeeded.append(peer) }
     case .stateHash(let index, let hash): comparison.heard(index, hash: hash, from: peer)
+    case .probe(let sentAt, let isResponse, let report):
+      probed(by: peer, sentAt: sentAt, isResponse: isResponse, report: report)
     case .recoveryAnswer: break
     }
   }
@@ -140,6 +150,7 @@ public struct ReplicaCore: Sendable {
 
   /// The connection from or to `peer` broke: if it leads, it may be dead.
   public mutating func connectionLost(to peer: ReplicaID) {
+    forgetSpeed(of: peer)
     raft.connectionLost(to: peer)
     // What was on its way to the leader may be lost with the connection.
     if peer == sentTo.leader { proposals.markAllUnsent() }

@@ -64,7 +64,9 @@ final class HistoryService: Sendable {
   }
 
   private func open(seeing revision: Revision) throws(StoreError) -> HistoryReader {
-    let deadline = monotonicNanoseconds() + Self.followNanoseconds
+    // The projection may be in a checkpoint, which takes several syncs.
+    let syncs = 6 * projector.statistics.lastSyncNanoseconds
+    let deadline = monotonicNanoseconds() + Self.followNanoseconds + syncs
     guard projector.wait(for: revision, untilNanoseconds: deadline) else {
       throw .unavailable("the projection has not yet written revision \(revision); try again")
     }

@@ -10,11 +10,18 @@ struct PeerRefusal: Error, CustomStringConvertible {
   var description: String
 }
 
+/// A connection that the peer has welcomed.
+struct PeerConnection: Sendable {
+  var channel: any Channel
+  /// Whether both ends negotiated `PeerFrame.extendedProtocol`.
+  var isExtended: Bool
+}
+
 /// Makes connections to peers: TCP, TLS, and the greeting.
 struct PeerDialer: Sendable {
   /// Linux' TCP_USER_TIMEOUT: how long sent bytes may stay unacknowledged before the connection
   /// counts as broken.
-  private static let userTimeout = ChannelOptions.Types.SocketOption(
+  static let userTimeout = ChannelOptions.Types.SocketOption(
     level: .tcp, name: .init(rawValue: 18))
 
   var eventLoop: any EventLoop
@@ -26,24 +33,35 @@ struct PeerDialer: Sendable {
   /// Of the protocol; tests greet with others.
   var version = PeerFrame.protocolVersion
 
+  /// The shortest timeout of a dial, which takes three round trips.
+  static let shortestTimeoutMilliseconds: Int = 5_000
+
   /// Succeeds once the peer has bidden welcome. What it says later goes to `frames`.
+  ///
+  /// - Parameter timeoutMilliseconds: For the dial, which then fails with `connectTimeout`, and
+  ///   later for unacknowledged bytes.
   func dial(
     peer: ReplicaID, host: String, port: Int, purpose: PeerHello.Purpose,
+    timeoutMilliseconds: Int = PeerDialer.shortestTimeoutMilliseconds,
     frames: (@Sendable (PeerFrame) -> Void)? = nil
-  ) -> EventLoopFuture<any Channel> {
-    let welcomed = eventLoop.makePromise(of: (any Channel).self)
+  ) -> EventLoopFuture<PeerConnection> {
+    let welcomed = eventLoop.makePromise(of: PeerConnection.self)
+    let timeout = TimeAmount.milliseconds(Int64(timeoutMilliseconds))
     let hello = PeerHello(
       version: version, clusterID: clusterID, from: id, to: peer, purpose: purpose)
     ClientBootstrap(group: eventLoop)
-      .connectTimeout(.seconds(2))
+      // Beyond four seconds, TCP's backoff would delay the end of a partition.
+      .connectTimeout(min(.seconds(4), .nanoseconds(timeout.nanoseconds / 5 * 2)))
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelOption(Self.userTimeout, value: 5_000)
+      .channelOption(Self.userTimeout, value: timeoutMilliseconds)
       .channelOption(.socketOption(.so_keepalive), value: 1)
       .channelOption(
         .writeBufferWaterMark, value: .init(low: 1 << 20, high: 4 << 20)
       )
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
+          // A welcome after the timeout would leave an open connection that nothing uses.
+          welcomed.futureResult.whenFailure { _ in channel.close(promise: nil) }
           let pipeline = channel.pipeline.syncOperations
           try pipeline.addHandler(NIOSSLClientHandler(context: tls.client, serverHostname: nil))
           try pipeline.addHandler(
@@ -56,9 +74,7 @@ struct PeerDialer: Sendable {
       }
       .connect(host: host, port: port)
       .cascadeFailure(to: welcomed)
-    eventLoop.scheduleTask(in: .seconds(5)) {
-      welcomed.fail(PeerRefusal(description: "peer \(peer) did not respond to the handshake"))
-    }
+    eventLoop.scheduleTask(in: timeout) { welcomed.fail(ChannelError.connectTimeout(timeout)) }
     return welcomed.futureResult
   }
 }
@@ -69,13 +85,14 @@ final class PeerClientHandler: ChannelInboundHandler {
   typealias OutboundOut = ByteBuffer
 
   private let hello: PeerHello
-  private let welcomed: EventLoopPromise<any Channel>
+  private let welcomed: EventLoopPromise<PeerConnection>
   private let frames: (@Sendable (PeerFrame) -> Void)?
   private let becameWritable: @Sendable () -> Void
   private var isWelcome = false
+  private var isExtended: Bool = false
 
   init(
-    hello: PeerHello, welcomed: EventLoopPromise<any Channel>,
+    hello: PeerHello, welcomed: EventLoopPromise<PeerConnection>,
     frames: (@Sendable (PeerFrame) -> Void)?, becameWritable: @escaping @Sendable () -> Void
   ) {
     self.hello = hello
@@ -85,7 +102,8 @@ final class PeerClientHandler: ChannelInboundHandler {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    if case .handshakeCompleted = event as? TLSUserEvent {
+    if case .handshakeCompleted(let negotiated) = event as? TLSUserEvent {
+      isExtended = negotiated == PeerFrame.extendedProtocol
       let certificate = try? context.channel.pipeline.syncOperations.nioSSL_peerCertificate()
       guard PeerTLS.certificate(certificate, names: hello.to) else {
         fail(context, "its certificate is not that of peer-\(hello.to)")
@@ -102,7 +120,7 @@ final class PeerClientHandler: ChannelInboundHandler {
     switch unwrapInboundIn(data) {
     case .welcome where !isWelcome:
       isWelcome = true
-      welcomed.succeed(context.channel)
+      welcomed.succeed(PeerConnection(channel: context.channel, isExtended: isExtended))
     case .refusal(let reason): fail(context, "it rejected this replica: \(reason)")
     case let frame where isWelcome && frames != nil: frames?(frame)
     default: fail(context, "it sent an unexpected frame")

@@ -7,6 +7,8 @@ struct PeerHello: Sendable, Hashable {
     case messages = 0
     /// The state, as a stream of its own so that it never delays messages.
     case snapshot = 1
+    /// Messages without entries; see `PeerLane`. Needs `PeerFrame.extendedProtocol`.
+    case lane = 2
   }
 
   var version: UInt16
@@ -45,6 +47,9 @@ enum PeerFrame: Sendable, Hashable {
 
   /// Raise with every change that an older replica would misread.
   static let protocolVersion: UInt16 = 3
+  /// The ALPN name by which both ends of a connection show that they read probes and accept a
+  /// lane. 0.6.0 negotiates no name.
+  static let extendedProtocol: String = "taffrail-peer/3.1"
   /// "TFRL" followed by "PEER".
   static let magic: UInt64 = 0x5446_524C_5045_4552
   static let maximumBytes = 64 << 20

@@ -1,3 +1,4 @@
+import AdaptiveTimeout
 import Logging
 import NIOCore
 import NIOPosix
@@ -43,6 +44,12 @@ final class PeerLink: @unchecked Sendable {
   private var delayMilliseconds = PeerLink.firstDelayMilliseconds
   private var backlog: [PeerMessage] = []
   private var backlogBytes = 0
+  /// Present while the link is connected to a peer with `PeerFrame.extendedProtocol`.
+  private var lane: PeerLane?
+  private var dialTimeout: AdaptiveTimeout = AdaptiveTimeout(
+    minimum: PeerDialer.shortestTimeoutMilliseconds, maximum: 20_000)
+  /// The duration of the last successful dial.
+  private var dialDuration: TimeAmount = .zero
 
   init(
     peer: ReplicaConfiguration.Peer, eventLoop: any EventLoop, dialer: PeerDialer, logger: Logger,
@@ -66,7 +73,7 @@ final class PeerLink: @unchecked Sendable {
   }
 
   /// The address of the current or next connection.
-  var dialedAddress: (host: String, port: Int) {
+  private var dialedAddress: (host: String, port: Int) {
     eventLoop.preconditionInEventLoop()
     return (dialsObservedHost ? observedHost ?? host : host, port)
   }
@@ -105,22 +112,39 @@ final class PeerLink: @unchecked Sendable {
       return
     }
     state = .connecting
-    dialer.dial(peer: peer, host: dialedAddress.host, port: port, purpose: .messages).whenComplete {
-      result in
+    let begun = NIODeadline.now()
+    dial(.messages).whenComplete { result in
       self.eventLoop.preconditionInEventLoop()
       switch result {
-      case .success(let channel): self.connected(channel)
+      case .success(let connection): self.connected(connection, after: .now() - begun)
       case .failure(let error): self.failed(error)
       }
     }
   }
 
-  private func connected(_ channel: any Channel) {
+  func dial(
+    _ purpose: PeerHello.Purpose, frames: (@Sendable (PeerFrame) -> Void)? = nil
+  ) -> EventLoopFuture<PeerConnection> {
+    dialer.dial(
+      peer: peer, host: dialedAddress.host, port: port, purpose: purpose,
+      timeoutMilliseconds: dialTimeout.value, frames: frames)
+  }
+
+  private func connected(_ connection: PeerConnection, after duration: TimeAmount) {
+    let channel = connection.channel
     guard case .connecting = state else {
       channel.close(promise: nil)
       return
     }
     state = .ready(channel)
+    dialDuration = duration
+    // Dials are rare, so only the newest one says anything about the link.
+    dialTimeout.reset()
+    dialTimeout.observe(Int(duration.nanoseconds / 1_000_000))
+    channel.setOption(PeerDialer.userTimeout, value: dialTimeout.value).whenFailure { _ in }
+    if connection.isExtended {
+      lane = PeerLane(eventLoop: eventLoop) { self.dial(.lane).map(\.channel) }
+    }
     lostAt = nil
     delayMilliseconds = Self.firstDelayMilliseconds
     logger.info("connected to a peer", metadata: ["peer": "\(peer)"])
@@ -129,6 +153,7 @@ final class PeerLink: @unchecked Sendable {
       self.eventLoop.preconditionInEventLoop()
       guard case .ready(let current) = self.state, current === channel else { return }
       self.logger.info("lost the connection to a peer", metadata: ["peer": "\(self.peer)"])
+      self.lane.take()?.close()
       self.backlog = []
       self.backlogBytes = 0
       self.lostAt = .now()
@@ -146,7 +171,11 @@ final class PeerLink: @unchecked Sendable {
       delayMilliseconds = Self.refusedDelayMilliseconds
     } else {
       logger.debug("cannot reach a peer", metadata: ["peer": "\(peer)", "error": "\(error)"])
-      if let lostAt, NIODeadline.now() - lostAt < .seconds(1) { died?(peer) }
+      if case .connectTimeout? = error as? ChannelError {
+        dialTimeout.expire()
+      } else if let lostAt, NIODeadline.now() - lostAt < .seconds(1) + dialDuration {
+        died?(peer)
+      }
     }
     lostAt = nil
     dialsObservedHost = observedHost != nil && !dialsObservedHost
@@ -169,6 +198,15 @@ final class PeerLink: @unchecked Sendable {
   func send(_ messages: [PeerMessage]) {
     eventLoop.preconditionInEventLoop()
     guard case .ready(let channel) = state else { return }
+    var messages = messages
+    if lane == nil {
+      messages.removeAll { if case .probe = $0 { true } else { false } }
+    } else if let laneChannel = lane?.channel {
+      let small = messages.filter { !$0.carriesEntries }
+      if !small.isEmpty, laneChannel.isWritable { write(small, to: laneChannel) }
+      messages.removeAll { !$0.carriesEntries }
+    }
+    if messages.isEmpty { return }
     guard channel.isWritable, backlog.isEmpty else {
       keep(messages)
       return
@@ -218,6 +256,7 @@ final class PeerLink: @unchecked Sendable {
     eventLoop.preconditionInEventLoop()
     let previous = state
     state = .closed
+    lane.take()?.close()
     switch previous {
     case .ready(let channel): channel.close(promise: nil)
     case .waiting(let retry): retry.cancel()
@@ -232,7 +271,7 @@ extension PeerMessage {
     switch self {
     case .propose(let payloads): payloads.reduce(16) { $0 + $1.count + 8 }
     case .refuse(let requestIDs, _): 16 + requestIDs.count * 8
-    case .recoveryQuery, .recoveryAnswer, .stateRequest, .stateHash: 64
+    case .recoveryQuery, .recoveryAnswer, .stateRequest, .stateHash, .probe: 64
     case .raft(let message):
       if case .append(_, _, let entries, _) = message.body {
         entries.reduce(64) { $0 + $1.payload.count + 24 }

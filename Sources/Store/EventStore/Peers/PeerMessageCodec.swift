@@ -6,7 +6,7 @@ import Raft
 enum PeerMessageCodec {
   private enum Kind: UInt8 {
     case propose = 1
-    case refuse, recoveryQuery, recoveryAnswer, stateRequest, stateHash
+    case refuse, recoveryQuery, recoveryAnswer, stateRequest, stateHash, probe
     case preVote = 16
     case preVoteResponse, requestVote, voteResponse, append, appendResponse, heartbeat
     case heartbeatResponse, snapshot, readIndex, readIndexResponse, timeoutNow
@@ -37,6 +37,11 @@ enum PeerMessageCodec {
     case .stateHash(let index, let hash):
       buffer.writeKind(Kind.stateHash.rawValue)
       buffer.writeMultipleIntegers(index, hash)
+    case .probe(let sentAt, let isResponse, let report):
+      buffer.writeKind(Kind.probe.rawValue)
+      buffer.writeFlag(isResponse)
+      buffer.writeFlag(report.commit != nil)
+      buffer.writeMultipleIntegers(sentAt, report.sync, report.commit ?? 0)
     case .raft(let message): encode(message, into: &buffer)
     }
   }
@@ -116,6 +121,13 @@ enum PeerMessageCodec {
     case .stateRequest: return .stateRequest(atLeast: try buffer.takeNumber())
     case .stateHash:
       return .stateHash(index: try buffer.takeNumber(), hash: try buffer.take())
+    case .probe:
+      let (isResponse, canLead) = (try buffer.takeFlag(), try buffer.takeFlag())
+      let sentAt: UInt64 = try buffer.take()
+      let (sync, commit): (UInt32, UInt32) = (try buffer.take(), try buffer.take())
+      return .probe(
+        sentAt: sentAt, isResponse: isResponse,
+        SpeedReport(sync: sync, commit: canLead ? commit : nil))
     default:
       let from: UInt64 = try buffer.take()
       let to: UInt64 = try buffer.take()
@@ -171,7 +183,7 @@ enum PeerMessageCodec {
     case .readIndexResponse:
       return .readIndexResponse(context: try buffer.take(), index: try buffer.takeNumber())
     case .timeoutNow: return .timeoutNow
-    case .propose, .refuse, .recoveryQuery, .recoveryAnswer, .stateRequest, .stateHash:
+    case .propose, .refuse, .recoveryQuery, .recoveryAnswer, .stateRequest, .stateHash, .probe:
       throw PeerFrameError("not a Raft message")
     }
   }

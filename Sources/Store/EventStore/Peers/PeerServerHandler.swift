@@ -14,6 +14,7 @@ final class PeerServerHandler: ChannelInboundHandler {
   private enum State {
     case awaitingHello(Scheduled<Void>?)
     case messages(from: ReplicaID)
+    case lane(from: ReplicaID)
     case snapshot(any SnapshotStream)
     case closed
   }
@@ -21,6 +22,9 @@ final class PeerServerHandler: ChannelInboundHandler {
   private let transport: PeerTransport
   private let logger: Logger
   private var state = State.awaitingHello(nil)
+
+  /// The authenticated sender.
+  private var peer: ReplicaID?
 
   init(transport: PeerTransport, logger: Logger) {
     self.transport = transport
@@ -40,7 +44,8 @@ final class PeerServerHandler: ChannelInboundHandler {
     case (.awaitingHello(let timeout), .hello(let hello)):
       timeout?.cancel()
       greet(context, hello)
-    case (.messages(let peer), .messages(let messages)): transport.received(messages, from: peer)
+    case (.messages(let peer), .messages(let messages)), (.lane(let peer), .messages(let messages)):
+      transport.received(messages, from: peer)
     case (.snapshot(let stream), .snapshotHeader), (.snapshot(let stream), .snapshotBlock),
       (.snapshot(let stream), .snapshotEnd), (.snapshot(let stream), .snapshotStart):
       stream.receive(frame)
@@ -51,6 +56,11 @@ final class PeerServerHandler: ChannelInboundHandler {
         metadata: ["address": "\(context.remoteAddress?.description ?? "?")"])
       close(context)
     }
+  }
+
+  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    if event is PeerFrameHandler.PartialFrame, let peer { transport.bytesArrived(from: peer) }
+    context.fireUserInboundEventTriggered(event)
   }
 
   private func greet(_ context: ChannelHandlerContext, _ hello: PeerHello) {
@@ -65,7 +75,12 @@ final class PeerServerHandler: ChannelInboundHandler {
       close(context)
       return
     }
+    peer = hello.from
     switch hello.purpose {
+    case .lane:
+      write(context, .welcome)
+      state = .lane(from: hello.from)
+      transport.acceptedLane(context.channel, from: hello.from)
     case .messages:
       write(context, .welcome)
       state = .messages(from: hello.from)
@@ -95,7 +110,7 @@ final class PeerServerHandler: ChannelInboundHandler {
 
   func channelInactive(context: ChannelHandlerContext) {
     switch state {
-    case .messages(let peer): transport.lostInbound(context.channel, from: peer)
+    case .messages(let peer), .lane(let peer): transport.lostInbound(context.channel, from: peer)
     case .snapshot(let stream): stream.interrupted()
     case .awaitingHello(let timeout): timeout?.cancel()
     case .closed: break

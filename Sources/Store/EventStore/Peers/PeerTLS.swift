@@ -43,6 +43,8 @@ struct PeerTLS: Sendable {
     client.trustRoots = .certificates(authority)
     client.certificateVerification = .noHostnameVerification
     client.minimumTLSVersion = .tlsv13
+    server.applicationProtocols = [PeerFrame.extendedProtocol]
+    client.applicationProtocols = [PeerFrame.extendedProtocol]
     do {
       return (try NIOSSLContext(configuration: server), try NIOSSLContext(configuration: client))
     } catch {

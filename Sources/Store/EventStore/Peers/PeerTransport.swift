@@ -19,7 +19,7 @@ final class PeerTransport: @unchecked Sendable {
   let configuration: ReplicaConfiguration
   let logger: Logger
   let eventLoop: any EventLoop
-  let dialer: PeerDialer
+  private let dialer: PeerDialer
   private let group: MultiThreadedEventLoopGroup
   private let tls: PeerTLS
   private let report: @Sendable (CoreInput) -> Void
@@ -29,6 +29,7 @@ final class PeerTransport: @unchecked Sendable {
   /// Those that a membership named; they go when a later one does not.
   private var named: Set<ReplicaID> = []
   private var inbound: [ReplicaID: any Channel] = [:]
+  private var inboundLanes: [ReplicaID: any Channel] = [:]
   private var server: (any Channel)?
   private var accepted: [ObjectIdentifier: any Channel] = [:]
   private var isClosed = false
@@ -83,6 +84,7 @@ final class PeerTransport: @unchecked Sendable {
       for gone in named.subtracting(present) {
         table.values.removeValue(forKey: gone)?.close()
         inbound.removeValue(forKey: gone)?.close(promise: nil)
+        inboundLanes.removeValue(forKey: gone)?.close(promise: nil)
         connections.set(gone, false)
       }
       named = present
@@ -132,9 +134,14 @@ final class PeerTransport: @unchecked Sendable {
     eventLoop.execute { self.links[peer]?.setAddress(host: host, port: port) }
   }
 
-  /// Where a peer listens.
-  func address(of peer: ReplicaID) -> EventLoopFuture<(host: String, port: Int)?> {
-    eventLoop.submit { self.links[peer]?.dialedAddress }
+  /// Opens a connection for a snapshot, at the address and with the timeouts of the peer's link.
+  func dialSnapshot(
+    to peer: ReplicaID, frames: @escaping @Sendable (PeerFrame) -> Void
+  ) -> EventLoopFuture<any Channel> {
+    eventLoop.flatSubmit {
+      self.links[peer]?.dial(.snapshot, frames: frames).map(\.channel)
+        ?? self.eventLoop.makeFailedFuture(PeerRefusal(description: "\(peer) is not a peer"))
+    }
   }
 
   /// Sends as far as there are connections and room; the rest is lost, as on any network.
@@ -192,13 +199,25 @@ final class PeerTransport: @unchecked Sendable {
     links[peer]?.peerConnected(from: channel.remoteAddress?.ipAddress)
   }
 
+  func acceptedLane(_ channel: any Channel, from peer: ReplicaID) {
+    inboundLanes.updateValue(channel, forKey: peer)?.close(promise: nil)
+  }
+
+  func bytesArrived(from peer: ReplicaID) { report(.bytesArrived(from: peer)) }
+
   func received(_ messages: [PeerMessage], from peer: ReplicaID) {
     report(.received(messages, from: peer))
   }
 
   func lostInbound(_ channel: any Channel, from peer: ReplicaID) {
-    guard let current = inbound[peer], current === channel else { return }
-    inbound[peer] = nil
+    if inbound[peer] === channel {
+      inbound[peer] = nil
+    } else if inboundLanes[peer] === channel {
+      // Also reported, because a dead leader's last heartbeat may have followed the other report.
+      inboundLanes[peer] = nil
+    } else {
+      return
+    }
     report(.connectionLost(peer))
   }
 

@@ -105,7 +105,7 @@ public struct ReplicaRecovery: Sendable {
       if need == .everything, answer.hasHadEntries { need = .log(vote: nil, seenTerm: 0) }
       updateProof()
       return nudge(peer, answer)
-    case .raft, .propose, .refuse, .stateRequest, .stateHash: return []
+    case .raft, .propose, .refuse, .stateRequest, .stateHash, .probe: return []
     }
   }
 

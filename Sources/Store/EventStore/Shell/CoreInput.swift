@@ -1,3 +1,4 @@
+import EventLog
 import Keyspace
 import Raft
 
@@ -14,8 +15,10 @@ enum CoreInput: Sendable {
   case barrier(Barrier)
   case received([PeerMessage], from: ReplicaID)
   case connectionLost(ReplicaID)
-  /// A sync covered one batch of the core.
-  case persisted(index: LogIndex, term: Term)
+  /// Part of a large message or of a snapshot has arrived.
+  case bytesArrived(from: ReplicaID)
+  /// One sync covered some batches of the core; `ends` has the last entry of each that had any.
+  case synced(batches: Int, ends: [LogPosition], milliseconds: Int)
   /// Log segments up to `index` are not needed by the checkpoint any more.
   case checkpointed(LogIndex)
   case diskIsFull(Bool)

@@ -77,6 +77,8 @@ extension CoreRunner {
   }
 
   func sendSnapshot(to peer: ReplicaID) {
+    // A recovering peer asks ten times a second, and each checkpoint below costs syncs.
+    guard surroundings.transport?.snapshots.claim(peer) == true else { return }
     logger.notice("a peer lags too far behind and needs a snapshot", metadata: ["peer": "\(peer)"])
     // What the peer gets must reach to where the log begins, which follows it.
     let (transport, term) = (surroundings.transport, core.raft.term)

@@ -55,11 +55,14 @@ extension CoreRunner {
       peers: membership.servers.filter { $0.id != configuration.id }.map { peer in
         let match = known[peer.id]?.match ?? 0
         let state = states[peer.id]
+        let measured = core.probes.measurements[peer.id]
         return .init(
           id: peer.id, connected: connected.contains(peer.id), match: match,
           lag: raft.role == .leader && raft.lastIndex > match ? raft.lastIndex - match : 0,
           snapshot: state,
-          isResponsive: raft.role == .leader && known[peer.id]?.recentlyActive == true)
-      })
+          isResponsive: raft.role == .leader && known[peer.id]?.recentlyActive == true,
+          roundTripMilliseconds: measured?.roundTrip.map(Int.init),
+          syncMilliseconds: measured.map { Int($0.report.sync) })
+      }, syncMilliseconds: core.syncMilliseconds)
   }
 }

@@ -72,7 +72,9 @@ final class CoreRunner: @unchecked Sendable {
     }
     while let inputs = mailbox.takeAll(untilNanoseconds: deadline()) {
       // After they were taken: a lease that holds now held after each of them had come.
-      if configuration.leaseReads { core.clockMilliseconds = bootTimeMilliseconds() }
+      if configuration.isReplicated || configuration.leaseReads {
+        core.clockMilliseconds = bootTimeMilliseconds()
+      }
       // The ticks of the sleep precede the inputs, so that they shorten no promise or timeout
       // that an input begins.
       let woken = monotonicNanoseconds()
@@ -123,7 +125,10 @@ final class CoreRunner: @unchecked Sendable {
       core.readBarrier(id: id)
     case .received(let messages, let peer): receive(messages, from: peer)
     case .connectionLost(let peer): core.connectionLost(to: peer)
-    case .persisted(let index, let term): core.persisted(index: index, term: term)
+    case .bytesArrived(let peer): core.bytesArrived(from: peer)
+    case .synced(let batches, let ends, let milliseconds):
+      for end in ends { core.persisted(index: end.index, term: end.term) }
+      core.synced(batches: batches, milliseconds: milliseconds)
     case .checkpointed(let index): checkpointed(index)
     case .diskIsFull(let isFull): noticeSpace(isFull: isFull)
     case .watchesBegan: surroundings.hub.deliverBacklogs()

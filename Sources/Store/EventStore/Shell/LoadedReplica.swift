@@ -29,6 +29,7 @@ struct LoadedReplica {
       raft: configuration.raft(seed: seed), deadlineTicks: configuration.deadlineTicks,
       seed: seed, recordsMembership: configuration.isReplicated)
     core.maximumPendingBytes = configuration.pendingBytes
+    core.tickMilliseconds = configuration.tickMilliseconds
     core.maximumKeys = configuration.maximumObjects
     core.maximumBytes = configuration.maximumStateBytes
     return ReplicaCore(

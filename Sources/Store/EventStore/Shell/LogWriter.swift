@@ -187,13 +187,18 @@ final class LogWriter: @unchecked Sendable {
       records.reserveCapacity(records.count + batch.entries.count)
       for entry in batch.entries { records.append(LogRecord(entry)) }
     }
-    let needsWrite = !records.isEmpty || batches.contains { $0.hardState != nil }
-    if needsWrite, !writeInPieces(records) { return false }
+    let written = batches.count(where: \.needsSync)
+    if written > 0, !writeInPieces(records) { return false }
+    var ends: [LogPosition] = []
     for batch in batches {
       if !batch.messages.isEmpty { send(batch.messages) }
       if let last = batch.entries.last {
-        report(.persisted(index: last.index, term: last.term))
+        ends.append(LogPosition(index: last.index, term: last.term))
       }
+    }
+    if written > 0 {
+      let milliseconds = Int(statistics.lastSyncNanoseconds / 1_000_000)
+      report(.synced(batches: written, ends: ends, milliseconds: milliseconds))
     }
     return true
   }

@@ -38,12 +38,16 @@ final class ReplicaStatistics: @unchecked Sendable {
     var segments = 0
   }
 
+  private var lastSync: UInt64 = 0
+  var lastSyncNanoseconds: UInt64 { monitor.withLock { lastSync } }
+
   var log: LogFigures { monitor.withLock { logFigures } }
 
   /// A group of entries was appended and synced, each of which took so long.
   func appended(entries: Int, nanoseconds: UInt64, syncNanoseconds: UInt64) {
     monitor.withLock {
       logFigures.entries += entries
+      lastSync = syncNanoseconds
       logFigures.appends.record(nanoseconds: nanoseconds)
       logFigures.syncs.record(nanoseconds: syncNanoseconds)
     }

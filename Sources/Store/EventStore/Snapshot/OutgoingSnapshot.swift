@@ -43,14 +43,8 @@ struct OutgoingSnapshot {
       throw Problem.interrupted("cannot open \(file.path): \(errnoText())")
     }
     defer { close(descriptor) }
-    guard let address = try transport.address(of: peer).wait() else {
-      throw Problem.interrupted("\(peer) is not a peer")
-    }
     let heard = Mailbox<Heard>(bound: 1 << 10)
-    let channel = try transport.dialer.dial(
-      peer: peer, host: address.host, port: address.port, purpose: .snapshot,
-      frames: { heard.post(.frame($0)) }
-    ).wait()
+    let channel = try transport.dialSnapshot(to: peer) { heard.post(.frame($0)) }.wait()
     channel.closeFuture.whenComplete { _ in heard.post(.closed) }
     defer { channel.close(promise: nil) }
     try write(.snapshotHeader(SnapshotHeader(leaderTerm: leaderTerm, identity: identity)), channel)

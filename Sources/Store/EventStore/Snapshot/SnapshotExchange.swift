@@ -111,13 +111,16 @@ final class SnapshotExchange: Sendable {
 
   // MARK: Sending
 
+  /// Claims the one stream to a peer, which `send` must follow; false if it is taken.
+  func claim(_ peer: ReplicaID) -> Bool {
+    activity.withLockedValue { $0.sendingTo.insert(peer).inserted }
+  }
+
   /// - Parameter oldest: of what entry the state must be at least: the log that can be sent
   ///   begins after it.
   func send(
     to peer: ReplicaID, leaderTerm: Term, oldest: LogIndex, over transport: PeerTransport
   ) {
-    let isFirst = activity.withLockedValue { $0.sendingTo.insert(peer).inserted }
-    guard isFirst else { return }
     _ = WorkerThread(name: "send-\(peer)") { [self] in
       let file = SnapshotFile(path: directory.outgoingSnapshotPath(to: peer))
       var index: LogIndex = 0

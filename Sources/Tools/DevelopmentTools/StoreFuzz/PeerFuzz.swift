@@ -36,6 +36,7 @@ struct PeerFuzz: FuzzTarget {
           nonce: 5, standing: .leader, term: 3, lastIndex: 4, applied: 4,
           membership: Membership(voters: [1, 2, 3]))),
       .stateRequest(atLeast: 3), .stateHash(index: 2, hash: 7),
+      .probe(sentAt: 0, isResponse: true, SpeedReport(sync: 700, commit: 900)),
     ]
     frames =
       StoreDecoders.frames(messages: messages)
@@ -80,6 +81,7 @@ struct PeerFuzz: FuzzTarget {
       if let last = actions.persist?.entries.last {
         core.persisted(index: last.index, term: last.term)
       }
+      if actions.persist?.needsSync == true { core.synced(batches: 1, milliseconds: 0) }
     }
   }
 }
