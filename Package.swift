@@ -209,7 +209,7 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ConnectionSupport", "HTTPRelay", "JSONDocument", "KubernetesCore",
       "MetricFamilies", "Outbound", "UserText", "YAMLDocument", heap, logging, nio, nioHPACK,
-      nioHTTP1, nioHTTP2, nioLocks, nioPosix,
+      nioHTTP1, nioHTTP2, nioLocks, nioPosix, "AdaptiveTimeout",
     ]),
   module(
     "API/ClusterMessages",
@@ -276,7 +276,8 @@ let modules: [Target] = [
       "ClusterMessages", "ComponentHealth", "ConnectionSupport", "ControllerManager", "EtcdStore",
       "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
       "KubernetesCore", "KubernetesRules", "LogHistory", "MetricFamilies", "Raft", "Scheduler",
-      "SecretEncryption", "StoreHistory", "UserText", "YAMLDocument", crypto, logging,
+      "AdaptiveTimeout", "SecretEncryption", "StoreHistory", "UserText", "YAMLDocument", crypto,
+      logging,
     ]),
   module(
     "Server/ClusterReader",
@@ -329,15 +330,14 @@ let modules: [Target] = [
     [
       "CPause", "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "ContainerRuntime",
       "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore", "Outbound", "PodNetwork",
-      crypto, nio,
-      nioHTTP1, nioLocks, nioPosix,
+      "AdaptiveTimeout", crypto, nio, nioHTTP1, nioLocks, nioPosix,
     ]),
   module(
     "Launch/HostAgent",
     [
       "ChildProcesses", "ClusterConfiguration", "ComponentHealth", "ContainerRuntime",
       "HostEnrollment", "KubernetesClient", "KubernetesCore", "NodeSettings", "PodNetwork",
-      "Supervision", "UserText", argumentParser,
+      "AdaptiveTimeout", "Supervision", "UserText", argumentParser,
     ]),
   module(
     "Launch/LocalCluster",
@@ -555,6 +555,7 @@ let testTargets: [Target] = [
     [
       "JSONDocument", "KubernetesClient", "KubernetesCore", "MetricFamilies", "Outbound",
       "TestSupport", asn1, crypto, nio, nioHTTP1, nioHTTP2, nioLocks, nioPosix, nioSSL, x509,
+      "AdaptiveTimeout",
     ]),
 
   tests(

@@ -144,17 +144,4 @@ struct BackendTableTests {
     _ = table.checked(0, .refused)
     #expect(table.order(nowMilliseconds: 0) == [1])
   }
-
-  @Test(arguments: [(2_000, false), (14_000, false), (16_000, true)] as [(Int64, Bool)])
-  func aSlowServerKeepsItsConnections(latency: Int64, isGivenUp: Bool) {
-    var table = BackendTable([HostPort(host: "a", port: 1), HostPort(host: "b", port: 1)])
-    _ = table.checked(0, .ready)
-    var silent = 0
-    let closes = (1...60).contains { reads in
-      let responds = latency <= HealthCheck.timeout(500, afterSilent: silent)
-      silent = responds ? 0 : silent + 1
-      return table.checked(1, responds ? .ready : .silent, reads: reads) == [1]
-    }
-    #expect(closes == isGivenUp)
-  }
 }

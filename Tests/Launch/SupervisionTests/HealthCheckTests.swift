@@ -15,6 +15,8 @@ final class PretendedAPIServer: Sendable {
   enum Behaviour: Sendable {
     case answers(Int, bytes: Int = 2)
     case isSilent
+    /// Responds with 200 after a delay.
+    case isLate(milliseconds: Int64)
   }
 
   let behaviour: NIOLockedValueBox<Behaviour>
@@ -63,7 +65,26 @@ final class PretendedAPIServer: Sendable {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
       guard case .end = unwrapInboundIn(data) else { return }
       questions.withLockedValue { $0 += 1 }
-      guard case .answers(let status, let count) = behaviour.withLockedValue({ $0 }) else { return }
+      respond(context)
+    }
+
+    private func respond(_ context: ChannelHandlerContext) {
+      switch behaviour.withLockedValue({ $0 }) {
+      case .answers(let status, let count): respond(status, count: count, context)
+      case .isSilent:
+        // A server that resumes responds to the requests that it has accepted.
+        guard context.channel.isActive else { return }
+        context.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(50)) {
+          self.respond(context)
+        }
+      case .isLate(let milliseconds):
+        context.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(milliseconds)) {
+          self.respond(200, count: 2, context)
+        }
+      }
+    }
+
+    private func respond(_ status: Int, count: Int, _ context: ChannelHandlerContext) {
       let head = HTTPResponseHead(
         version: .http1_1, status: .init(statusCode: status),
         headers: ["Content-Length": String(count)])
@@ -156,15 +177,21 @@ struct HealthCheckTests {
     for server in servers { await server.stop() }
   }
 
-  /// The times are seconds, and the inspection is at second 60.
-  @Test(
-    arguments: [(1, 59, 500), (1, 54, 5_000), (58, 0, 500), (nil, 59, 5_000)]
-      as [(Int64?, Int64, Int64)])
-  func aServerThatWasJustReadyGetsTheShortTimeout(inspected: Int64?, ready: Int64, expected: Int64) {
-    func time(_ seconds: Int64) -> NIODeadline { .distantPast + .seconds(seconds) }
-    let timeout = HealthCheck.inspectionTimeout(
-      500, at: time(60), lastInspection: inspected.map(time), lastReady: time(ready))
-    #expect(timeout == expected)
+  @Test func aResponseAfterTheTimeoutCounts() async throws {
+    let server = try await PretendedAPIServer(.isLate(milliseconds: 300), keys: keys)
+    let proxy = EndpointProxy(backends: [server.address], checkTimeoutMilliseconds: 10)
+    let changes = NIOLockedValueBox<[String]>([])
+    let checks = Task {
+      try await proxy.checkServers { change in changes.withLockedValue { $0.append(change) } }
+    }
+    defer { checks.cancel() }
+    try await eventually { changes.withLockedValue { $0.count >= 2 } }
+    #expect(
+      changes.withLockedValue { Array($0.prefix(2)) } == [
+        "\(server.address) is not responding; preferring other servers",
+        "\(server.address) is ready",
+      ])
+    await server.stop()
   }
 
   @Test func aServerThatIsNotReadyIsLeftOutUntilItIs() async throws {

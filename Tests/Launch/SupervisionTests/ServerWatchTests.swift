@@ -81,7 +81,7 @@ import Testing
   @Test func aHungServerIsLeftOnlyForOneThatTheHostHasChecked() {
     var (table, order) = healthyTable()
     table.heard(order[0], heartbeat(peers: [order[1], order[2]]), nowMilliseconds: 0)
-    for index in order[1...] { _ = table.checked(index, .ready, milliseconds: .max) }
+    for index in order[1...] { _ = table.checked(index, .ready, milliseconds: .max, source: .rest) }
     for duty in [BackendTable.Duty.rest, .poll, .poll] {
       #expect(table.checked(order[0], .silent) == [])
       #expect(table.duty(order[2], nowMilliseconds: 0) == duty)

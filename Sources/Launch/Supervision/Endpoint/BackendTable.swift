@@ -1,8 +1,8 @@
 import ClusterConfiguration
 
 /// Which API server the next connection goes to: of those that are ready the one with the fewest,
-/// then those that say they are not, then those that don't answer; and those that refused a
-/// connection a moment ago after their equals.
+/// then those that are ready but slower, then those that say they are not ready, then those that
+/// don't answer; and those that refused a connection a moment ago after their equals.
 ///
 /// All stay in the order: a check may be wrong, and a server that does not answer is better than
 /// none.
@@ -15,7 +15,7 @@ public struct BackendTable: Sendable {
   /// So many without an answer, and it does not matter any more what else came.
   public static let lostAfterChecks = 20
   /// Where no server that is ready says so within this, the machine has too much to do, and one that
-  /// says nothing may be as alive as they are.
+  /// says nothing may be as alive as they are. Twice the silent server's round trip is prompt too.
   public static let promptMilliseconds: Int64 = 250
 
   /// What a check found.
@@ -43,6 +43,7 @@ public struct BackendTable: Sendable {
     /// Of the last check; nil before the first, when it counts as ready.
     var lastCheck: CheckResult?
     var checkMilliseconds: Int64 = 0
+    var latency: ServerLatency = ServerLatency()
     var silentChecks = 0
     /// Those of them in which nothing came on any connection either.
     var muteChecks = 0
@@ -60,6 +61,8 @@ public struct BackendTable: Sendable {
   /// Rotates among equals, so that short connections spread too.
   private var turn = 0
 
+  /// The timeout of a check on a healthy server, in milliseconds.
+  var usualTimeout: Int64 = 500
   let preferred: HostPort?
   private let requiresInspection: Bool
   private let affinity: UInt64?
@@ -97,6 +100,24 @@ public struct BackendTable: Sendable {
   public func address(_ index: Int) -> HostPort { backends[index].address }
   public func connections(_ index: Int) -> Int { backends[index].connections }
   public func lastCheck(_ index: Int) -> CheckResult? { backends[index].lastCheck }
+  func silentChecks(_ index: Int) -> Int { backends[index].silentChecks }
+  /// See `ServerLatency.roundTrip`.
+  func roundTrip(_ index: Int) -> Int64 { backends[index].latency.roundTrip }
+
+  /// Returns the milliseconds after which a server counts as silent. TCP and TLS each add a round
+  /// trip to a new connection.
+  func timeout(_ index: Int, isNewConnection: Bool = false) -> Int64 {
+    backends[index].latency.timeout(usual: usualTimeout)
+      + (isNewConnection ? 2 * roundTrip(index) : 0)
+  }
+
+  /// Whether a healthy server is much faster than this one.
+  func isSlow(_ index: Int) -> Bool {
+    members.contains {
+      isHealthy($0)
+        && backends[index].latency.isSlower(than: backends[$0].latency, usual: usualTimeout)
+    }
+  }
 
   /// The servers in the order in which to try them.
   public mutating func order(nowMilliseconds now: Int64) -> [Int] {
@@ -104,17 +125,18 @@ public struct BackendTable: Sendable {
     func isPenalized(_ index: Int) -> Bool {
       backends[index].failedAtMilliseconds.map { now - $0 < Self.penaltyMilliseconds } ?? false
     }
+    let slow = members.filter(isSlow)
     func group(_ index: Int) -> Int {
-      let isPreferred = backends[index].address == preferred
+      let isPreferred = backends[index].address == preferred && !slow.contains(index)
       return switch backends[index].lastCheck {
       case .ready where isPreferred: -1
       // A readiness check waits for an election, which is no reason to leave the local server.
       case .silent where isPreferred && backends[index].silentChecks == 1: -1
-      case nil, .ready: 0
-      case .notReady: 1
+      case nil, .ready: slow.contains(index) ? 1 : 0
+      case .notReady: 2
       // Trying it costs nothing: it refuses again, or is back.
-      case .refused: 2
-      case .silent: 3
+      case .refused: 3
+      case .silent: 4
       }
     }
     func rank(_ index: Int) -> (Int, Int, Int, Int) {
@@ -134,7 +156,7 @@ public struct BackendTable: Sendable {
   /// ready and takes them all, or has no alternative.
   func isOnStandby(_ index: Int) -> Bool {
     guard let own = members.first(where: { backends[$0].address == preferred }),
-      backends[own].lastCheck == .ready, !requiresInspection || backends[own].standing == .member
+      isHealthy(own), !isSlow(own)
     else { return false }
     return index == own ? members.count == 1 : backends[index].connections == 0
   }
@@ -158,11 +180,12 @@ public struct BackendTable: Sendable {
   /// because the path from this host can fail while its peers still reach it.
   func isInUse(_ index: Int) -> Bool {
     backends[index].connections > 0
-      || members.filter(isHealthy).min { weight($0) < weight($1) } == index
+      || members.filter { isHealthy($0) && !isSlow($0) }.min { weight($0) < weight($1) } == index
   }
 
   func duty(_ index: Int, nowMilliseconds now: Int64) -> Duty {
-    guard isHealthy(index) else { return .poll }
+    // Only polls show when a slow server has recovered.
+    guard isHealthy(index), !isSlow(index) else { return .poll }
     if isInUse(index) { return .watch }
     let isReported = backends.contains {
       now < $0.peers.untilMilliseconds && $0.peers.addresses.contains(backends[index].address)
@@ -206,8 +229,9 @@ public struct BackendTable: Sendable {
   /// - Parameters:
   ///   - milliseconds: how long it took.
   ///   - reads: how often something has come from the server on the connections that are relayed.
-  public mutating func checked(
-    _ index: Int, _ result: CheckResult, milliseconds: Int64 = 0, reads: Int = 0
+  mutating func checked(
+    _ index: Int, _ result: CheckResult, milliseconds: Int64 = 0, reads: Int = 0,
+    source: Duty = .poll
   ) -> [Int] {
     let isMute = result == .silent && reads == backends[index].reads
     backends[index].lastCheck = result
@@ -216,19 +240,32 @@ public struct BackendTable: Sendable {
     backends[index].silentChecks = result == .silent ? backends[index].silentChecks + 1 : 0
     backends[index].muteChecks = isMute ? backends[index].muteChecks + 1 : 0
     if result == .ready { backends[index].failedAtMilliseconds = nil }
-    if result == .refused { backends[index].standing = nil }
+    if result == .ready, source != .rest {
+      backends[index].latency.observe(milliseconds, isPolled: source == .poll, usual: usualTimeout)
+    }
+    if result == .refused {
+      (backends[index].standing, backends[index].latency) = (nil, ServerLatency())
+    }
     // The host checks the alternatives before it gives a server up, but not for one late heartbeat.
     if backends[index].silentChecks >= Self.hungAfterChecks - 1 { backends[index].peers = ([], 0) }
     let ready = backends.filter {
       $0.lastCheck == .ready && !$0.isRetired && $0.standing ?? .member == .member
     }
     guard !ready.isEmpty else { return [] }
-    let isPrompt = ready.contains { $0.checkMilliseconds <= Self.promptMilliseconds }
+    func hasPromptAlternative(_ latency: ServerLatency) -> Bool {
+      // An alternative must respond sooner than the silence has lasted.
+      let silence = Int64(Self.hungAfterChecks) * latency.timeout(usual: usualTimeout)
+      return ready.contains {
+        $0.checkMilliseconds <= max(Self.promptMilliseconds, min(2 * latency.roundTrip, silence))
+          && !$0.latency.isSlower(than: latency, usual: usualTimeout)
+      }
+    }
     return backends.indices.filter {
       // A retired server is no longer checked, so its connections would never be closed.
       backends[$0].isRetired && backends[$0].lastCheck == .silent
         || backends[$0].silentChecks >= Self.lostAfterChecks
-        || isPrompt && backends[$0].muteChecks >= Self.hungAfterChecks
+        || backends[$0].muteChecks >= Self.hungAfterChecks
+          && hasPromptAlternative(backends[$0].latency)
     }
   }
 }

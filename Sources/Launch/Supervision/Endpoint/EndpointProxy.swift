@@ -10,7 +10,7 @@ import Synchronization
 /// The one address of the API: relays each TCP connection to an API server that is alive.
 ///
 /// TLS stays between client and API server. A server that refuses is passed over at once; when
-/// none answers, a connection waits up to a second and is then closed. When a server dies, its
+/// all refuse, a connection waits up to a second and is then closed. When a server dies, its
 /// connections are closed, so that clients reconnect and reach another; `checkServers` does the
 /// same for servers that hang.
 public final class EndpointProxy: Sendable {
@@ -20,12 +20,13 @@ public final class EndpointProxy: Sendable {
   private static let reservedDescriptors = 64 + 4 * System.coreCount
   static let patienceMilliseconds: Int64 = 1_000
   static let retryMilliseconds: Int64 = 25
-  static let connectTimeoutMilliseconds: Int64 = 500
+  /// Allows for a distant server and a lost SYN. The next server is tried long before.
+  static let connectTimeoutMilliseconds: Int64 = 3_000
   /// For a server that has connections, and so more likely a full backlog than no power. The kernel
   /// repeats the SYN at little cost, whereas a client that is turned away returns at once.
   static let busyConnectTimeoutMilliseconds: Int64 = 10_000
   /// The wait for one server before the next is tried in parallel, as in RFC 8305. Only a server
-  /// on another host can leave a connection attempt unanswered.
+  /// on another host can leave a connection attempt unanswered. Two of its round trips are added.
   static let fallbackMilliseconds: Int64 = 150
 
   private let group: any EventLoopGroup
@@ -71,9 +72,10 @@ public final class EndpointProxy: Sendable {
     precondition(!backends.isEmpty)
     self.group = group
     self.inspection = inspection
-    table = NIOLockedValueBox(
-      BackendTable(
-        backends, preferred: preferred, requiresInspection: inspection != nil, affinity: affinity))
+    var table = BackendTable(
+      backends, preferred: preferred, requiresInspection: inspection != nil, affinity: affinity)
+    table.usualTimeout = checkTimeoutMilliseconds
+    self.table = NIOLockedValueBox(table)
   }
 
   /// Replaces the servers for new connections. Restart `checkServers` afterwards.
@@ -85,7 +87,10 @@ public final class EndpointProxy: Sendable {
   /// The pace of `checkServers`, from each server's next check on.
   public var pace: PollingPace {
     get { currentPace.withLock { $0 } }
-    set { currentPace.withLock { $0 = newValue } }
+    set {
+      currentPace.withLock { $0 = newValue }
+      table.withLockedValue { $0.usualTimeout = newValue.timeout(checkTimeoutMilliseconds) }
+    }
   }
 
   private func reads(_ index: Int) -> ReadCounter.Count {
@@ -144,18 +149,37 @@ public final class EndpointProxy: Sendable {
     }
     await withTaskGroup(of: Void.self) { tasks in
       for (index, address) in addresses {
-        let check = HealthCheck(
-          address: address, eventLoop: group.next(), tls: tls,
-          timeoutMilliseconds: checkTimeoutMilliseconds)
+        let check = HealthCheck(address: address, eventLoop: group.next(), tls: tls)
         tasks.addTask {
           await check.run(
             inspection: self.inspection,
             reader: watch.map { self.reader(of: $0, index, address) }, pace: { self.pace },
+            silence: self.silenceTimer(index, address, changed: changed),
+            usualTimeout: { self.table.withLockedValue { $0.usualTimeout } },
+            silentChecks: { self.table.withLockedValue { $0.silentChecks(index) } },
             ownServer: self.table.withLockedValue { $0.preferred },
             isOnStandby: { self.table.withLockedValue { $0.isOnStandby(index) } },
             inspected: { self.note(index, address, $0, changed: changed) },
-            report: { self.note(index, address, $0, milliseconds: $1, changed: changed) })
+            report: { self.note(index, address, $0, milliseconds: $1, from: $2, changed: changed) })
         }
+      }
+    }
+  }
+
+  /// Returns a timer that reports silence at the times at which repeated checks would.
+  private func silenceTimer(
+    _ index: Int, _ address: HostPort, changed: @escaping @Sendable (String) -> Void
+  ) -> SilenceTimer {
+    SilenceTimer(eventLoop: group.next()) { [self] isNewConnection in
+      table.withLockedValue { $0.timeout(index, isNewConnection: isNewConnection) }
+    } expire: { [self] in
+      note(index, address, .silent, milliseconds: .max, from: .poll, changed: changed)
+      let pace = pace
+      return table.withLockedValue { table in
+        let pause = pace.pause(
+          .random(in: HealthCheck.pauseMilliseconds), afterSilent: table.silentChecks(index),
+          onServerHost: table.preferred != nil)
+        return Int64(pause) + table.timeout(index)
       }
     }
   }
@@ -169,20 +193,20 @@ public final class EndpointProxy: Sendable {
       table.withLockedValue { table in
         table.heard(index, heartbeat, nowMilliseconds: now)
         // An election is no reason to reconnect.
-        return table.isInUse(index) || !heartbeat.isReady
+        return table.isInUse(index) && !table.isSlow(index) || !heartbeat.isReady
       }
     }
   }
 
   private func note(
     _ index: Int, _ address: HostPort, _ result: BackendTable.CheckResult, milliseconds: Int64,
-    changed: (String) -> Void
+    from source: BackendTable.Duty, changed: (String) -> Void
   ) {
     let reads = reads(index).value.load(ordering: .relaxed)
     let (last, hung) = table.withLockedValue { table in
       (
         table.lastCheck(index),
-        table.checked(index, result, milliseconds: milliseconds, reads: reads)
+        table.checked(index, result, milliseconds: milliseconds, reads: reads, source: source)
       )
     }
     if last != result {
@@ -241,37 +265,45 @@ public final class EndpointProxy: Sendable {
     }
     let order = table.withLockedValue { $0.order(nowMilliseconds: now) }
     connect(
-      client, candidates: order[...], deadline: now + Self.patienceMilliseconds, isPaired: Flag())
+      client, candidates: order[...], deadline: now + Self.patienceMilliseconds, isPaired: Flag(),
+      pending: NIOLockedValueBox(0))
   }
 
   /// Tries one server after the other, and all again after a moment.
   ///
   /// - Parameter isPaired: Set by the first attempt that succeeds; later ones are closed.
+  /// - Parameter pending: The attempts in flight, for which the client waits beyond `deadline`.
   private func connect(
-    _ client: any Channel, candidates: ArraySlice<Int>, deadline: Int64, isPaired: Flag
+    _ client: any Channel, candidates: ArraySlice<Int>, deadline: Int64, isPaired: Flag,
+    pending: NIOLockedValueBox<Int>
   ) {
     guard !isPaired.isSet else { return }
     guard let index = candidates.first else {
-      guard now < deadline else {
+      guard now < deadline || pending.withLockedValue({ $0 > 0 }) else {
         client.close(promise: nil)
         return
       }
       client.eventLoop.scheduleTask(in: .milliseconds(Self.retryMilliseconds)) { [self] in
         guard client.isActive else { return }
-        let order = table.withLockedValue { $0.order(nowMilliseconds: now) }
-        connect(client, candidates: order[...], deadline: deadline, isPaired: isPaired)
+        let order = now < deadline ? table.withLockedValue { $0.order(nowMilliseconds: now) } : []
+        connect(
+          client, candidates: order[...], deadline: deadline, isPaired: isPaired, pending: pending)
       }
       return
     }
-    let (address, isInUse) = table.withLockedValue { ($0.address(index), $0.connections(index) > 0) }
-    let timeout =
-      isInUse ? Self.busyConnectTimeoutMilliseconds : pace.timeout(Self.connectTimeoutMilliseconds)
+    let (address, isInUse, roundTrip) = table.withLockedValue {
+      ($0.address(index), $0.connections(index) > 0, $0.roundTrip(index))
+    }
+    let timeout = isInUse ? Self.busyConnectTimeoutMilliseconds : Self.connectTimeoutMilliseconds
     let hasAdvanced = Flag()
     let advance: @Sendable () -> Void = { [self] in
       guard hasAdvanced.set() else { return }
-      connect(client, candidates: candidates.dropFirst(), deadline: deadline, isPaired: isPaired)
+      connect(
+        client, candidates: candidates.dropFirst(), deadline: deadline, isPaired: isPaired,
+        pending: pending)
     }
-    let fallback = client.eventLoop.scheduleTask(in: .milliseconds(Self.fallbackMilliseconds)) {
+    let delay = min(Self.fallbackMilliseconds + 2 * roundTrip, Self.connectTimeoutMilliseconds)
+    let fallback = client.eventLoop.scheduleTask(in: .milliseconds(delay)) {
       if candidates.count > 1, !address.host.hasPrefix("127.") { advance() }
     }
     var connector = Connector(host: address.host, port: address.port)
@@ -281,9 +313,11 @@ public final class EndpointProxy: Sendable {
         .channelOption(.autoRead, value: false)
         .channelOption(.writeBufferWaterMark, value: RelayHandler.waterMark)
     }
+    pending.withLockedValue { $0 += 1 }
     connector.connect(on: client.eventLoop) { server, _ in server }
       .whenComplete { [self] result in
         fallback.cancel()
+        pending.withLockedValue { $0 -= 1 }
         switch result {
         case .success(let server):
           guard isPaired.set() else { return server.close(promise: nil) }

@@ -26,13 +26,15 @@ struct HeartbeatReader: Sendable {
 
   /// Runs one watch until it ends, is lost, or is no longer needed, or the task is cancelled.
   ///
-  /// - Parameter timeout: Returns the timeout of a check, in milliseconds.
+  /// - Parameter silence: Covers the start of the watch, and has the timeout of its heartbeats.
   /// - Returns: The final state; nil if no watch began. The check that follows reports any fault.
   func run(
-    _ request: ServerWatchRequest, timeout: () -> Int64,
+    _ request: ServerWatchRequest, silence: SilenceTimer,
     report: (BackendTable.CheckResult, Int64) -> Void
   ) async -> HeartbeatMonitor? {
-    guard let exchange = await open(request, within: timeout()) else { return nil }
+    func timeout() -> Int64 { silence.timeout(false) }
+    let opened = await silence.run(isNewConnection: true) { await open(request) }
+    guard let exchange = opened else { return nil }
     defer { exchange.cancel() }
     guard exchange.head.status == .ok else { return nil }
     let (events, stream) = AsyncStream.makeStream(
@@ -68,9 +70,7 @@ struct HeartbeatReader: Sendable {
   }
 
   /// The timeout covers only the response's head.
-  private func open(_ request: ServerWatchRequest, within milliseconds: Int64) async
-    -> BackendExchange?
-  {
+  private func open(_ request: ServerWatchRequest) async -> BackendExchange? {
     let headers: HTTPHeaders = [
       "Host": "\(address)", "User-Agent": "taffrail-host", "Content-Type": "application/json",
       "Content-Length": String(request.body.count),
@@ -83,10 +83,16 @@ struct HeartbeatReader: Sendable {
         HTTPRequestHead(version: .http1_1, method: .POST, uri: request.path, headers: headers),
         body: .bytes(ByteBuffer(bytes: request.body)),
         to: Backend(host: address.host, port: address.port, tls: tls), on: eventLoop,
-        connectTimeout: .milliseconds(milliseconds))
+        connectTimeout: HealthCheck.connectTimeout)
     }
-    let timer = eventLoop.scheduleTask(in: .milliseconds(milliseconds)) { opening.cancel() }
+    let timer = eventLoop.scheduleTask(in: .milliseconds(ServerLatency.maximum)) {
+      opening.cancel()
+    }
     defer { timer.cancel() }
-    return try? await opening.value
+    return await withTaskCancellationHandler {
+      try? await opening.value
+    } onCancel: {
+      opening.cancel()
+    }
   }
 }

@@ -50,7 +50,7 @@ public struct PollingPace: Sendable, Hashable {
     try? await Task.sleep(for: .milliseconds(timeout(HealthCheck.timeoutMilliseconds)))
   }
 
-  /// Returns the timeout of a request. Each expiry costs a TLS handshake, which a busy server of
+  /// Returns the timeout of a request. An expiry can cost a TLS handshake, which a busy server of
   /// many hosts cannot afford.
   public func timeout(_ usual: Int64) -> Int64 {
     usual * Int64(min(factor, Self.largestTimeoutFactor))

@@ -14,9 +14,6 @@ public struct ServerInspection: Sendable {
 
   /// The interval on an open connection. A new connection is inspected first.
   static let intervalMilliseconds: Int64 = 2_000
-  /// The age after which a standing is stale, and the timeout of the inspections that follow, so
-  /// that a busy server is still classified.
-  static let staleMilliseconds: Int64 = 5_000
 
   let path: String
   let evaluate: @Sendable (HostPort, _ body: [UInt8]) -> Standing
