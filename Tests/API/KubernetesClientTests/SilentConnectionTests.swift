@@ -1,3 +1,4 @@
+import AdaptiveTimeout
 import JSONDocument
 import KubernetesCore
 import NIOConcurrencyHelpers
@@ -41,7 +42,8 @@ import Testing
       let failure = await #expect(throws: APIStatus.self) {
         try await client.create(.nodes, namespace: nil, object: [:])
       }
-      #expect(failure?.message == "the connection was silent for 2 s")
+      #expect(failure?.message.hasPrefix("the connection was silent for ") == true)
+      #expect(client.connector.timeouts.withLockedValue { $0.silence.value } >= 4_000)
       _ = try await client.read(path: "/b")
     }
     #expect(requests.map(\.method) == ["GET", "POST", "GET"])

@@ -1,5 +1,7 @@
+import AdaptiveTimeout
 import ConnectionSupport
 import Foundation
+import NIOConcurrencyHelpers
 import NIOCore
 import Outbound
 
@@ -10,7 +12,9 @@ struct HTTPConnector: Sendable {
   let tls: Reloading<ClientTLS>?
   let proxy: ProxyServer?
   let group: any EventLoopGroup
-  var handshakeTimeout: TimeAmount = .seconds(3)
+  /// Shared with the client, which replaces it.
+  var timeouts: NIOLockedValueBox<ClientTimeouts> = NIOLockedValueBox(
+    ClientTimeouts(connectSeconds: 3, handshakeSeconds: 3, silenceSeconds: 12))
   /// The HTTP/2 flow control window of a connection and of each stream.
   var windowBytes: Int = ReceiveWindow.defaultBytes
   var rules: TransportRules = .failover
@@ -35,9 +39,10 @@ struct HTTPConnector: Sendable {
   /// Returns when the connection stands, TLS included. Failures are `HTTPFailure.neverSent`.
   func connect(tls: ClientTLS?) async throws -> NegotiatedConnection {
     var connector = Connector(host: host, port: port, tls: tls?.client, proxy: proxy)
-    connector.connectTimeout = .seconds(rules.connectSeconds)
+    let (current, start) = (timeouts.withLockedValue { $0 }, NIODeadline.now())
+    connector.connectTimeout = current.connect.amount
     connector.handshakeTimeout =
-      proxy == nil ? handshakeTimeout : max(handshakeTimeout, Self.tunnelTimeout)
+      proxy == nil ? current.handshake.amount : max(current.handshake.amount, Self.tunnelTimeout)
     connector.socketOptions = {
       $0.channelOption(.socketOption(.so_keepalive), value: 1)
         // Ends idle connections and quiet streams whose peer has become unreachable.
@@ -46,10 +51,17 @@ struct HTTPConnector: Sendable {
         .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: rules.unreachableMilliseconds)
     }
     do {
-      return try await connector.connect(on: group.next()) { channel, negotiated in
+      let connection = try await connector.connect(on: group.next()) { channel, negotiated in
         try NegotiatedConnection.start(negotiated, on: channel, tls: tls, windowBytes: windowBytes)
       }.flatMap { $0 }.get()
+      timeouts.withLockedValue { $0.connected(after: .now() - start) }
+      return connection
     } catch {
+      switch (error as? ConnectionError)?.cause {
+      case .dial(_, ETIMEDOUT): timeouts.withLockedValue { $0.connect.expire() }
+      case .handshakeTimeout: timeouts.withLockedValue { $0.handshake.expire() }
+      default: break
+      }
       let route = proxy.map { " through the proxy \($0.authority)" } ?? ""
       let server = Connector.authority(host: host, port: port)
       throw HTTPFailure.neverSent("\(server)\(route): \(Self.reason(error))")

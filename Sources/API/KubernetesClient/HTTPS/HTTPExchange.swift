@@ -14,6 +14,8 @@ struct HTTPExchange: Sendable {
     var silenceTimeout: TimeAmount?
     /// With HTTP/2, the longest time without a byte on the connection. A PING goes out halfway.
     var pingTimeout: TimeAmount?
+    /// Whether `timeout` restarts with each chunk of the response.
+    var extendsOnProgress: Bool = false
     /// Whether the caller resumes a response that ends early, so that it can change connections.
     var isWatch: Bool = false
     /// Called on the connection's event loop with each chunk of a successful response's body, and

@@ -1,5 +1,7 @@
+import AdaptiveTimeout
 import JSONDocument
 import KubernetesCore
+import NIOConcurrencyHelpers
 import NIOCore
 import NIOHTTP1
 
@@ -7,18 +9,21 @@ extension HTTPSClient {
   /// Sends one request as it is and returns the answer, also one that is a failure.
   ///
   /// `path` includes the query. Throws `APIStatus` only where there is no answer.
+  ///
+  /// - Parameter timeoutMilliseconds: Replaces the request and silence timeouts of the options.
   public func raw(
-    method: String, path: String, body: [UInt8]? = nil, contentType: String = "application/json"
+    method: String, path: String, body: [UInt8]? = nil, contentType: String = "application/json",
+    timeoutMilliseconds: Int? = nil
   ) async throws -> HTTPAnswer {
     try await authenticated {
       try await send(
         HTTPMethod(rawValue: method), path: path, body: body, contentType: contentType,
-        credential: $0)
+        timeout: timeoutMilliseconds.map { .milliseconds(Int64($0)) }, credential: $0)
     }
   }
 
   private func send(
-    _ method: HTTPMethod, path: String, body: [UInt8]?, contentType: String,
+    _ method: HTTPMethod, path: String, body: [UInt8]?, contentType: String, timeout: TimeAmount?,
     credential: IssuedCredential?
   ) async throws -> HTTPAnswer {
     let isRead = method == .GET || method == .HEAD
@@ -29,18 +34,23 @@ extension HTTPSClient {
     var backoff = Backoff(initialMilliseconds: 20, maximumMilliseconds: 500)
     let budget = Duration.milliseconds(options.retryBudgetMilliseconds)
     let start = ContinuousClock.now
+    let timeouts = connector.timeouts
     var silence: TimeAmount? =
-      options.requestTimeoutSeconds > 30 || rules != .failover
-      ? nil : .seconds(options.silenceTimeoutSeconds)
+      timeout != nil || options.requestTimeoutSeconds > 30 || rules != .failover
+      ? nil : timeouts.withLockedValue { $0.silence.amount }
     var retries = 0
     while true {
       defer { retries += 1 }
       do {
+        var sent = NIODeadline.distantPast
         let answer = try await perform(for: credential) { _ in
-          HTTPExchange.Request(
-            head: head, body: body, timeout: .seconds(options.requestTimeoutSeconds),
-            silenceTimeout: silence)
+          sent = .now()
+          return HTTPExchange.Request(
+            head: head, body: body, timeout: timeout ?? .seconds(options.requestTimeoutSeconds),
+            silenceTimeout: silence, extendsOnProgress: options.extendsTimeoutOnProgress)
         }
+        let duration = NIODeadline.now() - sent
+        timeouts.withLockedValue { $0.silence.observe(duration) }
         guard
           let seconds = rules.retryDelay(
             after: answer, retries: retries, elapsed: .now - start, budget: budget)
@@ -53,6 +63,7 @@ extension HTTPSClient {
         silence = nil
       } catch let error as HTTPFailure {
         try Task.checkCancellation()
+        if case .silent = error { timeouts.withLockedValue { $0.silence.expire() } }
         guard Self.mayRetry(error, isRead: isRead), ContinuousClock.now - start < budget else {
           throw Self.unavailable(error)
         }

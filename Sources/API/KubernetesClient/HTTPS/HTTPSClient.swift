@@ -23,12 +23,15 @@ public final class HTTPSClient: Sendable {
     public var watchTimeoutSeconds: Int64
     /// A request or watch that receives no byte for this long gives up its connection. It does not
     /// apply to requests if `requestTimeoutSeconds` is raised above 30 to allow slow responses.
-    /// With HTTP/2, the acknowledgement of a PING counts for a watch.
+    /// With HTTP/2, the acknowledgement of a PING counts for a watch. For requests it rises with
+    /// the server's response times.
     public var silenceTimeoutSeconds: Int64 = 12
-    /// For the TLS handshake; at least 10 through a proxy.
+    /// For the TLS handshake; at least 10 through a proxy. It rises while connecting is slow.
     public var handshakeTimeoutSeconds: Int64 = 3
     /// The HTTP/2 flow control window, at least 65,536; nil leaves flow control to TCP.
     public var receiveWindowBytes: Int?
+    /// Restarts `requestTimeoutSeconds` with each chunk of a response, for lists on slow links.
+    public var extendsTimeoutOnProgress: Bool = false
     /// The number of objects that a list requests at a time.
     public var pageSize: Int = 500
 
@@ -77,8 +80,12 @@ public final class HTTPSClient: Sendable {
     self.configuration = configuration
     self.options = options
     var connector = connector
-    connector.handshakeTimeout = .seconds(
-      max(options.handshakeTimeoutSeconds, connector.rules.minimumHandshakeSeconds))
+    connector.timeouts = NIOLockedValueBox(
+      ClientTimeouts(
+        connectSeconds: connector.rules.connectSeconds,
+        handshakeSeconds: max(
+          options.handshakeTimeoutSeconds, connector.rules.minimumHandshakeSeconds),
+        silenceSeconds: options.silenceTimeoutSeconds))
     if let bytes = options.receiveWindowBytes { connector.windowBytes = max(bytes, 1 << 16) }
     self.connector = connector
     pool = HTTPConnectionPool(

@@ -21,14 +21,15 @@ final class ResponseReader {
 
   var request: HTTPExchange.Request { exchange.request }
   var hasHead: Bool { response != nil }
+  private var end: NIODeadline { (request.extendsOnProgress ? lastRead : start) + request.timeout }
 
   /// The time at which `expiry` returns a failure unless more of the response arrives.
   var deadline: NIODeadline {
-    min(start + request.timeout, request.silenceTimeout.map { lastRead + $0 } ?? .distantFuture)
+    min(end, request.silenceTimeout.map { lastRead + $0 } ?? .distantFuture)
   }
 
   func expiry(at now: NIODeadline) -> HTTPFailure? {
-    if now >= start + request.timeout { return .timedOut(seconds: request.timeout.wholeSeconds) }
+    if now >= end { return .timedOut(seconds: request.timeout.wholeSeconds) }
     guard let silence = request.silenceTimeout, now >= lastRead + silence else { return nil }
     return .silent(seconds: silence.wholeSeconds)
   }

@@ -26,6 +26,8 @@ struct NodeClients: Sendable {
     options.pageSize = 2_000
     // Bounds the data in flight when all nodes list at once, and the queue ahead of a response.
     options.receiveWindowBytes = 256 << 10
+    // With that window, a page can take longer than a request's timeout on a slow link.
+    options.extendsTimeoutOnProgress = true
     var heartbeatOptions = options
     heartbeatOptions.maximumConnections = 2
     // Bookmarks then make PINGs needless, and a slow server is not sent every watch again. The
