@@ -1,3 +1,4 @@
+import AdaptiveTimeout
 import ClusterConfiguration
 import ComponentHealth
 import Foundation
@@ -12,14 +13,18 @@ extension HostService {
     var isReady: Bool
     /// The server's clock minus this one's, in seconds; nil without a response.
     var offset: TimeInterval?
+    /// For the server's next probe.
+    var timeout: AdaptiveTimeout = HostService.probeTimeout
   }
 
-  private static let probeTimeoutSeconds: Int64 = 3
+  /// In milliseconds.
+  static let probeTimeout: AdaptiveTimeout = AdaptiveTimeout(minimum: 3_000, maximum: 20_000)
 
   /// Checks the servers' readiness and clocks while this server leads, until the task is cancelled.
   func probeServers() async {
     var clients: [HostPort: HTTPSClient] = [:]
     defer { for client in clients.values { client.shutDown() } }
+    var timeouts: [Int: AdaptiveTimeout] = [:]
     var reported: Set<ComponentFailure> = []
     repeat {
       var servers: [ClusterView.Server] = []
@@ -38,10 +43,12 @@ extension HostService {
         for server in servers {
           let client = clients[server.apiAddress] ?? Self.client(of: server.apiAddress)
           clients[server.apiAddress] = client
-          group.addTask { await Self.probe(server.id, with: client) }
+          let timeout = timeouts[server.id] ?? Self.probeTimeout
+          group.addTask { await Self.probe(server.id, with: client, timeout: timeout) }
         }
         for await probe in group { probes.append(probe) }
       }
+      timeouts = Dictionary(probes.map { ($0.id, $0.timeout) }) { first, _ in first }
       let failures = failures(in: probes)
       let passed = probes.map(\.id).filter { failures[String($0)] == nil }
       usable.withLock { $0 = probes.isEmpty ? nil : Set(passed) }
@@ -73,12 +80,24 @@ extension HostService {
     return failures
   }
 
-  private static func probe(_ id: Int, with client: HTTPSClient?) async -> Probe {
-    let response = try? await client?.raw(method: "GET", path: "/readyz")
+  private static func probe(_ id: Int, with client: HTTPSClient?, timeout: AdaptiveTimeout) async
+    -> Probe
+  {
+    var timeout = timeout
+    var response: HTTPAnswer?
+    let start = ContinuousClock.now
+    do {
+      response = try await client?.raw(
+        method: "GET", path: "/readyz", timeoutMilliseconds: timeout.value)
+      timeout.observe(Int((.now - start) / .milliseconds(1)))
+    } catch {
+      if (error as? APIStatus)?.code == 504 { timeout.expire() }
+    }
     let time = response?.header("date").flatMap(Self.time(ofDateHeader:))
     // A 429 shows load, which would get worse on the remaining servers.
     return Probe(
-      id: id, isReady: [200, 429].contains(response?.status), offset: time?.timeIntervalSinceNow)
+      id: id, isReady: [200, 429].contains(response?.status), offset: time?.timeIntervalSinceNow,
+      timeout: timeout)
   }
 
   /// Returns whether a server, or for a worker a kubelet, responds at the address of `host`.
@@ -86,7 +105,8 @@ extension HostService {
     let client = client(
       of: host.server?.apiAddress ?? HostPort(host: host.address, port: host.ports.kubelet))
     defer { client?.shutDown() }
-    return (try? await client?.raw(method: "GET", path: "/healthz")) != nil
+    // Any status counts. This path does not wait for a server's store.
+    return (try? await client?.raw(method: "GET", path: "/livez")) != nil
   }
 
   /// Parses the form `Sun, 06 Nov 1994 08:49:37 GMT`.
@@ -108,6 +128,6 @@ extension HostService {
       configuration: KubeConfiguration(server: "https://\(server)", skipsVerification: true),
       options: .init(
         userAgent: "taffrail-hosts", maximumConnections: 1,
-        requestTimeoutSeconds: probeTimeoutSeconds, retryBudgetMilliseconds: 0))
+        requestTimeoutSeconds: Int64(probeTimeout.minimum / 1_000), retryBudgetMilliseconds: 0))
   }
 }

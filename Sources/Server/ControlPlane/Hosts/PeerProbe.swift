@@ -1,3 +1,4 @@
+import AdaptiveTimeout
 import ClusterConfiguration
 import HostEnrollment
 import KubernetesClient
@@ -9,7 +10,8 @@ final class PeerProbe: Sendable {
   /// An inspection also follows each failure.
   private static let checksPerInspection: Int = 4
 
-  private let lastPass: Mutex<ContinuousClock.Instant?> = Mutex(nil)
+  /// The time by which the next pass is expected; nil before the first.
+  private let nextPass: Mutex<ContinuousClock.Instant?> = Mutex(nil)
   private let task: Mutex<Task<Void, Never>?> = Mutex(nil)
 
   /// Runs until `cancel`.
@@ -23,15 +25,23 @@ final class PeerProbe: Sendable {
       guard let client = HostService.client(of: address) else { return }
       defer { client.shutDown() }
       var passes = 0
+      let limit = HostService.probeTimeout.maximum
+      var gap = AdaptiveTimeout(minimum: Int(Self.interval / .milliseconds(1)), maximum: limit)
       repeat {
-        var isUsable = (try? await client.raw(method: "GET", path: "/readyz"))?.status == 200
+        let start = ContinuousClock.now
+        let response = try? await client.raw(
+          method: "GET", path: "/readyz", timeoutMilliseconds: limit)
+        var isUsable = response?.status == 200
         if isUsable, passes.isMultiple(of: Self.checksPerInspection) {
           let body = try? await client.raw(method: "GET", path: Wire.authorityPath).body
           isUsable =
             (try? Wire.decode(AuthorityResponse.self, from: body ?? [])).map(accepts) == true
         }
         passes = isUsable ? passes + 1 : 0
-        if isUsable { lastPass.withLock { $0 = .now } }
+        if isUsable {
+          gap.observe(Int((.now - start) / .milliseconds(1)))
+          nextPass.withLock { $0 = .now + .milliseconds(gap.value) }
+        }
       } while await watches.tick(Self.interval)
     }
     task.withLock { $0 = running }
@@ -41,6 +51,6 @@ final class PeerProbe: Sendable {
 
   /// Returns whether the server has passed a check, and the next pass is at most `delay` overdue.
   func passes(tolerating delay: Duration) -> Bool {
-    lastPass.withLock { $0 }.map { .now - $0 <= Self.interval + delay } ?? false
+    nextPass.withLock { $0 }.map { .now <= $0 + delay } ?? false
   }
 }
