@@ -93,6 +93,9 @@ struct DualStackTests {
     try await runHostScript(script)
   }
 
+  @Test(.needsRuntime(and: "python3", "curl"))
+  func aDistantWorkerJoinsAndStaysReady() async throws { try await runHostScript("distant") }
+
   @Test(.needsRuntime(and: "busybox", "crun", "openssl"))
   func nodeOptionsTakeEffect() async throws { try await runHostScript("node-configuration") }
 

@@ -201,11 +201,20 @@ public struct EnrollmentError: Error, Sendable, Hashable, Codable, CustomStringC
   public var removed: EnrollmentID?
   /// Accompanies `removed` for hosts of 0.5.0, whose servers also set it for an unknown host.
   public var isDisowned: Bool?
+  /// Set on a 503 while the server does work that ends by itself, so that the client keeps trying.
+  public var isInProgress: Bool?
 
   public init(_ code: Int, _ message: String, leader: String? = nil) {
     self.code = code
     self.message = message
     self.leader = leader
+  }
+
+  /// Returns a 503 with `isInProgress`.
+  public static func inProgress(_ message: String) -> EnrollmentError {
+    var error = EnrollmentError(503, message)
+    error.isInProgress = true
+    return error
   }
 
   public var description: String { message }

@@ -30,7 +30,8 @@ struct AuthorityDiscovery {
   private func attempt() async throws -> AuthorityResponse {
     let client = try HTTPSClient(
       configuration: KubeConfiguration(server: "https://\(server)", skipsVerification: true),
-      options: .init(userAgent: "taffrail-host", requestTimeoutSeconds: 10))
+      options: .init(
+        userAgent: "taffrail-host", requestTimeoutSeconds: EnrollmentClient.longestTimeoutSeconds))
     defer { client.shutDown() }
     let query = token.pin == nil ? "?\(Wire.tokenIDParameter)=\(token.id)" : ""
     let sent = Date()

@@ -44,11 +44,10 @@ struct ConfiguredHost: Sendable {
   var serverProcessName: String? { host.serverID.map { "server-\($0)" } }
 
   /// Returns a client that tries the host's own server first, and the others in random order.
-  func client(timeoutSeconds: Int64 = 10) -> EnrollmentClient {
+  func client() -> EnrollmentClient {
     let own = host.server.map { [$0.apiAddress] } ?? []
     let others = view.servers.map(\.apiAddress).filter { !own.contains($0) }
-    return EnrollmentClient(
-      servers: own + others.shuffled(), authority: authority, timeoutSeconds: timeoutSeconds)
+    return EnrollmentClient(servers: own + others.shuffled(), authority: authority)
   }
 
   func request(_ action: HostRequest.Action, keys: NodePublicKeys? = nil) -> HostRequest {

@@ -1,3 +1,4 @@
+import AdaptiveTimeout
 import ClusterConfiguration
 import Foundation
 import HostEnrollment
@@ -9,12 +10,18 @@ import KubernetesCore
 final class EnrollmentClient {
   /// Every API server's certificate has this name, whatever address a host reaches it at.
   static let serverName: String = "kubernetes"
+  /// Exceeds a server's own limit for a request. A hung server fails sooner, in the TLS handshake.
+  static let longestTimeoutSeconds: Int64 = 70
 
   /// The first is the one that responded last.
   private var servers: [HostPort]
   let authority: String
-  /// A change applies from the next connection on.
-  var timeoutSeconds: Int64
+  /// The timeout of a request to a healthy cluster.
+  var timeoutSeconds: Int64 {
+    didSet { if timeoutSeconds != oldValue { timeout = Self.timeout(seconds: timeoutSeconds) } }
+  }
+  /// In milliseconds.
+  private var timeout: AdaptiveTimeout
   private var connection: (server: HostPort, client: HTTPSClient)?
   /// Whether any server has accepted a request, even if it then failed.
   private(set) var hasReachedServer: Bool = false
@@ -24,6 +31,11 @@ final class EnrollmentClient {
     self.servers = servers
     self.authority = authority
     self.timeoutSeconds = timeoutSeconds
+    timeout = Self.timeout(seconds: timeoutSeconds)
+  }
+
+  private static func timeout(seconds: Int64) -> AdaptiveTimeout {
+    AdaptiveTimeout(minimum: Int(seconds) * 1_000, maximum: Int(longestTimeoutSeconds) * 1_000)
   }
 
   deinit { connection?.client.shutDown() }
@@ -60,14 +72,14 @@ final class EnrollmentClient {
     try await post(Wire.hostPath, body: Wire.encode(request), retrySeconds: retrySeconds)
   }
 
-  /// Tries every server at least once, and then until `retrySeconds` have passed.
+  /// Tries every server at least once, and then until `retrySeconds` have passed without progress.
   ///
   /// - Throws: `EnrollmentError`; its code is 503 if the outcome is unknown.
   private func post<Response: Decodable>(_ path: String, body: [UInt8], retrySeconds: Int)
     async throws -> Response
   {
-    let deadline = ContinuousClock.now + .seconds(retrySeconds)
-    var attempts = 0
+    let start = ContinuousClock.now
+    var retry = EnrollmentRetry(budget: .seconds(retrySeconds))
     while true {
       guard let server = servers.first else { throw EnrollmentError(503, "no server is known") }
       do {
@@ -75,13 +87,14 @@ final class EnrollmentClient {
       } catch let error as EnrollmentError
         where [503, EnrollmentError.misdirected].contains(error.code)
       {
-        attempts += 1
         let next = error.leader.flatMap { HostPort($0) } ?? servers[min(1, servers.count - 1)]
         servers = [next] + servers.filter { $0 != next && $0 != server }
         if next != server { servers.append(server) }
-        guard attempts > servers.count else { continue }
-        guard error.code == 503, ContinuousClock.now < deadline else { throw error }
-        try await Task.sleep(for: .milliseconds(200))
+        switch retry.next(after: error, servers: servers.count, elapsed: .now - start) {
+        case .retry: break
+        case .retryAfterPause: try await Task.sleep(for: .milliseconds(200))
+        case .giveUp: throw error
+        }
       }
     }
   }
@@ -90,15 +103,25 @@ final class EnrollmentClient {
     async throws -> Response
   {
     let answer: HTTPAnswer
+    let start = ContinuousClock.now
     do {
-      answer = try await client(for: server).raw(method: "POST", path: path, body: body)
+      // A join is many reads and writes, which a retry would have to repeat.
+      answer = try await client(for: server).raw(
+        method: "POST", path: path, body: body,
+        timeoutMilliseconds: path == Wire.joinPath ? timeout.maximum : timeout.value)
     } catch let status as APIStatus {
       // A server without a quorum accepts a request and then lets it time out.
-      if status.code == 504 { hasReachedServer = true }
+      if status.code == 504 {
+        hasReachedServer = true
+        timeout.expire()
+      }
       throw EnrollmentError(503, "https://\(server): \(status.message)")
     }
     hasReachedServer = true
-    if answer.status == 200 { return try Wire.decode(Response.self, from: answer.body) }
+    if answer.status == 200 {
+      timeout.observe(Int((.now - start) / .milliseconds(1)))
+      return try Wire.decode(Response.self, from: answer.body)
+    }
     throw (try? Wire.decode(EnrollmentError.self, from: answer.body))
       ?? EnrollmentError(
         answer.status == 429 || answer.status > 500 ? 503 : answer.status,

@@ -161,7 +161,7 @@ public struct HostReset: Sendable {
   private func refreshView() async {
     guard home.supervisor != nil, let configured = try? ConfiguredHost(home: home),
       configured.host.serverID != nil,
-      let view = try? await configured.client(timeoutSeconds: 3)
+      let view = try? await configured.client()
         .send(configured.request(.status), retrySeconds: 0).view, !view.servers.isEmpty,
       configured.cluster.includes(view.cluster)
     else { return }

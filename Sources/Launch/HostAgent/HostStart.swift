@@ -6,6 +6,7 @@ import UserText
 
 /// The last step of `init` and `join`: starts the service and shows progress until the host is ready.
 struct HostStart: Sendable {
+  /// The limit of each wait; see `ProgressDeadline`.
   private static let timeoutSeconds: Int = 180
   /// The wait for `taffrail run` to appear, after which it is taken to have failed.
   private static let launchSeconds: Int = 20
@@ -54,7 +55,7 @@ struct HostStart: Sendable {
     let client = host.client()
     if let server = host.serverProcessName {
       let goal = host.configuration.settings.etcd.isEnabled ? "load from etcd" : "catch up and vote"
-      try await wait("Waiting for the server to \(goal)", log: server) {
+      try await wait("Waiting for the server to \(goal)", log: server, followsReplica: true) {
         let member = try await client.send(host.request(.status), retrySeconds: 0).member
         return member == "voter" || member == "stateless"
           ? nil : "its membership is \(member ?? "none")"
@@ -62,9 +63,11 @@ struct HostStart: Sendable {
       try await wait("Waiting for the API at https://\(host.host.proxyAddress)", log: server) {
         let api = try HTTPSClient(
           configuration: KubeConfiguration.load(path: home.kubeconfig).withoutImpersonation(),
-          options: .init(requestTimeoutSeconds: 5, retryBudgetMilliseconds: 0))
+          options: .init(retryBudgetMilliseconds: 0))
         defer { api.shutDown() }
-        return try await api.notReadyReason()
+        // A slow failure must not extend the wait.
+        if let reason = try await api.notReadyReason() { throw OperationError(reason) }
+        return nil
       }
     }
     guard host.host.runsNode else { return [] }
@@ -80,17 +83,29 @@ struct HostStart: Sendable {
   }
 
   /// Polls until `pending` returns nil; otherwise it returns the reason to keep waiting.
-  private func wait(_ title: String, log: String, pending: () async throws -> String?) async throws
-  {
+  ///
+  /// - Parameter followsReplica: Whether the growth of this host's replica counts as progress.
+  private func wait(
+    _ title: String, log: String, followsReplica: Bool = false,
+    pending: () async throws -> String?
+  ) async throws {
+    let replica = followsReplica ? host.host.serverID.map(home.serverFolder) : nil
     try await progress.step(title) {
-      try await ReadinessWait(for: log, in: home).run(pending: pending) { reason, elapsed in
+      var deadline = ProgressDeadline(limit: .seconds(Self.timeoutSeconds))
+      try await ReadinessWait(for: log, in: home).run {
+        let start = ContinuousClock.now
+        let reason = try await pending()
+        deadline.observe(responseTime: .now - start)
+        return reason
+      } failure: { reason, elapsed in
         let journal = "`journalctl -u \(SystemService.name)`"
         if elapsed > .seconds(Self.launchSeconds), home.supervisor == nil {
           throw OperationError("\(SystemService.name) is not running; see \(journal)")
         }
-        guard elapsed >= .seconds(Self.timeoutSeconds) else { return nil }
-        return "not ready after \(Self.timeoutSeconds) s: \(reason). The service keeps trying: "
-          + "repeat this command to wait again. See \(journal)"
+        let work = replica.map(ProgressDeadline.work) ?? 0
+        guard deadline.isExpired(at: elapsed, work: work) else { return nil }
+        return "not ready after \(elapsed.components.seconds) s: \(reason). The service keeps "
+          + "trying: repeat this command to wait again. See \(journal)"
       }
     }
   }

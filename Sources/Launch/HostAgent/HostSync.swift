@@ -153,7 +153,7 @@ final class HostSync {
   /// Shows this host's mark to the servers that lack it, so that a stale one stops.
   private func informOutdatedServers() async {
     for server in observations.takeOutdated() {
-      let client = EnrollmentClient(servers: [server], authority: authority, timeoutSeconds: 3)
+      let client = EnrollmentClient(servers: [server], authority: authority)
       var request = configured.request(.status)
       request.attest(view)
       do { _ = try await client.send(request, retrySeconds: 0) } catch {

@@ -32,7 +32,9 @@ public final class JoinTokens: Sendable {
     self.pin = pin
     client = try HTTPSClient(
       configuration: KubeConfiguration.load(path: home.kubeconfig),
-      options: .init(userAgent: "taffrail-token", maximumConnections: 1))
+      options: .init(
+        userAgent: "taffrail-token", maximumConnections: 1,
+        requestTimeoutSeconds: EnrollmentClient.longestTimeoutSeconds))
     try await waitForAPI()
   }
 

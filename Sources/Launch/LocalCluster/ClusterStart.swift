@@ -88,9 +88,7 @@ public struct ClusterStart: Sendable {
     let kubeConfiguration = try KubeConfiguration.load(path: home.kubeconfig).withoutImpersonation()
     let client = try HTTPSClient(
       configuration: kubeConfiguration,
-      options: .init(
-        userAgent: "taffrail-up", maximumConnections: 1, requestTimeoutSeconds: 5,
-        retryBudgetMilliseconds: 0))
+      options: .init(userAgent: "taffrail-up", maximumConnections: 1, retryBudgetMilliseconds: 0))
     defer { client.shutDown() }
     try await progress.step("Waiting for the API at https://\(configuration.endpointAddress)") {
       try await waitForAPI(client)
@@ -214,6 +212,7 @@ public struct ClusterStart: Sendable {
 
   private func waitForAPI(_ client: HTTPSClient) async throws {
     var firstSeen: [ProcessIdentity: Duration] = [:]
+    var deadline = ProgressDeadline(limit: .seconds(Self.readySeconds))
     try await ReadinessWait(for: "server-\(configuration.servers.first?.id ?? 1)", in: home).run {
       try await client.notReadyReason()
     } failure: { reason, elapsed in
@@ -228,8 +227,11 @@ public struct ClusterStart: Sendable {
       if !isAnyStable, elapsed > .seconds(Self.crashSeconds) {
         return "the servers keep exiting at startup"
       }
-      guard elapsed >= .seconds(Self.readySeconds) else { return nil }
-      return "the API did not become ready in \(Self.readySeconds) s (\(reason)); "
+      let work = configuration.servers.reduce(0) {
+        $0 + ProgressDeadline.work(inReplica: home.serverFolder($1.id))
+      }
+      guard deadline.isExpired(at: elapsed, work: work) else { return nil }
+      return "the API did not become ready in \(elapsed.components.seconds) s (\(reason)); "
         + "run `taffrail cluster status` to check the replicas"
     }
   }
@@ -250,17 +252,22 @@ public struct ClusterStart: Sendable {
   /// Waits until every node that runs containers is Ready, and so has started a test sandbox.
   private func waitForKubelets(_ client: HTTPSClient, reportingSince started: Date?) async throws {
     let running = try? ClusterConfiguration.load(path: home.runningConfiguration)
-    let deadline = ContinuousClock.now + .seconds(Self.nodeSeconds)
+    let start = ContinuousClock.now
+    var deadline = ProgressDeadline(limit: .seconds(Self.nodeSeconds))
     for name in (running ?? configuration).nodes.map(\.name) {
       var failingSince: Duration?
       try await ReadinessWait(for: "kubelet-\(name)", in: home).run {
-        CoreV1.Node((try? await client.get(.nodes, namespace: nil, name: name)) ?? .null)
+        let sent = ContinuousClock.now
+        let node = try? await client.get(.nodes, namespace: nil, name: name)
+        if node != nil { deadline.observe(responseTime: .now - sent) }
+        return CoreV1.Node(node ?? .null)
           .notReadyReason(reportedSince: started.map { Int64($0.timeIntervalSince1970) })
       } failure: { reason, elapsed in
         // Waiting rarely fixes a failed test sandbox.
         failingSince = reason.contains("cannot start a pod sandbox") ? failingSince ?? elapsed : nil
         let isStuck = elapsed - (failingSince ?? elapsed) > .seconds(Self.crashSeconds)
-        return isStuck || .now >= deadline ? "node \(name) cannot run pods: \(reason)" : nil
+        let isLate = deadline.isExpired(at: .now - start)
+        return isStuck || isLate ? "node \(name) cannot run pods: \(reason)" : nil
       }
     }
   }
@@ -269,18 +276,21 @@ public struct ClusterStart: Sendable {
   private func waitForNodes(
     _ client: HTTPSClient, expected: Int, isHollow: Bool
   ) async throws -> Int {
-    let deadline = ContinuousClock.now + .seconds(Self.nodeSeconds)
+    let start = ContinuousClock.now
+    var deadline = ProgressDeadline(limit: .seconds(Self.nodeSeconds))
     let kubelet = isHollow ? nil : configuration.nodes.first.map { "kubelet-\($0.name)" }
     var ready = 0
     var isLate = false
     try await ReadinessWait(for: kubelet ?? "hollow-nodes", in: home).run {
+      let sent = ContinuousClock.now
       if let list = try? await client.list(.nodes, namespace: nil, options: ListOptions()) {
+        deadline.observe(responseTime: .now - sent)
         ready = list.items.count { CoreV1.Node($0).isReady }
       }
-      isLate = .now >= deadline
+      isLate = deadline.isExpired(at: .now - start, work: ready)
       return ready >= expected || (isLate && ready > 0) ? nil : "\(ready) nodes are Ready"
-    } failure: { _, _ in
-      isLate ? "no node became Ready in \(Self.nodeSeconds) s" : nil
+    } failure: { _, elapsed in
+      isLate ? "no node became Ready in \(elapsed.components.seconds) s" : nil
     }
     return ready
   }

@@ -17,4 +17,13 @@ struct LeaseObservationsTests {
       #expect(verdict == step.expected, "\(step)")
     }
   }
+
+  @Test func aSlowStoreGivesAKubeletMoreTime() {
+    let start = ContinuousClock.now
+    var leases = LeaseObservations()
+    let verdicts = [0, 39, 40].map {
+      leases.observe(node: "a", version: "1", now: start + .seconds($0), readTime: .seconds(9))
+    }
+    #expect(verdicts == [.undecided, .undecided, .silent])
+  }
 }

@@ -104,7 +104,7 @@ extension ConfiguredHost {
     await withTaskGroup(of: HostStanding?.self) { group in
       for server in servers {
         group.addTask {
-          let client = EnrollmentClient(servers: [server], authority: authority, timeoutSeconds: 3)
+          let client = EnrollmentClient(servers: [server], authority: authority)
           var request = request(.status)
           request.attest(seen)
           do {

@@ -73,11 +73,16 @@ extension HostService {
       throw running
     }
     guard CoreV1.Node(try await objects.node(name: name) ?? .null).isReady else { return }
+    let start = ContinuousClock.now
     let version = try await objects.lease(node: name)?.meta.resourceVersion ?? ""
-    switch leases.withLock({ $0.observe(node: name, version: version, now: .now) }) {
+    let verdict = leases.withLock {
+      $0.observe(node: name, version: version, now: .now, readTime: .now - start)
+    }
+    switch verdict {
     case .silent: return
     case .renewed: throw running
-    case .undecided: throw EnrollmentError(503, "checking whether \(name) runs on another machine")
+    case .undecided:
+      throw EnrollmentError.inProgress("checking whether \(name) runs on another machine")
     }
   }
 }

@@ -46,7 +46,7 @@ extension HostService {
     async throws -> JoinPolicy.Admission
   {
     guard !isAdmitting.exchange(true, ordering: .acquiring) else {
-      throw EnrollmentError(503, "another host is joining")
+      throw EnrollmentError.inProgress("another host is joining")
     }
     defer { isAdmitting.store(false, ordering: .releasing) }
     let (records, nodes) = (try await objects.records(), try await objects.nodes())

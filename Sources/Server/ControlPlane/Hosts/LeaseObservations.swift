@@ -9,11 +9,15 @@ struct LeaseObservations: Sendable {
   private var first: [String: (version: String, time: ContinuousClock.Instant)] = [:]
 
   /// Compares the Lease's resource version with the first of the current series of observations.
-  mutating func observe(node: String, version: String, now: ContinuousClock.Instant) -> Verdict {
-    first = first.filter { now - $0.value.time < Self.lifetime }
+  ///
+  /// - Parameter readTime: The duration of the Lease's read. A slow store delays renewals too.
+  mutating func observe(
+    node: String, version: String, now: ContinuousClock.Instant, readTime: Duration = .zero
+  ) -> Verdict {
+    first = first.filter { now - $0.value.time < Self.lifetime + readTime * 8 }
     let start = first[node] ?? (version, now)
     first[node] = start.version == version ? start : nil
     guard start.version == version else { return .renewed }
-    return now - start.time >= Self.silence ? .silent : .undecided
+    return now - start.time >= Self.silence + readTime * 2 ? .silent : .undecided
   }
 }
