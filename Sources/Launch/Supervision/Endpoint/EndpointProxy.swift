@@ -149,12 +149,13 @@ public final class EndpointProxy: Sendable {
     }
     await withTaskGroup(of: Void.self) { tasks in
       for (index, address) in addresses {
-        let check = HealthCheck(address: address, eventLoop: group.next(), tls: tls)
+        let loop = group.next()
+        let check = HealthCheck(address: address, eventLoop: loop, tls: tls)
         tasks.addTask {
           await check.run(
             inspection: self.inspection,
             reader: watch.map { self.reader(of: $0, index, address) }, pace: { self.pace },
-            silence: self.silenceTimer(index, address, changed: changed),
+            silence: self.silenceTimer(index, address, on: loop, changed: changed),
             usualTimeout: { self.table.withLockedValue { $0.usualTimeout } },
             silentChecks: { self.table.withLockedValue { $0.silentChecks(index) } },
             ownServer: self.table.withLockedValue { $0.preferred },
@@ -168,9 +169,10 @@ public final class EndpointProxy: Sendable {
 
   /// Returns a timer that reports silence at the times at which repeated checks would.
   private func silenceTimer(
-    _ index: Int, _ address: HostPort, changed: @escaping @Sendable (String) -> Void
+    _ index: Int, _ address: HostPort, on loop: any EventLoop,
+    changed: @escaping @Sendable (String) -> Void
   ) -> SilenceTimer {
-    SilenceTimer(eventLoop: group.next()) { [self] isNewConnection in
+    SilenceTimer(eventLoop: loop) { [self] isNewConnection in
       table.withLockedValue { $0.timeout(index, isNewConnection: isNewConnection) }
     } expire: { [self] in
       note(index, address, .silent, milliseconds: .max, from: .poll, changed: changed)
