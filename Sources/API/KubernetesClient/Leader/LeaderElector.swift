@@ -37,7 +37,7 @@ public final class LeaderElector: Sendable {
 
   /// The state of the election loop.
   private struct Candidate {
-    var election: LeaderElection
+    var core: LeaseCandidate
     /// The term for which this process acquired the Lease.
     var term: LeaderTerm?
     /// The Lease as last written, which saves a read per renewal.
@@ -128,8 +128,10 @@ public final class LeaderElector: Sendable {
 
   private func elect() async {
     var candidate = Candidate(
-      election: LeaderElection(
-        identity: identity, leaseDurationNanoseconds: options.leaseDurationSeconds * 1_000_000_000))
+      core: LeaseCandidate(
+        identity: identity, leaseDurationSeconds: options.leaseDurationSeconds,
+        renewMilliseconds: options.renewMilliseconds,
+        renewDeadlineMilliseconds: options.renewDeadlineMilliseconds))
     var conflicts = 0
     for round in UInt64(1)... {
       let seen = signals.value
@@ -149,14 +151,13 @@ public final class LeaderElector: Sendable {
         }
       }
       conflicts = 0
-      endTermIfOverdue(candidate)
-      let elapsed = (MonotonicClock.nowNanoseconds - began) / 1_000_000
-      let untilExpiry = (candidate.election.untilExpiry ?? .max) / 1_000_000 + 1
+      let now = MonotonicClock.nowNanoseconds
+      if candidate.core.isOverdue(now: now) { candidate.term?.end() }
       // The renewals of one process share a Raft round. Reads on the same machine follow them.
       let interval = Duration.milliseconds(options.renewMilliseconds)
       let tick = Tick.remaining(of: interval, phase: candidate.term == nil ? interval / 2 : .zero)
-      let due = elapsed < options.renewMilliseconds ? Int64(tick / .milliseconds(1)) + 1 : 0
-      let pause = max(min(due, untilExpiry), options.renewMilliseconds / 20)
+      let pause = candidate.core.pause(
+        began: began, now: now, untilTick: Int64(tick / .milliseconds(1)))
       executor.schedule(afterMilliseconds: pause) { [signals] in
         signals.update { $0.expiredRound = max($0.expiredRound, round) }
       }
@@ -171,61 +172,43 @@ public final class LeaderElector: Sendable {
     var found = candidate.written
     candidate.written = nil
     if found == nil { found = try await read() }
-    let action = candidate.election.read(
-      found.map { LeaseRecord(lease: $0) }, now: MonotonicClock.nowNanoseconds, requestedAt: began,
-      deaths: signals.value.deaths)
-    let time = WallClock.now.microTime
-    var record = LeaseRecord(
-      holder: identity, leaseDurationSeconds: options.leaseDurationSeconds, acquireTime: time,
-      renewTime: time)
-    switch (action, isLeading: candidate.term != nil) {
-    case (.renew(let old), _):
-      record.transitions = old.transitions
-      record.acquireTime = old.acquireTime
-    case (_, isLeading: true): return term.end()
-    case (.wait, _):
+    let step = candidate.core.decide(
+      on: found.map { LeaseRecord(lease: $0) }, began: began, now: MonotonicClock.nowNanoseconds,
+      deaths: signals.value.deaths, time: WallClock.now.microTime)
+    switch step {
+    case .endTerm: term.end()
+    case .wait:
       if candidate.announced !== term { logger.info("\(identity) is on standby with warm caches") }
       candidate.announced = term
-      return
-    case (.create, _): break
-    case (.acquire(let old), _):
-      record.transitions = old.holder == identity ? old.transitions : old.transitions &+ 1
+    case .write(let record):
+      let lease = try await write(record, over: found)
+      let written = LeaseRecord(lease: lease)
+      let now = MonotonicClock.nowNanoseconds
+      if let validUntil = candidate.core.wrote(written, began: began, now: now) {
+        term.confirm(revision: UInt64(written.resourceVersion) ?? 0, validUntil: validUntil)
+      } else {
+        term.end()
+      }
+      if candidate.term == nil { logger.info("\(identity) became the leader") }
+      candidate.term = term
+      candidate.written = lease
     }
-    let lease = try await write(record, over: found)
-    endTermIfOverdue(candidate)
-    let written = LeaseRecord(lease: lease)
-    candidate.election.wrote(written, began: began)
-    term.confirm(
-      revision: UInt64(written.resourceVersion) ?? 0,
-      validUntil: began + candidate.election.validityNanoseconds)
-    if candidate.term == nil { logger.info("\(identity) became the leader") }
-    candidate.term = term
-    candidate.written = lease
-  }
-
-  private func endTermIfOverdue(_ candidate: Candidate) {
-    guard let renewedAt = candidate.election.renewedAt,
-      MonotonicClock.nowNanoseconds - renewedAt > options.renewDeadlineMilliseconds * 1_000_000
-    else { return }
-    candidate.term?.end()
   }
 
   /// Clears the holder if it is still this process, which also fences the term's pending writes.
   private func release(_ candidate: inout Candidate) async {
     logger.info("\(identity) is no longer the leader")
     defer {
-      candidate.election.lost()
+      candidate.core.standBy()
       candidate.term = nil
       candidate.written = nil
     }
     do {
       let lease = try await read()
       guard
-        case .renew(var record) = candidate.election.read(
+        let record = candidate.core.release(
           lease.map { LeaseRecord(lease: $0) }, now: MonotonicClock.nowNanoseconds)
       else { return }
-      record.holder = ""
-      record.leaseDurationSeconds = 1
       _ = try await write(record, over: lease)
     } catch {
       logger.warning("cannot release lease \(name): \(error)")
