@@ -178,6 +178,7 @@ let modules: [Target] = [
   module(
     "Store/EtcdStore",
     [
+      "AdaptiveTimeout",
       "ChildProcesses", "ConnectionSupport", "EventLog", "JSONDocument", "Keyspace",
       "MetricFamilies", "Outbound", "UserText", grpc, grpcProtobuf, grpcTransport, logging, nio,
       nioPosix, protobuf,
@@ -207,6 +208,7 @@ let modules: [Target] = [
   module(
     "API/KubernetesClient",
     [
+      "AdaptiveTimeout",
       "ChildProcesses", "ConnectionSupport", "HTTPRelay", "JSONDocument", "KubernetesCore",
       "MetricFamilies", "Outbound", "UserText", "YAMLDocument", heap, logging, nio, nioHPACK,
       nioHTTP1, nioHTTP2, nioLocks, nioPosix, "AdaptiveTimeout",

@@ -133,6 +133,22 @@ public struct Reconcilers: Sendable {
   }
 
   private func elector(_ lease: String) -> LeaderElector {
-    LeaderElector(client: client(of: lease), name: lease, identity: identity)
+    // The component's own role may update no other Lease than the one that it competes for.
+    let prober = UserInfo(name: "system:\(lease)", groups: ["system:masters"])
+    let probe = LeaseProbe(
+      client: InProcessClient(api: api, user: prober, agent: lease, logger: logger), lease: lease,
+      identity: identity)
+    var options = LeaderElector.Options()
+    options.probe = { try await probe.write() }
+    options.onFailure = { [health = api.health] reason in
+      let failure = reason.map {
+        ComponentFailure(
+          cause: "\(lease) stopped leading: \($0)",
+          remedy: "check the quorum, and this server's disk and links, with `taffrail status`")
+      }
+      health.set(failure, of: .controllers, source: "\(lease)/lease")
+    }
+    return LeaderElector(
+      client: client(of: lease), name: lease, identity: identity, options: options)
   }
 }

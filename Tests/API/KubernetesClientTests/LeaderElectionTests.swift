@@ -44,9 +44,8 @@ import Testing
     var election = LeaderElection(identity: "me", leaseDurationNanoseconds: 3 * Self.second)
     var mine = LeaseRecord(holder: "me", leaseDurationSeconds: 3, acquireTime: "a")
     #expect(election.read(mine, now: 0) == .acquire(mine), "a restart begins a new term")
-    election.wrote(mine, began: 0)
+    election.wrote(mine, now: 0)
     #expect(election.read(mine, now: 2 * Self.second) == .renew(mine))
-    #expect(election.validityNanoseconds == 2 * Self.second)
     mine.acquireTime = "b"
     #expect(election.read(mine, now: 2 * Self.second) == .wait, "a namesake has taken over")
     election.lost()

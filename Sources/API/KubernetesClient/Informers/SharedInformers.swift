@@ -87,6 +87,12 @@ public final class SharedInformers: Sendable {
     try await waitForSync()
   }
 
+  /// The time since the leader regained the store after a long gap; nil if it had none. Other
+  /// clients may have been unable to write during that gap too.
+  public var millisecondsSinceGap: Int64? {
+    term?.gapEndedAt.map { (MonotonicClock.nowNanoseconds - $0) / 1_000_000 }
+  }
+
   /// Restarts the component on standby once more objects were deleted than exist.
   ///
   /// Without workers, queues keep the keys of deleted objects. A restart replays the cache into new

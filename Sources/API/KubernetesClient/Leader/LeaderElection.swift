@@ -67,7 +67,7 @@ public struct LeaderElection: Sendable {
   public let leaseDurationNanoseconds: Int64
   private var observed: LeaseRecord?
   private var observedAt: Int64 = 0
-  /// When the last write of ours began that succeeded.
+  /// The end of this process's last successful write.
   private(set) var renewedAt: Int64?
   /// The time from the last read to the expiry of another holder's Lease; nil without one.
   private(set) var untilExpiry: Int64?
@@ -75,13 +75,12 @@ public struct LeaderElection: Sendable {
   private var heldSince: String?
   /// Whether another process with the same identity has taken the Lease from this one.
   private var hasNamesake: Bool = false
+  /// The last attempt to replace a dead holder. It can lose against that holder's last renewal.
+  private var deadTerm: (acquireTime: String, triedAt: Int64)?
 
   /// The time for which a report of a process's death is acted on. A restart takes longer to
-  /// acquire the Lease.
+  /// acquire the Lease. A slow holder's extra duration is added, since retries are slow too.
   static let deathReportNanoseconds: Int64 = 1_000_000_000
-
-  /// The time after a renewal in which writes may start: two thirds of the lease.
-  var validityNanoseconds: Int64 { leaseDurationNanoseconds / 3 * 2 }
 
   public init(identity: String, leaseDurationNanoseconds: Int64) {
     precondition(!identity.isEmpty && leaseDurationNanoseconds > 0)
@@ -114,25 +113,28 @@ public struct LeaderElection: Sendable {
       if !hasNamesake { return .acquire(record) }
     }
     if record.holder.isEmpty { return .acquire(record) }
-    if record.isFenced, let died = deaths[record.holder],
-      requestedAt &- died < Self.deathReportNanoseconds
-    {
-      return .acquire(record)
-    }
     // The holder's own duration counts, since that is how long it believes to lead.
     let (held, overflow) = record.leaseDurationSeconds.multipliedReportingOverflow(
       by: 1_000_000_000)
     let duration = overflow || held <= 0 ? leaseDurationNanoseconds : held
+    let retried = deadTerm.flatMap { $0.acquireTime == record.acquireTime ? $0.triedAt : nil }
+    if record.isFenced, let died = deaths[record.holder],
+      requestedAt &- max(died, retried ?? died) &- Self.deathReportNanoseconds
+        < max(0, duration - leaseDurationNanoseconds)
+    {
+      deadTerm = (record.acquireTime, now)
+      return .acquire(record)
+    }
     if requestedAt &- observedAt >= duration { return .acquire(record) }
     untilExpiry = duration - max(0, now &- observedAt)
     return .wait
   }
 
-  /// A write that began at `began` made the Lease ours.
-  public mutating func wrote(_ record: LeaseRecord, began: Int64) {
+  /// Records a write that acquired or renewed the Lease.
+  public mutating func wrote(_ record: LeaseRecord, now: Int64) {
     observed = record
-    observedAt = began
-    renewedAt = began
+    observedAt = now
+    renewedAt = now
     heldSince = record.acquireTime
   }
 

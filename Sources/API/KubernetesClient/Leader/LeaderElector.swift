@@ -7,6 +7,7 @@ import Logging
 /// The election runs on a `DedicatedExecutor`, so the component's load cannot delay a renewal.
 public final class LeaderElector: Sendable {
   public struct Options: Sendable {
+    /// The duration on a healthy store. Slow writes lengthen it and the renew deadline.
     public var leaseDurationSeconds: Int64
     /// The interval of the leader's renewals and of the other candidates' reads.
     public var renewMilliseconds: Int64
@@ -15,6 +16,12 @@ public final class LeaderElector: Sendable {
     public var renewDeadlineMilliseconds: Int64 = 10_000
     /// The longest time for which releasing the Lease delays a shutdown.
     public var releaseMilliseconds: Int = 1_000
+    /// Writes another object in the Lease's store. A standby times it while the holder is slow, and
+    /// takes over if it is much faster. Without it, the standby never does.
+    public var probe: (@Sendable () async throws -> Void)?
+    /// Receives the reason for which this process gave up the Lease, and nil once it or another
+    /// one leads. It must not block.
+    public var onFailure: @Sendable (String?) -> Void = { _ in }
 
     public init(leaseDurationSeconds: Int64 = 3, renewMilliseconds: Int64 = 1_000) {
       precondition(leaseDurationSeconds > 0 && renewMilliseconds > 0)
@@ -44,6 +51,8 @@ public final class LeaderElector: Sendable {
     var written: JSONValue?
     /// The last term whose standby was logged.
     var announced: LeaderTerm?
+    /// The last value passed to `onFailure`.
+    var reportedFailure: String?
   }
 
   private let client: any KubernetesClient
@@ -152,7 +161,8 @@ public final class LeaderElector: Sendable {
       }
       conflicts = 0
       let now = MonotonicClock.nowNanoseconds
-      if candidate.core.isOverdue(now: now) { candidate.term?.end() }
+      if candidate.core.givesUp(now: now) { candidate.term?.end() }
+      reportFailure(of: &candidate)
       // The renewals of one process share a Raft round. Reads on the same machine follow them.
       let interval = Duration.milliseconds(options.renewMilliseconds)
       let tick = Tick.remaining(of: interval, phase: candidate.term == nil ? interval / 2 : .zero)
@@ -180,11 +190,15 @@ public final class LeaderElector: Sendable {
     case .wait:
       if candidate.announced !== term { logger.info("\(identity) is on standby with warm caches") }
       candidate.announced = term
+    case .probe:
+      let hasSucceeded = (try? await options.probe?()) != nil
+      candidate.core.probed(hasSucceeded: hasSucceeded, now: MonotonicClock.nowNanoseconds)
     case .write(let record):
       let lease = try await write(record, over: found)
       let written = LeaseRecord(lease: lease)
       let now = MonotonicClock.nowNanoseconds
-      if let validUntil = candidate.core.wrote(written, began: began, now: now) {
+      if let validUntil = candidate.core.wrote(written, now: now) {
+        term.gapEndedAt = candidate.core.gapEndedAt
         term.confirm(revision: UInt64(written.resourceVersion) ?? 0, validUntil: validUntil)
       } else {
         term.end()
@@ -195,6 +209,14 @@ public final class LeaderElector: Sendable {
     }
   }
 
+  private func reportFailure(of candidate: inout Candidate) {
+    let failure = candidate.core.failure
+    guard failure != candidate.reportedFailure else { return }
+    candidate.reportedFailure = failure
+    if let failure { logger.warning("\(identity) gives up lease \(name): \(failure)") }
+    options.onFailure(failure)
+  }
+
   /// Clears the holder if it is still this process, which also fences the term's pending writes.
   private func release(_ candidate: inout Candidate) async {
     logger.info("\(identity) is no longer the leader")
@@ -203,6 +225,7 @@ public final class LeaderElector: Sendable {
       candidate.term = nil
       candidate.written = nil
     }
+    if candidate.core.keepsLease, !signals.value.isStopping { return }
     do {
       let lease = try await read()
       guard

@@ -1,4 +1,5 @@
 import KubernetesCore
+import Synchronization
 
 /// One term of leadership, from standby to its end. A term is never resumed after it ended.
 public final class LeaderTerm: Sendable {
@@ -13,11 +14,18 @@ public final class LeaderTerm: Sendable {
   }
 
   private let state: AwaitableState<Phase> = AwaitableState(.preparing)
+  private let gap: Mutex<Int64?> = Mutex(nil)
   private let wakeElector: @Sendable () -> Void
 
   init(wakeElector: @escaping @Sendable () -> Void) { self.wakeElector = wakeElector }
 
   var phase: Phase { state.value }
+
+  /// The end of this process's last long gap in its contact with the store, on `MonotonicClock`.
+  var gapEndedAt: Int64? {
+    get { gap.withLock { $0 } }
+    set { gap.withLock { $0 = newValue } }
+  }
 
   /// Competes for the Lease and returns the revision of the write that acquired it.
   ///

@@ -192,9 +192,14 @@ struct NodeLifecycleController: Sendable {
   {
     let given = node.at("spec", "taints")?.arrayValue ?? []
     let taints = planner.withLockedValue { $0.dated(given, of: node.meta.name, now: now) }
+    // After a gap, an unready node gets a new grace period to report that it has recovered.
+    let grace = context.options.nodeGracePeriodSeconds * 1_000
+    let sinceGap = CoreV1.Node(node).isReady ? nil : context.informers.millisecondsSinceGap
+    let reprieve = grace - (sinceGap ?? grace)
     var next: Int64?
     for pod in pods {
       let eviction = NodeLifecyclePlanner.eviction(of: pod, taints: taints, now: now)
+        .postponed(byMilliseconds: reprieve)
       if planned.withLockedValue({ $0.isCalledOff(pod, eviction) }) {
         Self.reportCalledOff(pod, evictions)
       }

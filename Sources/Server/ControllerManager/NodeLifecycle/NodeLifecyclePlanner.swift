@@ -174,6 +174,11 @@ struct NodeLifecyclePlanner {
     case stays
     case now
     case later(milliseconds: Int64)
+
+    /// Delays an eviction that is due, if `milliseconds` is positive.
+    func postponed(byMilliseconds milliseconds: Int64) -> Eviction {
+      self == .now && milliseconds > 0 ? .later(milliseconds: milliseconds) : self
+    }
   }
 
   /// When a pod leaves a node with these taints: at once where it tolerates one of them not at all,

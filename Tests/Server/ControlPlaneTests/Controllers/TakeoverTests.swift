@@ -1,4 +1,3 @@
-import ControlPlane
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -7,6 +6,8 @@ import Logging
 import NIOConcurrencyHelpers
 import TestSupport
 import Testing
+
+@testable import ControlPlane
 
 /// Fencing and warm caches on a real store and API server.
 @Suite(.serialized) struct TakeoverTests {
@@ -102,6 +103,20 @@ import Testing
         try await client.delete(
           .leases, namespace: "kube-system", name: Self.lease, options: .init())
       }
+    }
+  }
+
+  /// A probe that changed nothing would skip the disk, and look fast on a slow server.
+  @Test func eachProbeIsAWrite() async throws {
+    try await withClient { client in
+      var versions: Set<String> = []
+      for _ in 0..<3 {
+        try await LeaseProbe(client: client, lease: Self.lease, identity: "me").write()
+        let probe = try await client.get(
+          .leases, namespace: "kube-system", name: "kube-scheduler-probe-me")
+        versions.insert(probe.meta.resourceVersion)
+      }
+      #expect(versions.count == 3)
     }
   }
 
