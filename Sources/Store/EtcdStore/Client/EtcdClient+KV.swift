@@ -14,7 +14,7 @@ extension EtcdClient {
   private static let pageSize: Int64 = 2_000
 
   /// Performs a linearizable read.
-  func range(_ request: Etcdserverpb_RangeRequest, timeout: Duration = attemptTimeout)
+  func range(_ request: Etcdserverpb_RangeRequest, timeout: Duration? = nil)
     async throws -> Etcdserverpb_RangeResponse
   {
     try await retrying(timeout: timeout) {
@@ -53,7 +53,7 @@ extension EtcdClient {
 
   /// - Throws: `needsRootRole` if etcd knows the user and denies the call.
   private func retrying<Response: EtcdResponse>(
-    needing privilege: EtcdPrivilege, timeout: Duration = attemptTimeout,
+    needing privilege: EtcdPrivilege, timeout: Duration? = nil,
     _ body: (EtcdChannel, CallOptions) async throws -> Response
   ) async throws -> Response {
     try await retrying(timeout: timeout) { channel, options in

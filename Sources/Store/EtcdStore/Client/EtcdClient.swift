@@ -18,6 +18,8 @@ final class EtcdClient: Sendable {
 
   let configuration: EtcdConfiguration
   let failovers: Atomic<Int> = Atomic(0)
+  let readTimeout: AttemptTimeout = AttemptTimeout()
+  let writeTimeout: AttemptTimeout = AttemptTimeout()
   /// The version of the first member that was asked for it.
   let version: Mutex<String?> = Mutex(nil)
   /// The privileged calls whose latest attempt etcd denied.
@@ -52,15 +54,24 @@ final class EtcdClient: Sendable {
   }
 
   /// Makes attempts until a member responds. The call must be idempotent.
+  ///
+  /// - Parameter timeout: The time for one attempt; nil for `readTimeout`.
   func retrying<Response: EtcdResponse>(
-    timeout: Duration = attemptTimeout,
+    timeout: Duration? = nil,
     _ body: (EtcdChannel, CallOptions) async throws -> Response
   ) async throws -> Response {
     let deadline = ContinuousClock.now + Self.retryTimeout
     while true {
       do {
         return try await attempt { channel in
-          let response = try await body(channel, EtcdChannel.options(timeout: timeout))
+          let response: Response
+          if let timeout {
+            response = try await body(channel, EtcdChannel.options(timeout: timeout))
+          } else {
+            response = try await readTimeout.measuring {
+              try await body(channel, EtcdChannel.options(timeout: $0))
+            }
+          }
           try check(response.header, from: channel)
           return response
         }

@@ -65,9 +65,11 @@ extension EtcdStore {
     var isFull = false
     do {
       let response = try await prefix.client.attempt { channel in
-        let response = try await channel.call(within: EtcdClient.attemptTimeout) {
-          try await channel.kv.txn(
-            request, metadata: EtcdChannel.metadata, options: EtcdChannel.options(timeout: nil))
+        let response = try await prefix.client.writeTimeout.measuring { timeout in
+          try await channel.call(within: timeout) {
+            try await channel.kv.txn(
+              request, metadata: EtcdChannel.metadata, options: EtcdChannel.options(timeout: nil))
+          }
         }
         try prefix.client.check(response.header, from: channel)
         return response
