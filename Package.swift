@@ -351,6 +351,7 @@ let modules: [Target] = [
   module(
     "Launch/ClusterTools",
     [
+      "AdaptiveTimeout",
       "ChildProcesses", "ClusterBackups", "ClusterConfiguration", "ClusterMessages",
       "ClusterReader", "ComponentHealth", "EtcdStore", "EventStore", "HostEnrollment",
       "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "S3Client",
@@ -367,7 +368,7 @@ let modules: [Target] = [
     "Diagnosis/ClusterChecks",
     [
       "APIRegistry", "APIServer", "Admission", "ClusterConfiguration", "ClusterDNS",
-      "ComponentHealth", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet",
+      "ClusterMessages", "ComponentHealth", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet",
       "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
       "PodNetwork", "Scheduler", "ServiceProxy", "YAMLDocument", asn1, logging, nioPosix, x509,
     ]),
@@ -576,6 +577,7 @@ let testTargets: [Target] = [
     "Server/ControlPlaneTests",
     [
       "APIServer", "ChildProcesses", "ClusterConfiguration", "ControlPlane", "ControllerFixtures",
+      "ClusterMessages", "ComponentHealth",
       "ControllerManager", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
       "Scheduler", "TestSupport", "YAMLDocument", crypto, logging, nioLocks, x509,
     ]),

@@ -126,9 +126,10 @@ import Testing
       #expect(rule["health"] == "ok", "\(rule)")
       let query = try #require(rule["query"]?.stringValue)
       try await prometheus.waitFor("absent(\(query))")
-      // This cluster has neither etcd nor a bucket.
+      // This cluster has no etcd, no bucket and no snapshot in flight.
       for name in query.matches(of: /(?:taffrail|process)_\w+/).map({ String($0.0) })
-      where !name.hasPrefix("taffrail_etcd_") && !name.hasPrefix("taffrail_backup_s3_") {
+      where !["etcd_", "backup_s3_", "snapshot_"].contains(where: { name.hasPrefix("taffrail_" + $0) })
+      {
         #expect(names.contains(.string(name)), "\(name) is not served")
       }
     }

@@ -34,7 +34,8 @@ struct ServerHealthTests {
           "replica 1: cannot fetch the keys", "check the issuer", "audit log does not", status: 0)
       let json = try JSONValue(parsing: await host.taffrail(["status", "-o", "json"]).output)
       let values = json["replicas"]?[0]?["health"]?.arrayValue ?? []
-      #expect(values.map { $0["component"] } == ["Audit", "OIDC"])
+      // A busy machine may also have a slow disk.
+      #expect(values.map { $0["component"] }.filter { $0 != "SlowDisk" } == ["Audit", "OIDC"])
       try await eventually("check finds both") {
         let end = try await host.taffrail(["check", "-A"])
         return end.status == 2 && end.output.contains("2 faults")
@@ -46,6 +47,47 @@ struct ServerHealthTests {
       try await eventually("both have recovered") {
         try await failed().isEmpty ? try await host.taffrail(["check", "-A"]).status == 0 : false
       }
+    }
+  }
+
+  @Test(.enabled(if: Command.exists("clang"))) func aSlowDiskIsAWarningWhileItLasts() async throws {
+    try await withHosts { folder, running in
+      let host = try LoopbackHost("one", 76, in: folder)
+      let (flag, library) = (folder.path + "/slow", folder.path + "/slow.so")
+      try """
+      #include <sys/syscall.h>
+      #include <unistd.h>
+      int fdatasync(int fd) {
+        if (access("\(flag)", F_OK) == 0) usleep(400000);
+        return syscall(SYS_fdatasync, fd);
+      }
+      """.write(toFile: library + ".c", atomically: true, encoding: .utf8)
+      try await ServerProcess(command: ["clang", "-shared", "-fPIC", "-o", library, library + ".c"])
+        .ended().expect(status: 0)
+      try await host.initialize()
+      running.append(
+        try ServerProcess(["run"], environment: ["TAFFRAIL_HOME": host.home, "LD_PRELOAD": library]))
+      try await host.client().untilReady(running[0])
+
+      func report(_ command: String) async throws -> Int? {
+        let end = try await host.taffrail([command])
+        let match = end.output.firstMatch(of: /server 1 \(one\) takes (\d+) ms to sync its log/)
+        if match != nil { end.expect(status: 0) }
+        return match.flatMap { Int($0.1) }
+      }
+      func seconds() async throws -> Double? {
+        try await host.client().get("/metrics").body
+          .firstMatch(of: /\ntaffrail_server_slow_seconds\{component="SlowDisk",server="1"\} (\S+)/)
+          .flatMap { Double($0.1) }
+      }
+      try "".write(toFile: flag, atomically: true, encoding: .utf8)
+      try await eventually("the metric has the sync time") { try await seconds() ?? 0 >= 0.3 }
+      for command in ["status", "check"] {
+        try await eventually("\(command) names the server") { try await report(command) ?? 0 >= 300 }
+      }
+      try FileManager.default.removeItem(atPath: flag)
+      try await eventually("the metric is 0") { try await seconds() == 0 }
+      try await eventually("the warning has ended") { try await report("check") == nil }
     }
   }
 }

@@ -42,6 +42,24 @@ groups:
         annotations:
           summary: A server has more than 1,000 committed entries left to apply.
           description: Check the CPU and disk of {{ $labels.instance }}.
+      - alert: TaffrailServerSlow
+        # The leader reports for all servers, and may change.
+        expr: max without (instance) (taffrail_server_slow_seconds) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A server has a slow disk or a slow link.
+          description: >-
+            Server {{ $labels.server }} has a
+            {{ if eq $labels.component "SlowDisk" }}sync time{{ else }}round trip{{ end }} of
+            {{ $value | humanizeDuration }}. "taffrail status" shows the remedy.
+      - alert: TaffrailSnapshotSlow
+        expr: taffrail_snapshot_progress_bytes{direction="out"} / (taffrail_snapshot_size_bytes > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A server has been receiving a snapshot for ten minutes.
+          description: Server {{ $labels.peer }} has {{ $value | humanizePercentage }} of it. Check its disk and network.
 
   - name: taffrail-disk
     rules:

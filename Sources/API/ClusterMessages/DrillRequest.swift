@@ -12,7 +12,8 @@ public struct DrillRequest: Sendable, Hashable {
   public static let path: String = "/taffrail/drill"
   /// The time from the request to the fault, in which the response is sent.
   public static let delayMilliseconds: Int = 300
-  public static let pauseMilliseconds: Int = 3_000
+  /// The limits of `pauseMilliseconds`. Releases before 0.7.0 always take the lower one.
+  public static let pauseRange: ClosedRange<Int> = 3_000...30_000
   /// Explains why a server rejects drills.
   public static let disabledMessage: String =
     "drills are disabled; set `drills: true` in the configuration and restart the servers"
@@ -20,11 +21,20 @@ public struct DrillRequest: Sendable, Hashable {
   /// Guards against a load balancer that sends the request to another server.
   public var server: Int
   public var fault: Fault
+  /// Within `pauseRange`. Slow servers need a longer pause to elect another leader.
+  public let pauseMilliseconds: Int
 
-  public init(server: Int, fault: Fault) {
+  public init(server: Int, fault: Fault, pauseMilliseconds: Int = 0) {
     self.server = server
     self.fault = fault
+    self.pauseMilliseconds = min(
+      max(pauseMilliseconds, Self.pauseRange.lowerBound), Self.pauseRange.upperBound)
   }
 
-  public var json: JSONValue { ["server": JSONValue(server), "fault": .string(fault.rawValue)] }
+  public var json: JSONValue {
+    [
+      "server": JSONValue(server), "fault": .string(fault.rawValue),
+      "pauseMilliseconds": JSONValue(pauseMilliseconds),
+    ]
+  }
 }

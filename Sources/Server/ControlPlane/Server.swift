@@ -105,7 +105,7 @@ public struct Server: Sendable {
     let api = parts.api
     let background = [
       renewing, Task { await parts.hosts?.run(api: api) }, Task { await parts.operations.run() },
-      Task { await parts.health.run(api: api) },
+      Task { await parts.health.run(api: api) }, Task { await parts.hosts?.reportRivals() },
     ]
     let reconcilers = Task {
       await reconcile(parts, deaths, rootCertificate: rootCertificate, authorityKey: authorityKey)

@@ -54,7 +54,7 @@ struct ServerParts: Sendable {
         configuration: configuration, store: encryption.store,
         clusterStatus: { await health.status().json },
         serverMetrics: {
-          await store.metrics() + renewer.metrics + operations.metrics + [health.metric]
+          await store.metrics() + renewer.metrics + operations.metrics + health.metrics()
         },
         clusterChange: { [hosts] body in
           if let response = await hosts?.removeStoppedServer(body) { return response }

@@ -97,6 +97,17 @@ struct ChecksTests {
     #expect(findings([record]).map(\.severity) == [.harm])
   }
 
+  @Test func eachSlowServerIsAWarning() throws {
+    let values = [2, 3].map {
+      #"{"component":"SlowDisk","cause":"server \#($0) is slow","remedy":"check \#($0)"}"#
+    }
+    var record = try Self.object(
+      "v1", "ConfigMap", "taffrail-health", "data: {server-1: '[\(values.joined(separator: ","))]'}")
+    record.meta.namespace = "kube-system"
+    #expect(findings([record]).map(\.severity) == [.warning, .warning])
+    #expect(findings([record]).last?.message.contains("server 3 is slow") == true)
+  }
+
   @Test func anUnreadableObjectIsNotTakenForAMissingOne() throws {
     let objects = [
       try Self.report("priorityClassName: high, volumes: [{name: v, secret: {secretName: s}}],")

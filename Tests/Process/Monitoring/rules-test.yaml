@@ -96,6 +96,41 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="TaffrailComponentFailed", severity="warning", instance="bad"}', value: 1}
+  - name: TaffrailServerSlow
+    interval: 1m
+    # The leader changes from a to b, and server 1 is slow only briefly.
+    input_series:
+      - {series: 'taffrail_server_slow_seconds{instance="a", component="SlowDisk", server="3"}', values: '1.3x2 0x6'}
+      - {series: 'taffrail_server_slow_seconds{instance="b", component="SlowDisk", server="3"}', values: '0x2 1.3x6'}
+      - {series: 'taffrail_server_slow_seconds{instance="a", component="SlowLink", server="1"}', values: '0.4x2 0x6'}
+      - {series: 'taffrail_server_slow_seconds{instance="b", component="SlowLink", server="4"}', values: '0.36x9'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: TaffrailServerSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, component: SlowDisk, server: "3"}
+            exp_annotations:
+              summary: A server has a slow disk or a slow link.
+              description: Server 3 has a sync time of 1.3s. "taffrail status" shows the remedy.
+          - exp_labels: {severity: warning, component: SlowLink, server: "4"}
+            exp_annotations:
+              summary: A server has a slow disk or a slow link.
+              description: Server 4 has a round trip of 360ms. "taffrail status" shows the remedy.
+  - name: TaffrailSnapshotSlow
+    interval: 1m
+    input_series:
+      - {series: 'taffrail_snapshot_progress_bytes{instance="bad", direction="out", peer="3"}', values: '0+10x12'}
+      - {series: 'taffrail_snapshot_size_bytes{instance="bad", direction="out", peer="3"}', values: '200x12'}
+      - {series: 'taffrail_snapshot_progress_bytes{instance="good", direction="out", peer="2"}', values: '0 100 stale'}
+      - {series: 'taffrail_snapshot_size_bytes{instance="good", direction="out", peer="2"}', values: '200 200 stale'}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: TaffrailSnapshotSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: bad, direction: out, peer: "3"}
+            exp_annotations:
+              summary: A server has been receiving a snapshot for ten minutes.
+              description: Server 3 has 55% of it. Check its disk and network.
   - name: TaffrailLogCorrupt
     interval: 1m
     input_series:

@@ -1,9 +1,10 @@
 import ClusterConfiguration
+import ClusterMessages
 import ComponentHealth
 import JSONDocument
 import KubernetesCore
 
-/// Does a server record a lasting failure?
+/// Does a server record a lasting failure, or a slow server?
 enum ServerCheck: Check {
   static let resources: [GroupVersionResource] = []
   static let subject: Subject? = Subject(
@@ -15,7 +16,14 @@ enum ServerCheck: Check {
     guard state.earlier == nil, let entries = object["data"]?.objectValue else { return [] }
     return entries.keys.flatMap { server in
       [HealthValue](parsing: entries[server]?.stringValue ?? "").map { value in
-        Finding(
+        if SlownessComponent(rawValue: value.component) != nil {
+          // The remedy names the slow server, and unlike the cause it has no measurement.
+          return Finding(
+            .warning, .serverDegraded, subject, aspect: value.failure.remedy,
+            "\(server) reports \(value.component)"
+          ).adding(detail: value.failure.message)
+        }
+        return Finding(
           .harm, .serverDegraded, subject, aspect: "\(server)/\(value.component)",
           "\(server) reports a failure of \(value.component)"
         ).adding(detail: value.failure.message)

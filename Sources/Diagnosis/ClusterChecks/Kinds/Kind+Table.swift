@@ -313,8 +313,9 @@ extension Finding.Kind {
         traits: [.repeatsStatus])
     case .serverDegraded:
       Definition(
-        scope: .state, severities: [.harm],
-        meaning: "A server has recorded a [lasting failure](../operate/monitoring.md#failures).",
+        scope: .state, severities: [.harm, .warning],
+        meaning: "A server has recorded a [lasting failure](../operate/monitoring.md#failures). "
+          + "A [slow server](../operate/troubleshooting.md#a-server-is-slow) is a warning.",
         remedy: "Follow the message, and read that server's log.",
         traits: [.repeatsStatus])
     case .notReconciled:

@@ -1,4 +1,5 @@
 import ClusterConfiguration
+import ClusterMessages
 import ComponentHealth
 import JSONDocument
 import Keyspace
@@ -10,6 +11,8 @@ import KubernetesCore
 struct HealthRecorder {
   /// The shortest time between two writes that change only the causes, which can contain counts.
   private static let rewordingInterval: Duration = .seconds(300)
+  /// The same while a cause has the progress of a snapshot.
+  private static let progressInterval: Duration = .seconds(20)
   private static let key: Key = Key(
     resource: "configmaps", group: "", namespace: ServerHealthObject.namespace,
     name: ServerHealthObject.name)
@@ -35,7 +38,9 @@ struct HealthRecorder {
       ]
     let own = ServerHealthObject.keyPrefix + String(store.memberID)
     let earlier = [HealthValue](parsing: object.at("data", own)?.stringValue ?? "")
-    let mayReword = lastWrite.map { .now - $0 >= Self.rewordingInterval } ?? true
+    let hasProgress = values.contains { $0.component == SlownessComponent.snapshot.rawValue }
+    let interval = hasProgress ? Self.progressInterval : Self.rewordingInterval
+    let mayReword = lastWrite.map { .now - $0 >= interval } ?? true
     if earlier.map(\.component) != values.map(\.component)
       || earlier.map(\.failure.remedy) != values.map(\.failure.remedy)
       || mayReword && earlier.map(\.failure) != values.map(\.failure)

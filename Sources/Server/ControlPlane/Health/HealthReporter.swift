@@ -21,6 +21,7 @@ final class HealthReporter: Sendable {
   private let hostHealthFile: String?
   private let logger: Logger
   private let fields: @Sendable () async -> ServerStatus
+  private let slowness: SlownessMonitor = SlownessMonitor()
   /// Empty unless this server leads.
   private let nodeFailures: Mutex<[HealthValue]> = Mutex([])
 
@@ -44,11 +45,12 @@ final class HealthReporter: Sendable {
       health.replace(
         status.failures(of: component), of: component, prefix: "status/", timing: .immediate)
     }
-    status.health = health.values() + nodeFailures.withLock { $0 }
+    slowness.observe(status)
+    status.health = health.values() + slowness.health.values() + nodeFailures.withLock { $0 }
     return status
   }
 
-  var metric: MetricFamily {
+  func metrics() async -> [MetricFamily] {
     var family = MetricFamily(
       "taffrail_component_failed", .gauge,
       "1 while a component of this server, or on the leader that of a node, has a lasting failure.")
@@ -59,7 +61,9 @@ final class HealthReporter: Sendable {
     for value in nodeFailures.withLock({ $0 }) {
       family.add(1, ["component": value.component, "node": value.node ?? ""])
     }
-    return family
+    // On etcd, the status costs a request and has no sync times.
+    guard store is ReplicaServerStore else { return [family] }
+    return [family] + slowness.metrics(await store.status())
   }
 
   /// Keeps the values current and records them, until the task is cancelled.
@@ -81,7 +85,8 @@ final class HealthReporter: Sendable {
         nodeFailures.withLock { $0 = found }
       }
       guard api.isReady else { continue }
-      await recorder.record(health.values(olderThan: FailureTiming.retried.grace))
+      let age = FailureTiming.retried.grace
+      await recorder.record(health.values(olderThan: age) + slowness.health.values(olderThan: age))
     }
   }
 
@@ -99,9 +104,8 @@ final class HealthReporter: Sendable {
       let receiving = (status.peers ?? []).filter { $0.snapshot != nil }.map(\.id)
       for id in members.staying.subtracting(members.responsive)
       where !receiving.contains(Int64(id)) {
-        let name = status.members?.first { $0.id == Int64(id) }?.name
         silent["\(id)"] = ComponentFailure(
-          cause: "server \(id)\(name.map { " (\($0))" } ?? "") does not replicate the log",
+          cause: "\(status.label(ofServer: Int64(id))) does not replicate the log",
           remedy: "start it, or check its log, disk and network. If it is gone for good, run "
             + "`taffrail cluster remove \(id)`")
       }

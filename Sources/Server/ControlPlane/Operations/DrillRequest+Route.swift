@@ -21,14 +21,16 @@ extension DrillRequest {
       }
       logger.warning(
         "failover drill", metadata: ["fault": "\(fault)", "user": "\(request.user.name)"])
-      try inject(fault)
-      return NonResourceResponse(
-        status: 202, json: DrillRequest(server: serverID, fault: fault).json)
+      let drill = DrillRequest(
+        server: serverID, fault: fault,
+        pauseMilliseconds: Int(body["pauseMilliseconds"]?.intValue ?? 0))
+      try inject(fault, pauseMilliseconds: drill.pauseMilliseconds)
+      return NonResourceResponse(status: 202, json: drill.json)
     }
   }
 
   /// Kernel timers send the signals: they are punctual under load, and fire in a stopped process.
-  private static func inject(_ fault: Fault) throws {
+  private static func inject(_ fault: Fault, pauseMilliseconds: Int) throws {
     var timers: [timer_t?] = []
     let end = delayMilliseconds + pauseMilliseconds
     defer {

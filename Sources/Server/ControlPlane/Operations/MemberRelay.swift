@@ -60,8 +60,7 @@ final class MemberRelay: Sendable {
       let client = try HTTPSClient(
         configuration: try KubeConfiguration.load(path: kubeconfig).withoutImpersonation()
           .connecting(to: address),
-        options: .init(
-          userAgent: "taffrail-relay", requestTimeoutSeconds: 3, retryBudgetMilliseconds: 0))
+        options: .patient(userAgent: "taffrail-relay"))
       clients.updateValue(client, forKey: id)?.shutDown()
       return client
     }

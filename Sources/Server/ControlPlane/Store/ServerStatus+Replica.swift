@@ -38,12 +38,15 @@ extension ServerStatus {
     changing = membership.isJoint
     diskIsFull = status.diskIsFull
     damage = status.damage
+    syncMilliseconds = Int64(status.syncMilliseconds)
     peers = status.peers.map { source in
       var peer = Peer()
       peer.id = Int64(clamping: source.id)
       peer.connected = source.connected
       peer.match = Int64(clamping: source.match)
       peer.lag = Int64(clamping: source.lag)
+      peer.roundTripMilliseconds = source.roundTripMilliseconds.map { Int64($0) }
+      peer.syncMilliseconds = source.syncMilliseconds.map { Int64($0) }
       peer.snapshot = source.snapshot.map { progress in
         var snapshot = Snapshot()
         snapshot.bytes = Int64(clamping: progress.bytes)
