@@ -67,9 +67,7 @@ public final class ClusterClients: Sendable {
     self.local = local
     self.source = source
     self.userAgent = userAgent
-    endpoint = try HTTPSClient(
-      configuration: kubeconfig,
-      options: .init(userAgent: userAgent, requestTimeoutSeconds: 5, retryBudgetMilliseconds: 0))
+    endpoint = try HTTPSClient(configuration: kubeconfig, options: .patient(userAgent: userAgent))
   }
 
   public func status() async -> ClusterStatus {
@@ -127,7 +125,7 @@ public final class ClusterClients: Sendable {
     for id in removed { connections.withLock { $0.removeValue(forKey: id) }?.direct?.shutDown() }
     let outdated = removed + added.map(\.id)
     status.replicas.removeAll { outdated.contains($0.id) }
-    status.replicas += await Self.replicas(of: added)
+    status.replicas += await Self.replicas(of: added, known: status.replicas)
     status.replicas.sort { $0.id < $1.id }
   }
 
@@ -140,8 +138,7 @@ public final class ClusterClients: Sendable {
       address == kubeconfig.address || (kubeconfig.usesTLS && !kubeconfig.skipsVerification)
     {
       direct = try HTTPSClient(
-        configuration: kubeconfig.connecting(to: address),
-        options: .init(userAgent: userAgent, requestTimeoutSeconds: 3, retryBudgetMilliseconds: 0))
+        configuration: kubeconfig.connecting(to: address), options: .patient(userAgent: userAgent))
     }
     let own = source == .host ? try? local?.home.clusterIdentifier() : nil
     let connection = ServerConnection(
@@ -159,15 +156,6 @@ public final class ClusterClients: Sendable {
       }
     }
     return Dictionary(members) { first, _ in first }
-  }
-
-  private static func replicas(of servers: [ServerConnection]) async -> [ClusterStatus.Replica] {
-    await withTaskGroup(of: ClusterStatus.Replica.self) { group in
-      for server in servers { group.addTask { await server.status() } }
-      var replicas: [ClusterStatus.Replica] = []
-      for await replica in group { replicas.append(replica) }
-      return replicas.sorted { $0.id < $1.id }
-    }
   }
 }
 

@@ -103,9 +103,7 @@ public struct ClusterStatus: Sendable {
           "if quorum is permanently lost, run `taffrail cluster recover` on a surviving server")
       }
     } else if leader == nil, !usesEtcd {
-      notes.append(
-        "no leader: writes need a quorum of voters. If quorum is permanently lost, run "
-          + "`taffrail cluster recover` on a surviving server")
+      notes.append(leaderlessNote)
     }
     return notes
   }
@@ -134,18 +132,22 @@ public struct ClusterStatus: Sendable {
 
   public static let header = [
     "ID", "PID", "ROLE", "MEMBER", "TERM", "REVISION", "APPLIED", "LAG", "LOG", "ADDRESS",
-    "VERSION",
+    "VERSION", "SYNC", "RTT",
   ]
 
   public var rows: [[String]] {
     replicas.map { replica in
       func text(_ value: Int64?) -> String { value.map(String.init) ?? "-" }
+      func time(_ milliseconds: Int64?) -> String { milliseconds.map { "\($0)ms" } ?? "-" }
+      let peer = leader?.answer?.peer(Int64(replica.id))
       return [
         String(replica.id), text(replica.pid), replica.role, part(of: replica),
         text(replica.answer?.term),
         text(replica.answer?.revision), text(replica.answer?.applied), text(lag(of: replica)),
         replica.answer?.logBytes.map(Self.size) ?? "-", replica.address,
         replica.answer?.build ?? "-",
+        time(replica.answer?.syncMilliseconds ?? peer?.syncMilliseconds),
+        time(peer?.roundTripMilliseconds),
       ]
     }
   }

@@ -123,22 +123,30 @@ extension FailoverDrill {
     var elected: (id: Int, term: Int64, at: ContinuousClock.Instant)?
   }
 
-  /// Asks the survivors every other millisecond, until one of them leads.
+  /// Asks the survivors every other millisecond, until one of them leads, or until writes succeed
+  /// under the old leader, which can return before a slow election ends.
   func observe(
-    _ survivors: [ServerConnection], oldLeader: Int64
+    _ survivors: [ServerConnection], oldLeader: Int64, _ record: DrillRecord
   ) async -> Observation {
     var observation = Observation()
     let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
     while observation.elected == nil, ContinuousClock.now < deadline, !Task.isCancelled {
+      var oldLeaderIsBack = record.state.withLock { state in
+        guard let killed = state.killed, let written = state.firstWrite else { return false }
+        // An earlier write may have passed before the signal took effect.
+        return written - killed > .seconds(1)
+      }
       for server in survivors {
         let (id, replica) = (server.id, await server.status())
         let now = ContinuousClock.now
+        if replica.answer?.leader != oldLeader { oldLeaderIsBack = false }
         guard let leader = replica.answer?.leader else { continue }
         if leader != oldLeader, observation.noticed == nil { observation.noticed = (id, now) }
         if replica.role == "leader" {
           observation.elected = (id, replica.answer?.term ?? 0, now)
         }
       }
+      if oldLeaderIsBack { break }
       try? await Task.sleep(for: .milliseconds(2))
     }
     return observation

@@ -1,3 +1,4 @@
+import AdaptiveTimeout
 import Foundation
 import JSONDocument
 import KubernetesClient
@@ -43,6 +44,7 @@ public struct FailoverDrill: Sendable {
   public var fault = Fault.kill
   /// Whether to wait for a supervisor to bring the killed server back.
   public var awaitsReturn: Bool
+  /// The limit of each step on a fast cluster. `run` stretches it for a slow one.
   public var timeoutSeconds: Double = 30
 
   public init(
@@ -63,18 +65,31 @@ public struct FailoverDrill: Sendable {
     }
     let target = try LeaderFault(leader: leader, clients: clients)
     let namespace = "failover-\(String(UInt32.random(in: 0 ... .max), radix: 36))"
+    let start = ContinuousClock.now
     _ = try await clients.endpoint.create(
       .namespaces, namespace: nil,
       object: ["apiVersion": "v1", "kind": "Namespace", "metadata": ["name": .string(namespace)]])
+    let paced = paced(
+      writeMilliseconds: max(
+        status.slowestWriteMilliseconds, Int((.now - start) / .milliseconds(1))))
     do {
-      let report = try await drill(
+      let report = try await paced.drill(
         leader: leader, target: target, namespace: namespace, progress: progress)
-      await removeNamespace(namespace, progress: progress)
+      await paced.removeNamespace(namespace, progress: progress)
       return report
     } catch {
-      await removeNamespace(namespace, progress: progress)
+      await paced.removeNamespace(namespace, progress: progress)
       throw error
     }
+  }
+
+  /// Returns a drill whose steps each get the time of 40 writes, if that is longer than their limit.
+  func paced(writeMilliseconds: Int) -> FailoverDrill {
+    var write = AdaptiveTimeout(minimum: 1, maximum: 30_000)
+    write.observe(writeMilliseconds)
+    var drill = self
+    drill.timeoutSeconds = max(timeoutSeconds, 20 * Double(write.value) / 1_000)
+    return drill
   }
 
   private func drill(
@@ -114,7 +129,7 @@ public struct FailoverDrill: Sendable {
 
     // The leader is creating and binding these pods when the fault occurs.
     try await workload?.scale()
-    let killed = try await target.inject(fault)
+    let killed = try await target.inject(fault, pauseMilliseconds: Int(timeoutSeconds * 1_000) / 10)
     record.state.withLock { $0.killed = killed }
     defer { if fault == .silence { target.resume() } }
     func since(_ moment: ContinuousClock.Instant) -> Double {
@@ -130,7 +145,7 @@ public struct FailoverDrill: Sendable {
       Task { await probe(client, id: id, namespace: namespace, into: record) }
     }
     defer { for probe in probes { probe.cancel() } }
-    let observation = Task { await observe(survivors, oldLeader: Int64(leader.id)) }
+    let observation = Task { await observe(survivors, oldLeader: Int64(leader.id), record) }
     defer { observation.cancel() }
     try await record.wait(timeoutSeconds: timeoutSeconds, for: "a write without the leader") {
       $0.firstWrite != nil
@@ -191,7 +206,7 @@ public struct FailoverDrill: Sendable {
     }
     let last = listed.values.max() ?? 0
     // A watcher that misses the last event shows up as a violation, not as a hang.
-    try? await record.wait(timeoutSeconds: 10, for: "the watcher") {
+    try? await record.wait(timeoutSeconds: timeoutSeconds / 3, for: "the watcher") {
       ($0.watched.last?.revision ?? 0) >= last
     }
     var check = DrillCheck()

@@ -35,7 +35,9 @@ enum LeaderFault: Sendable {
   ///
   /// - Returns: The earliest time at which it can have occurred, so that the failover time is never
   ///   understated. For a remote leader, the error is at most one round trip.
-  func inject(_ fault: FailoverDrill.Fault) async throws -> ContinuousClock.Instant {
+  func inject(_ fault: FailoverDrill.Fault, pauseMilliseconds: Int) async throws
+    -> ContinuousClock.Instant
+  {
     let start = ContinuousClock.now
     switch self {
     case .process(let process):
@@ -47,7 +49,9 @@ enum LeaderFault: Sendable {
       }
       return start
     case .route(let server):
-      let request = DrillRequest(server: server.id, fault: fault == .kill ? .kill : .pause)
+      let request = DrillRequest(
+        server: server.id, fault: fault == .kill ? .kill : .pause,
+        pauseMilliseconds: pauseMilliseconds)
       let response = try await server.post(.drill, request.json)
       guard response.status == 202 else {
         let message = (try? JSONValue(parsing: response.body))?["message"]?.stringValue

@@ -24,7 +24,9 @@ package enum LeaderLease: String, CaseIterable, Sendable {
   ///
   /// - Returns: Whether the server holds the Lease. It does not if the current holder is not fenced
   ///   or if the server is not on standby; the Lease then expires as usual.
-  package func move(toServer id: Int, _ client: HTTPSClient) async throws -> Bool {
+  package func move(toServer id: Int, _ client: HTTPSClient, withinSeconds seconds: Double = 10)
+    async throws -> Bool
+  {
     let identity = "server-\(id)"
     guard let old = try await read(client) else { return false }
     if old.holder == identity { return true }
@@ -42,7 +44,7 @@ package enum LeaderLease: String, CaseIterable, Sendable {
       // The Lease changed hands since it was read.
       return false
     }
-    let deadline = ContinuousClock.now + .seconds(10)
+    let deadline = ContinuousClock.now + .seconds(seconds)
     while ContinuousClock.now < deadline {
       if let new = try await read(client), new.acquireTime != old.acquireTime {
         return new.holder == identity

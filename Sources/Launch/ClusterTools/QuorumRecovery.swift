@@ -76,13 +76,7 @@ public enum QuorumRecovery {
 extension ClusterStatus {
   /// Throws if the voters that respond, with the survivor, are a quorum.
   func requireNoQuorum(survivor: Int?) throws {
-    let responding = replicas.filter { $0.answer != nil }
-    guard let newest = responding.max(by: { $0.answer?.applied ?? 0 < $1.answer?.applied ?? 0 })
-    else { return }
-    let voters = ((leader ?? newest).answer?.members ?? [])
-      .filter { $0.member == "voter" }
-      .compactMap { $0.id.map { Int($0) } }
-    let present = voters.filter { id in responding.contains { $0.id == id } }
+    let (voters, present) = self.voters
     if present.count > voters.count / 2 {
       throw BackupError(
         "a quorum responds (\(present.count) of \(voters.count) voters), so nothing was changed. "

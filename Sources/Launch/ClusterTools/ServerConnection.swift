@@ -104,7 +104,7 @@ public final class ServerConnection: Sendable {
     }
   }
 
-  private func failure(_ reason: String) -> ClusterStatus.Replica {
+  func failure(_ reason: String) -> ClusterStatus.Replica {
     .init(id: id, address: address?.description ?? "-", answer: nil, failure: reason)
   }
 }
