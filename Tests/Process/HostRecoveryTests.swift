@@ -39,8 +39,10 @@ struct HostRecoveryTests {
         list.at("metadata", "resourceVersion")?.stringValue.flatMap { Int($0) })
       try await two.taffrail(["cluster", "recover", "--yes"]).expect("a quorum responds")
       try await worker.taffrail(["cluster", "recover", "--yes"]).expect("is a worker")
+      try await eventually("check passes") { try await two.taffrail(["check"]).status == 0 }
 
       for index in [0, 2] { try await running[index].stop() }
+      try await two.taffrail(["check"]).expect("No quorum", "cannot be ruled out", status: 2)
       // A leader steps down after an election timeout without a quorum.
       var status = try await two.taffrail(["cluster", "status"])
       for _ in 0..<1_000 where status.status == 0 {
@@ -110,6 +112,14 @@ struct HostRecoveryTests {
 
       try await two.taffrail(["cluster", "status"])
         .expect("replica 3: a server of another cluster", status: 0)
+      for (host, command, rival) in [
+        (two, "status", three), (three, "status", one), (three, "check", one),
+      ] {
+        try await eventually("\(command) on \(host.name) names the rival") {
+          try await host.taffrail([command]).output
+            .contains("a rival cluster runs on \(rival.name) at \(rival.address)")
+        }
+      }
 
       // A later outage of the old cluster must not cost the writes that it has accepted since.
       try await written.write(1, to: one.client())

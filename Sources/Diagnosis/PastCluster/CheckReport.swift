@@ -9,6 +9,9 @@ import UserText
 public struct CheckReport: Sendable {
   /// The most lines of a section in `lines`. The JSON form has no limit.
   private static let sectionLimit: Int = 50
+  private static let quorumNote: String =
+    "no server completes a linearizable read, so writes fail and this replica may be stale; run "
+    + "`taffrail status`"
 
   private let findings: [Finding]
   private let revision: Revision
@@ -17,11 +20,18 @@ public struct CheckReport: Sendable {
   private let historyFlags: String
   private let gaps: [RecordingGap]?
   private let isStale: Bool
+  private let lacksQuorum: Bool
   private let unreadableCause: String
   private let gate: FindingGate
 
-  /// - Parameter namespace: Limits the subjects; nil for the whole cluster.
-  public init(_ state: PastState, namespace: String?, gate: FindingGate = FindingGate()) {
+  /// - Parameters:
+  ///   - namespace: Limits the subjects; nil for the whole cluster.
+  ///   - lacksQuorum: Whether the state is that of a replica whose cluster has shown no quorum.
+  public init(
+    _ state: PastState, namespace: String?, gate: FindingGate = FindingGate(),
+    lacksQuorum: Bool = false
+  ) {
+    self.lacksQuorum = lacksQuorum
     self.gate = gate
     let (namespace, read) = (namespace ?? state.namespace, state.coverage.namespaces.sorted())
     place =
@@ -43,11 +53,13 @@ public struct CheckReport: Sendable {
     switch findings.first?.severity {
     case .harm: "harmful"
     case .unknown: "unknown"
-    default: isStale ? "unknown" : "harmless"
+    default: isStale || lacksQuorum ? "unknown" : "harmless"
     }
   }
 
-  public var exitStatus: Int32 { isStale || findings.contains(where: gate.fails) ? 2 : 0 }
+  public var exitStatus: Int32 {
+    isStale || lacksQuorum || findings.contains(where: gate.fails) ? 2 : 0
+  }
 
   private var unreadable: [String] {
     findings.filter { $0.kind == .unreadable }.map(\.subject.resource).sorted()
@@ -60,6 +72,7 @@ public struct CheckReport: Sendable {
         .map { "\($0.subject): \($0.message) (\($0.kind.rawValue))" }
     }
     let sections: [(title: String, lines: [String])] = [
+      ("No quorum", lacksQuorum ? [Self.quorumNote] : []),
       ("Broken", lines(.harm)), ("Possibly broken", lines(.unknown)), ("Warnings", lines(.warning)),
       ("Accepted", findings.filter(gate.accepts).map(\.acceptedLine)),
       ("Matches no finding", gate.unmatched(among: findings).map(\.flag)),
@@ -88,6 +101,7 @@ public struct CheckReport: Sendable {
       return "Check: \(counted(broken.count, "fault"))\(scope)."
         + (hasHistory ? " For the cause, run: \(command)" : "")
     }
+    if lacksQuorum { return "Check: a fault cannot be ruled out without a quorum\(scope)." }
     if isStale {
       return "Check: a fault cannot be ruled out, because that time is in a gap\(scope)."
     }
@@ -102,6 +116,7 @@ public struct CheckReport: Sendable {
       "unreadable": .array(unreadable.map(JSONValue.string)),
       "revision": .int(Int64(clamping: revision)),
     ]
+    if lacksQuorum { json["noQuorum"] = true }
     json["gaps"] = gaps.map { .array($0.map(\.json)) }
     return json
   }

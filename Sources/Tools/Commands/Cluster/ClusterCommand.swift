@@ -20,7 +20,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
   struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Show the servers' roles and lag, certificate expiry, backups and failures.")
+      abstract: "Show the servers' roles, lag and latency, certificate expiry, backups and failures.")
 
     @OptionGroup var target: ClusterTarget
     @Option(name: .shortAndLong, help: "Output format: table or json.")
@@ -80,7 +80,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
         With a cluster.conf, a leader on this machine gets the signal directly. Any other leader is \
         asked through the API, which requires `drills: true` in its configuration; a pause then \
-        lasts three seconds.
+        lasts three seconds, or up to 30 on slow servers.
         """)
 
     @OptionGroup var target: ClusterTarget

@@ -19,7 +19,7 @@ struct CheckCommand: AsyncParsableCommand {
       context's namespace, or the whole cluster if that is `default`.
 
       Exits with 0 if it finds no fault, with 2 if it finds one or cannot rule one out, and with 1 \
-      on an error. With --follow it runs until it is interrupted, on Taffrail or a recording, and \
+      on an error. A live cluster never passes without a quorum. With --follow it runs until it is interrupted, on Taffrail or a recording, and \
       names the change behind each fault.
       """)
 
@@ -39,16 +39,13 @@ struct CheckCommand: AsyncParsableCommand {
   func run() async throws {
     let gate = try accepted.gate()
     if following.follow { return try await Signals.untilStopped { try await follow(gate: gate) } }
-    // Certificates are in Secrets. Values that the caller may not read stay redacted.
-    let (state, context) = try await source.load(
-      namespace: nil, showsSecrets: source.backup == nil || source.passphrase.passphraseFile != nil,
-      scope: scope.namespace)
+    let (state, context, lacksQuorum) = try await load()
     if state.foreign != nil {
       for note in state.notes { LogOutput.note(TerminalText.escaped(note)) }
     }
     let namespace = namespace(inContext: context)
     if let namespace { try require(namespace, in: state) }
-    let report = CheckReport(state, namespace: namespace, gate: gate)
+    let report = CheckReport(state, namespace: namespace, gate: gate, lacksQuorum: lacksQuorum)
     switch output {
     case .text: print(report.lines.joined(separator: "\n"))
     case .json:

@@ -136,7 +136,7 @@ struct LogOptions: ParsableArguments {
     }
   }
 
-  private static func hasReplica(_ configuration: any ClusterDescription, _ home: TaffrailHome)
+  static func hasReplica(_ configuration: any ClusterDescription, _ home: TaffrailHome)
     -> Bool
   {
     localServers(configuration, home).contains {

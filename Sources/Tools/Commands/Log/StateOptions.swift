@@ -34,8 +34,10 @@ struct StateOptions: ParsableArguments {
   ///   - scope: The namespace to load if the caller may not read the whole cluster; by default
   ///     the context's.
   ///   - needsHistory: Rejects a cluster that does not run Taffrail, instead of listing it.
+  ///   - server: Reads through this API server, whatever the flags select.
   func load(
-    namespace: String?, showsSecrets: Bool, scope: String? = nil, needsHistory: Bool = false
+    namespace: String?, showsSecrets: Bool, scope: String? = nil, needsHistory: Bool = false,
+    through server: KubeConfiguration? = nil
   ) async throws -> (state: PastState, contextNamespace: String) {
     if let backup {
       var isDirectory: ObjCBool = false
@@ -56,7 +58,13 @@ struct StateOptions: ParsableArguments {
     }
     let opened: OpenedLog
     do {
-      opened = try await log.open(showsSecrets: showsSecrets, namespace: namespace ?? scope)
+      opened =
+        if let server {
+          try await LogOptions.connect(
+            server, showsSecrets: showsSecrets, namespace: namespace ?? scope)
+        } else {
+          try await log.open(showsSecrets: showsSecrets, namespace: namespace ?? scope)
+        }
     } catch let error as NoHistoryError where at == nil && !needsHistory {
       return try await Self.list(error.configuration, scope: scope, showsSecrets: showsSecrets)
     }
