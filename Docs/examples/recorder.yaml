@@ -46,7 +46,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: record
-        image: taffrail/taffrail:0.6.0
+        image: taffrail/taffrail:0.7.0
         args: [record, --data, /data/log, --metrics-listen, "0.0.0.0:9090"]
         ports:
         - {name: record, containerPort: 9090}
@@ -70,7 +70,7 @@ spec:
         - {name: data, mountPath: /data}
         - {name: tmp, mountPath: /tmp}
       - name: alerts
-        image: taffrail/taffrail:0.6.0
+        image: taffrail/taffrail:0.7.0
         args: [check, -A, --follow, --data, /data/log, --state, /data/log/incidents.json, --metrics-listen, "0.0.0.0:9091"]
         # TAFFRAIL_WEBHOOK, TAFFRAIL_CLUSTER_NAME and TAFFRAIL_PAGE_URL. Without them, alerts go only to the log.
         envFrom:
@@ -92,7 +92,7 @@ spec:
         securityContext: *unprivileged
         volumeMounts: *mounts
       - name: ui
-        image: taffrail/taffrail:0.6.0
+        image: taffrail/taffrail:0.7.0
         args: [ui, --data, /data/log, --port, "8080", --token-file, /data/ui-token]
         resources:
           requests: {cpu: 10m, memory: 100Mi}

@@ -17,7 +17,9 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   static let imports: ReleaseFixture = ReleaseFixture(testDescription: "8cf28757", projection: 5)
   /// The first release with recordings and enrollments.
   static let recordings: ReleaseFixture = ReleaseFixture(testDescription: "15e8db70", projection: 5)
-  static let all: [ReleaseFixture] = [first, hosts, streams, imports, recordings]
+  /// The first release with a state file of the alerts.
+  static let incidents: ReleaseFixture = ReleaseFixture(testDescription: "d87b1f0a", projection: 5)
+  static let all: [ReleaseFixture] = [first, hosts, streams, imports, recordings, incidents]
   /// The value of Secret `demo/kept`, in base64.
   static let secretValue: String = "ZXhhbXBsZS12YWx1ZQ=="
 
@@ -135,7 +137,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
 
   @Test(
     .needsEtcd, .enabled(if: Command.exists("etcdctl"), "needs etcdctl; run tools/test"),
-    arguments: [ReleaseFixture.hosts, .streams, .imports, .recordings])
+    arguments: [ReleaseFixture.hosts, .streams, .imports, .recordings, .incidents])
   func anEtcdSnapshotOpens(release: ReleaseFixture) async throws {
     let folder = try TemporaryDirectory()
     defer { withExtendedLifetime(folder) {} }
@@ -159,7 +161,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   }
 
   /// The oldest directory has neither spare copies nor a cluster identity in its cache.
-  @Test(arguments: [ReleaseFixture.hosts, .streams, .imports, .recordings])
+  @Test(arguments: [ReleaseFixture.hosts, .streams, .imports, .recordings, .incidents])
   func aHostDirectoryOpensMovesAndRecovers(release: ReleaseFixture) async throws {
     try await withHosts { folder, running in
       let host = try LoopbackHost("one", 91, in: folder)
@@ -178,7 +180,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
     }
   }
 
-  @Test(arguments: [ReleaseFixture.recordings])
+  @Test(arguments: [ReleaseFixture.recordings, .incidents])
   func aRecordingOpensWithItsHistory(release: ReleaseFixture) async throws {
     let directory = try TemporaryDirectory()
     defer { withExtendedLifetime(directory) {} }
@@ -190,6 +192,29 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
       .expect("data.v 1→2", status: 0)
     try await runTaffrail(["why", "services/demo/web"] + source)
       .expect("ServiceWithoutEndpoints", "spec.selector.app web→www", status: 0)
+  }
+
+  @Test(arguments: [ReleaseFixture.incidents])
+  func theAlertsKeepTheOpenIncidentOfAStateFile(release: ReleaseFixture) async throws {
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    try Command.run(["tar", "-xf", release.path("recording.tar.xz"), "-C", directory.path])
+      .expect(status: 0)
+    let state = URL(fileURLWithPath: directory.path + "/incidents.json")
+    let released = try Data(contentsOf: URL(fileURLWithPath: release.path("incidents.json")))
+    // The padding disappears when this build saves the state.
+    let padded = released + Data("   ".utf8)
+    try padded.write(to: state)
+    let alerts = try ServerProcess([
+      "check", "-A", "--follow", "--data", directory.path + "/recording", "--state", state.path,
+    ])
+    defer { alerts.signal(SIGKILL) }
+    try await alerts.printed("Checking")
+    try await eventually { (try? Data(contentsOf: state)) != padded }
+    let before = try JSONValue(parsing: Array(released))
+    let after = try JSONValue(parsing: Array(try Data(contentsOf: state)))
+    #expect(after["open"]?.arrayValue?.count == 1)
+    for field in ["open", "cluster", "position"] { #expect(after[field] == before[field]) }
   }
 
   @Test(arguments: ReleaseFixture.all)

@@ -19,7 +19,10 @@ import Testing
   }
 
   @Test(
-    .needsS3Server, arguments: [(ReleaseFixture.streams, 202), (.imports, 176), (.recordings, 190)])
+    .needsS3Server,
+    arguments: [
+      (ReleaseFixture.streams, 202), (.imports, 176), (.recordings, 190), (.incidents, 186),
+    ])
   func theBucketRestores(release: ReleaseFixture, revision: Int) async throws {
     let (s3, home) = (try await S3Server(), try ServerHome(ids: [1]))
     let objects = home.folder.path + "/bucket"
@@ -47,7 +50,7 @@ import Testing
   /// The membership in the data names fixed peer ports, so the servers get a private network.
   @Test(
     .enabled(if: PrivateNetwork.isAvailable && Command.exists("kubectl")),
-    arguments: [ReleaseFixture.streams, .imports, .recordings])
+    arguments: [ReleaseFixture.streams, .imports, .recordings, .incidents])
   func everyFieldAndMetricIsStillThere(release: ReleaseFixture) async throws {
     var home = try ServerHome(ids: [1, 2, 3])
     for index in home.servers.indices { home.servers[index].peerPort = 7101 + index }

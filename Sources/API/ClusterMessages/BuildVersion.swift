@@ -1,7 +1,7 @@
 /// The version of this source tree, and the commit that an executable was built from.
 public struct BuildVersion: Sendable, Hashable {
   /// The version of the release. It changes with every release.
-  public static let release: String = "0.6.0"
+  public static let release: String = "0.7.0"
 
   /// Abbreviated, with `-dirty` after uncommitted changes; `unknown` if the build had no commit.
   public var commit: String
