@@ -472,10 +472,10 @@ let modules: [Target] = [
   module(
     "Tools/DevelopmentTools",
     [
-      "CZlib", "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane", "EtcdStore",
-      "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore",
-      "KubernetesRules", "KubernetesSchema", "Linearizability", "Raft", "ServiceProxy",
-      "StoreSimulation", logging, nio, nioLocks, nioPosix, nioSSL, protobuf,
+      "CSeccomp", "CZlib", "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane",
+      "EtcdStore", "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient",
+      "KubernetesCore", "KubernetesRules", "KubernetesSchema", "Linearizability", "Raft",
+      "ServiceProxy", "StoreSimulation", logging, nio, nioLocks, nioPosix, nioSSL, protobuf,
     ]),
 
   module(
@@ -720,7 +720,9 @@ let testTargets: [Target] = [
       "ClusterConfiguration", "Commands", "HostAgent", "HostEnrollment", "NodeSettings",
       "TestSupport", argumentParser,
     ]),
-  tests("Tools/DevelopmentToolsTests", ["DevelopmentTools", "JSONDocument", "TestSupport", nio]),
+  tests(
+    "Tools/DevelopmentToolsTests",
+    ["ChildProcesses", "DevelopmentTools", "JSONDocument", "TestSupport", nio]),
   tests("Tools/LinearizabilityTests", ["Linearizability"]),
   tests("Tools/StoreSimulationTests", ["EventLog", "StoreSimulation"]),
   tests("Tools/TestAssetsTests", ["APIServer", "ClusterConfiguration", "TestAssets"]),

@@ -301,7 +301,7 @@ long_tests=(
   benchPrintsItsFigures theClusterBenchmarkRunsAndRemovesItsFiles
   theNodeBenchmarkRestartsItsHostsAndRemovesItsFiles theWriteBenchmarkRunsAndRemovesItsFiles
   scenariosReportARatioAndRemoveTheirFiles theBenchmarkReportsItsRatios
-  theRecordBenchmarkReportsItsTargets
+  theRecordBenchmarkReportsItsTargets theSlowBenchmarkJudgesItsRowsAndRemovesItsFiles
   # Longer forms of tests that tools/test runs.
   outagesOfTheCorpus kubectlVersions theAdvisedUndoLastsOnARecordingOfUpstream
 )

@@ -53,6 +53,28 @@ import Testing
     #expect(milliseconds > 200, "\(kills)")
   }
 
+  /// The seed cuts off the leader during slow syncs, and then during long round trips.
+  @Test(.enabled(if: canDropPackets, "slow faults need root and namespaces"))
+  func leaseReadsAreLinearizableOnSlowDisksAndLinks() async throws {
+    let end = try await torture(["--seconds", "15", "--seed", "368", "--slow", "--lease-reads"])
+    #expect(end.output.contains(/delayed: [1-9]\d* syncs, [1-9]\d* packets/), "\(end)")
+  }
+
+  @Test(.needsEtcd, .enabled(if: canDropPackets, "slow faults need root and namespaces"))
+  func theSlowBenchmarkJudgesItsRowsAndRemovesItsFiles() async throws {
+    let directory = try TemporaryDirectory()
+    let end = try await ServerProcess(
+      ["bench", "slow", "--rows", "new-leader,old-failover,five-servers", "--rounds", "1"]
+        + ["--old", try TaffrailBinary.path()], environment: ["TMPDIR": directory.path]
+    ).completed()
+    // The verdicts on times need an idle machine.
+    end.expect(
+      "SIGSTOP, new / old", "SIGSTOP, one slow of five",
+      status: end.output.contains("FAILED: ") ? 1 : 0)
+    #expect(end.output.contains(/new-leader +Taffrail +16\/16/), "\(end)")
+    #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
+  }
+
   @Test func answersAreLinearizableWhileServersAreKilledAndStopped() async throws {
     _ = try await torture(["--seconds", "12", "--seed", "2", "--loopback", "--api-threads", "1"])
   }

@@ -1,11 +1,9 @@
 import ArgumentParser
-import ChildProcesses
 import ClusterConfiguration
 import ClusterTools
 import DevelopmentTools
 import Foundation
 import LogTools
-import Synchronization
 
 /// `taffrail torture`: linearizability and watches of real servers under faults.
 struct TortureCommand: AsyncParsableCommand {
@@ -45,6 +43,13 @@ struct TortureCommand: AsyncParsableCommand {
       """)
   var etcd = false
 
+  @Flag(
+    help: """
+      Cause each fault while syncs take up to 2 s, round trips take up to 1 s, or links carry \
+      5 Mbit/s. Needs root.
+      """)
+  var slow: Bool = false
+
   @Option(help: "Event loops of each API server (default: one per available core).")
   var apiThreads: Int?
 
@@ -54,6 +59,9 @@ struct TortureCommand: AsyncParsableCommand {
 
   func validate() throws {
     if !(1...86_400).contains(seconds) { throw ValidationError("--seconds must be 1 to 86400") }
+    if slow, loopback || etcd {
+      throw ValidationError("--slow needs network namespaces; remove --loopback and --etcd")
+    }
     var settings = ServerSettings()
     try settings.override([("--api-threads", "apiThreads", apiThreads.map { String($0) })])
   }
@@ -62,18 +70,20 @@ struct TortureCommand: AsyncParsableCommand {
 
   private func torture() async throws {
     if !isolated, !loopback, !etcd {
-      if let reason = Self.missing {
+      if let reason = PrivateNamespaces.obstacle {
+        if slow { throw ValidationError("--slow is unavailable: \(reason)") }
         print("network faults are disabled: \(reason)")
       } else {
-        throw ExitCode(try await rerunIsolated())
+        throw ExitCode(try await PrivateNamespaces.rerun())
       }
     }
-    let folder = try Self.makeDirectory()
+    let folder = try PrivateNamespaces.makeDirectory()
     defer { try? FileManager.default.removeItem(atPath: folder) }
     var run = TortureRun(
       binary: BenchCommand.Run.binary, folder: folder, seconds: seconds, seed: seed,
       isolated: isolated, leaseReads: leaseReads)
     run.usesEtcd = etcd
+    run.isSlow = slow
     run.apiThreads = apiThreads
     let outcome = try await run.run { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
     try Task.checkCancellation()
@@ -94,6 +104,7 @@ struct TortureCommand: AsyncParsableCommand {
       operations: \(outcome.operations), of which \(outcome.unknown) with unknown outcome
       watched events: \(outcome.events), watches resumed \(outcome.resumptions) times
       """)
+    if slow { print("delayed: \(outcome.delayedSyncs) syncs, \(outcome.delayedPackets) packets") }
     for (fault, times) in outcome.failoverMilliseconds.sorted(by: { $0.key < $1.key }) {
       print(
         "\(fault): writes resumed on another server after \(figure(LatencySummary.median(times))) ms "
@@ -106,58 +117,5 @@ struct TortureCommand: AsyncParsableCommand {
     if outcome.violations.isEmpty, outcome.undecided == 0 {
       print("all responses are linearizable and all watch checks passed")
     }
-  }
-
-  /// Why packets can't be dropped here.
-  private static var missing: String? {
-    guard geteuid() == 0 else { return "they require root" }
-    let path = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
-    for tool in ["unshare", "nsenter", "ip", "nft"] {
-      let isThere = path.contains {
-        FileManager.default.isExecutableFile(atPath: "\($0)/\(tool)")
-      }
-      if !isThere { return "\(tool) is not in PATH" }
-    }
-    return nil
-  }
-
-  /// Runs again in network and process namespaces of its own: everything that it starts or sets up
-  /// ends with it, however it ends.
-  private func rerunIsolated() async throws -> Int32 {
-    let directory = try Self.makeDirectory()
-    defer { try? FileManager.default.removeItem(atPath: directory) }
-    let process = try ChildProcess.start(
-      [
-        "unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c",
-        "ip link set lo up && exec \"$0\" \"$@\"", BenchCommand.Run.binary,
-      ] + CommandLine.arguments.dropFirst() + ["--isolated"],
-      .init(
-        input: .inherited, output: .inherited, errors: .inherited,
-        environment: ["TMPDIR": directory]))
-    let namespaceInit = Mutex<pid_t?>(nil)
-    let status = await withTaskCancellationHandler {
-      await process.waited().status
-    } onCancel: {
-      namespaceInit.withLock { $0 = Self.firstChild(of: process.pid) }
-      // unshare ignores SIGTERM.
-      process.signal(SIGKILL)
-    }
-    // The servers can write to the directory until then: init is the last process to end.
-    if let pid = namespaceInit.withLock(\.self) {
-      ProcessWatch.waitForEnd(pid: pid, timeoutMilliseconds: 20_000)
-    }
-    return status
-  }
-
-  private static func firstChild(of pid: pid_t) -> pid_t? {
-    let children = try? FileHandle(forReadingAtPath: "/proc/\(pid)/task/\(pid)/children")?.readToEnd()
-    return pid_t(String(decoding: children ?? Data(), as: UTF8.self).prefix(while: \.isNumber))
-  }
-
-  private static func makeDirectory() throws -> String {
-    let path = FileManager.default.temporaryDirectory
-      .appendingPathComponent("taffrail-torture-\(UUID().uuidString.prefix(8).lowercased())").path
-    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-    return path
   }
 }

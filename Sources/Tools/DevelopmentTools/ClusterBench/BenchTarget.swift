@@ -13,11 +13,18 @@ public struct BenchTarget: Sendable {
   public var value: Double
   public var bound: Bound
 
+  var isMet: Bool {
+    switch bound {
+    case .atLeast(let limit): value >= limit
+    case .atMost(let limit): value <= limit
+    }
+  }
+
   public var cells: [String] {
-    let (text, isMet) =
+    let text =
       switch bound {
-      case .atLeast(let limit): ("at least \(figure(limit))", value >= limit)
-      case .atMost(let limit): ("at most \(figure(limit))", value <= limit)
+      case .atLeast(let limit): "at least \(figure(limit))"
+      case .atMost(let limit): "at most \(figure(limit))"
       }
     return [name, figure(value), text, isMet ? "yes" : "NO"]
   }

@@ -22,6 +22,8 @@ struct TortureFaults: Sendable {
   /// Who leads, as far as the servers say.
   let leader: @Sendable () async -> Int?
   var random: SplitMix64
+  /// Slows the servers around each fault, if set.
+  var slowness: TortureSlowness?
 
   /// - Returns: when a leader was silenced, and which.
   mutating func run(until end: Int64) async throws -> [(fault: Fault, server: Int, at: Int64)] {
@@ -33,24 +35,27 @@ struct TortureFaults: Sendable {
           .shuffled(using: &random)
       }
       let fault = rest.removeLast()
+      let extra: Duration = try await slowness?.begin(leader: await self.leader()) ?? .zero
+      defer { slowness?.end() }
       let leader = await leader() ?? random.pick(TortureServers.ids)
       let follower = random.pick(TortureServers.ids.filter { $0 != leader })
       let duration = 400 + random.next(below: 1_800)
+      let pause = Duration.milliseconds(duration) + extra + extra
       switch fault {
       case .killLeader, .stopLeader, .isolateLeader, .muteLeader:
         silences.append((fault, leader, record.now))
       default: break
       }
       record.fault("\(fault.rawValue): leader \(leader), follower \(follower)")
-      try await cause(fault, leader: leader, follower: follower, milliseconds: duration)
+      try await cause(fault, leader: leader, follower: follower, for: pause)
       record.fault("over")
       try await Task.sleep(for: .milliseconds(300 + random.next(below: 700)))
+      try await Task.sleep(for: extra)
     }
     return silences
   }
 
-  private func cause(_ fault: Fault, leader: Int, follower: Int, milliseconds: Int) async throws {
-    let pause = Duration.milliseconds(milliseconds)
+  private func cause(_ fault: Fault, leader: Int, follower: Int, for pause: Duration) async throws {
     let network = servers.network
     func others(_ id: Int) -> [Int] { TortureServers.ids.filter { $0 != id } }
     func kill(_ ids: [Int]) async throws {

@@ -11,7 +11,10 @@ struct TortureNetwork: Sendable {
 
   /// Processes whose namespaces the servers use, by server; empty: all run on loopback.
   private let holders: [Int: Int32]
-  private static let prefix = "10.77.0."
+  private var prefix: String = ""
+  /// Set if the servers can be slowed. Their packets to each other then bypass the bridge.
+  private(set) var links: SlowLinks?
+  private(set) var disks: SlowDisks?
 
   /// All on 127.0.0.1, where no packet can be dropped.
   static let loopback = TortureNetwork(holders: [:])
@@ -20,10 +23,15 @@ struct TortureNetwork: Sendable {
 
   /// Must be called in network and process namespaces of this process's own, with the loopback
   /// interface up: nothing is undone here, all of it ends with them.
-  static func namespaces(servers: [Int]) throws -> TortureNetwork {
-    try run("ip", "link", "add", "br0", "type", "bridge")
-    try run("ip", "addr", "add", prefix + "254/24", "dev", "br0")
-    try run("ip", "link", "set", "br0", "up")
+  ///
+  /// - Parameter subnet: A number below 256 that no other network of this process has.
+  static func namespaces(servers: [Int], subnet: Int = 0, canSlow: Bool = false) throws
+    -> TortureNetwork
+  {
+    let (prefix, bridge) = ("10.77.\(subnet).", "br\(subnet)")
+    try run("ip", "link", "add", bridge, "type", "bridge")
+    try run("ip", "addr", "add", prefix + "254/24", "dev", bridge)
+    try run("ip", "link", "set", bridge, "up")
     var holders: [Int: Int32] = [:]
     for id in servers {
       // It says so once the namespace is there.
@@ -38,9 +46,9 @@ struct TortureNetwork: Sendable {
       }
       let pid = holder.pid
       holders[id] = pid
-      try run(
-        "ip", "link", "add", "v\(id)", "type", "veth", "peer", "name", "eth0", "netns", "\(pid)")
-      try run("ip", "link", "set", "v\(id)", "master", "br0", "up")
+      let port = "v\(subnet)-\(id)"
+      try run("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", "\(pid)")
+      try run("ip", "link", "set", port, "master", bridge, "up")
       let network = TortureNetwork(holders: holders)
       try network.inside(id, "ip", "addr", "add", "\(prefix)\(id)/24", "dev", "eth0")
       try network.inside(id, "ip", "link", "set", "eth0", "up")
@@ -49,10 +57,40 @@ struct TortureNetwork: Sendable {
       try network.inside(
         id, "nft", "add chain inet torture input { type filter hook input priority 0; }")
     }
-    return TortureNetwork(holders: holders)
+    var network = TortureNetwork(holders: holders, prefix: prefix)
+    if canSlow { try network.addSlowness(device: { "t\(subnet)-\($0)" }) }
+    return network
   }
 
-  func host(of server: Int) -> String { dropsPackets ? "\(Self.prefix)\(server)" : "127.0.0.1" }
+  /// Gives each server a TUN device, and routes its peers' addresses through it.
+  private mutating func addSlowness(device: (_ server: Int) -> String) throws {
+    let names = Dictionary(uniqueKeysWithValues: holders.keys.map { ($0, device($0)) })
+    (links, disks) = (try SlowLinks(deviceNames: names), SlowDisks())
+    for (id, pid) in holders {
+      try Self.run("ip", "link", "set", device(id), "netns", "\(pid)")
+      try inside(id, "ip", "link", "set", device(id), "txqueuelen", "4096", "up")
+      for peer in holders.keys where peer != id {
+        try inside(id, "ip", "route", "add", host(of: peer), "dev", device(id), "src", host(of: id))
+      }
+    }
+  }
+
+  /// Replaces the previous condition. The network must have been created with `canSlow`.
+  func impose(_ condition: SlowCondition) {
+    guard let links, let disks else { preconditionFailure("the network cannot be slowed") }
+    links.impose(condition)
+    disks.impose(condition)
+  }
+
+  /// Starts a process in a server's namespace and on its disk.
+  func start(_ command: [String], _ options: ChildProcess.Options, on server: Int) throws
+    -> ChildProcess
+  {
+    let command = launcher(of: server) + command
+    return try disks?.start(command, options, on: server) ?? ChildProcess.start(command, options)
+  }
+
+  func host(of server: Int) -> String { dropsPackets ? "\(prefix)\(server)" : "127.0.0.1" }
 
   /// What a server's command line begins with.
   func launcher(of server: Int) -> [String] {
@@ -64,7 +102,7 @@ struct TortureNetwork: Sendable {
     for peer in peers {
       let part = percent >= 100 ? "" : " numgen random mod 100 < \(percent)"
       try inside(
-        server, "nft", "add rule inet torture input ip saddr \(Self.prefix)\(peer)\(part) drop")
+        server, "nft", "add rule inet torture input ip saddr \(prefix)\(peer)\(part) drop")
     }
   }
 

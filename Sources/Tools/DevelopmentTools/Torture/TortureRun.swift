@@ -19,6 +19,9 @@ public struct TortureRun: Sendable {
     public var resumptions = 0
     public var faults = 0
     public var dropsPackets = false
+    /// The syncs and packets that slow faults have held back.
+    public var delayedSyncs: Int = 0
+    public var delayedPackets: Int = 0
     /// From the silencing of a leader to the first write that was begun afterwards and acknowledged
     /// by another server; by fault.
     public var failoverMilliseconds: [String: [Double]] = [:]
@@ -40,6 +43,8 @@ public struct TortureRun: Sendable {
   public var leaseReads: Bool
   /// Whether two servers run on a three-member etcd, which then gets faults too. Not with `isolated`.
   public var usesEtcd: Bool = false
+  /// Whether each fault occurs during a `SlowFault`. Needs `isolated`.
+  public var isSlow: Bool = false
   /// The event loops of each API server; nil for the default.
   public var apiThreads: Int?
 
@@ -59,16 +64,21 @@ public struct TortureRun: Sendable {
 
   public func run(progress: @Sendable (String) -> Void) async throws -> Outcome {
     let network =
-      isolated ? try TortureNetwork.namespaces(servers: TortureServers.ids) : .loopback
+      isolated
+      ? try TortureNetwork.namespaces(servers: TortureServers.ids, canSlow: isSlow) : .loopback
+    defer { network.links?.stop() }
     let etcd =
       usesEtcd ? try EtcdCluster(binary: EtcdCluster.binary(), folder: folder + "/etcd") : nil
     defer { etcd?.stop() }
     let servers = try TortureServers(
-      binary: binary, folder: folder, network: network, ports: try Self.freePorts(7),
-      leaseReads: leaseReads, apiThreads: apiThreads, etcdServers: etcd?.urls ?? [])
+      binaries: Array(repeating: binary, count: usesEtcd ? 2 : TortureServers.ids.count),
+      folder: folder, network: network, ports: try Self.freePorts(7), leaseReads: leaseReads,
+      apiThreads: apiThreads, etcdServers: etcd?.urls ?? [])
     defer { servers.killAll() }
+    // A response that no client waits for cannot be checked.
     var short = HTTPSClient.Options(
-      userAgent: "taffrail-torture", requestTimeoutSeconds: 2, retryBudgetMilliseconds: 0)
+      userAgent: "taffrail-torture", requestTimeoutSeconds: isSlow ? 10 : 2,
+      retryBudgetMilliseconds: 0)
     let clients = try Self.clients(of: servers, short)
     short.watchTimeoutSeconds = 30
     let watching = try Self.clients(of: servers, short)
@@ -102,6 +112,11 @@ public struct TortureRun: Sendable {
       var faults = TortureFaults(
         servers: servers, record: record, leader: { await Self.leader(clients) },
         random: SplitMix64(seed: seed, stream: 0))
+      if isSlow {
+        faults.slowness = TortureSlowness(
+          network: network, clients: clients, record: record,
+          random: SplitMix64(seed: seed, stream: UInt64(Self.clients) + 1))
+      }
       silences = try await faults.run(until: end)
     }
     for task in work { await task.value }
@@ -112,6 +127,8 @@ public struct TortureRun: Sendable {
     var outcome = Self.judge(
       record, streams: watchers.map(\.stream), final: final, progress: progress)
     outcome.dropsPackets = network.dropsPackets
+    outcome.delayedSyncs = network.disks?.delayedSyncs ?? 0
+    outcome.delayedPackets = network.links?.delayedPackets ?? 0
     outcome.violations += servers.ended
     for (fault, server, at) in silences {
       if let time = Self.failover(record.operations, after: at, without: server) {
@@ -380,7 +397,7 @@ public struct TortureRun: Sendable {
 
   /// Ports that nobody listens on, below those that the kernel gives to outgoing connections. Each
   /// process looks from a place of its own on, so that two that begin together find others.
-  private static func freePorts(_ count: Int) throws -> [Int] {
+  static func freePorts(_ count: Int) throws -> [Int] {
     let range = 26_000..<32_000
     let start = Int(getpid()) * 16
     var ports: Set<Int> = []

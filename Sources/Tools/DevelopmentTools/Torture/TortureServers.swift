@@ -1,5 +1,6 @@
 import ChildProcesses
 import ClusterConfiguration
+import ClusterTools
 import Foundation
 import KubernetesClient
 import Synchronization
@@ -12,7 +13,7 @@ final class TortureServers: Sendable {
   let ids: [Int]
   let network: TortureNetwork
   private let etcdServers: [String]
-  private let binary: String
+  private let binaries: [String]
   private let file: String
   private let home: TaffrailHome
   private let credentials: KubeConfiguration
@@ -25,14 +26,15 @@ final class TortureServers: Sendable {
 
   private let state = Mutex(State())
 
+  /// - Parameter binaries: The executable of each server, from ID 1 on.
   /// - Parameter folder: for everything they write; its `home` must not exist yet.
   init(
-    binary: String, folder: String, network: TortureNetwork, ports: [Int], leaseReads: Bool,
+    binaries: [String], folder: String, network: TortureNetwork, ports: [Int], leaseReads: Bool,
     apiThreads: Int?, etcdServers: [String]
   ) throws {
-    ids = etcdServers.isEmpty ? Self.ids : [1, 2]
+    ids = Array(1...binaries.count)
     self.etcdServers = etcdServers
-    self.binary = binary
+    self.binaries = binaries
     self.network = network
     file = "\(folder)/cluster.conf"
     logFolder = folder
@@ -44,7 +46,7 @@ final class TortureServers: Sendable {
       text += "apiAddress: \"\(host):\(ports[2 * id - 1])\"}\n"
     }
     text += """
-      endpointAddress: 127.0.0.1:\(ports[6])
+      endpointAddress: 127.0.0.1:\(ports[2 * ids.count])
       podRange: 10.246.0.0/16
       serviceRange: 10.98.0.0/16
       nodeNetwork: 172.29.68.0/24
@@ -74,14 +76,35 @@ final class TortureServers: Sendable {
   func start(_ id: Int) throws {
     // Each server begins with another etcd member.
     let urls = (etcdServers.dropFirst(id) + etcdServers.prefix(id)).joined(separator: ",")
-    let process = try ChildProcess.start(
-      network.launcher(of: id) + [binary, "server", "--config", file, "--id", String(id)]
+    let process = try network.start(
+      [binaries[id - 1], "server", "--config", file, "--id", String(id)]
         + (urls.isEmpty ? [] : ["--etcd-servers", urls]),
       .init(
         output: .appended(toFile: "\(logFolder)/server-\(id).log"),
-        environment: ["TAFFRAIL_HOME": home.path]))
+        environment: ["TAFFRAIL_HOME": home.path]), on: id)
     state.withLock { $0.running[id] = process }
   }
+
+  /// Starts a server again that a signal has killed.
+  func restart(_ id: Int) throws {
+    state.withLock({ $0.running.removeValue(forKey: id) })?.killAndWait()
+    try start(id)
+  }
+
+  /// Starts the endpoint that the kubeconfig names. The caller stops it.
+  func startEndpoint() throws -> ChildProcess {
+    try ChildProcess.start(
+      [binaries[0], "endpoint", "--config", file],
+      .init(
+        output: .appended(toFile: "\(logFolder)/endpoint.log"),
+        environment: ["TAFFRAIL_HOME": home.path]))
+  }
+
+  func clusterClients() throws -> ClusterClients {
+    try ClusterClients(configuration: configuration, home: home, userAgent: "taffrail-bench")
+  }
+
+  var processes: [Int32] { state.withLock { $0.running.values.map(\.pid) } }
 
   /// SIGKILL, and waits for the end.
   func kill(_ id: Int) {
