@@ -32,9 +32,11 @@ struct ReplicaServerStore: ServerStore {
   func keyHolders() async -> MemberView? {
     guard let status = await replica.status() else { return nil }
     let membership = status.membership
+    // A peer that reports its sync time is no older build, however long its writes take.
+    let unidentified = status.peers.filter { $0.connected && $0.syncMilliseconds == nil }
     return MemberView(
       members: membership.members.filter { !membership.leaving.contains($0) },
-      connected: Set(status.peers.filter(\.connected).map(\.id)), isLeader: status.role == .leader)
+      connected: Set(unidentified.map(\.id)), isLeader: status.role == .leader)
   }
 
   func hostMembers(registered: Set<Int>) async -> HostMembers? {
@@ -82,8 +84,10 @@ struct ReplicaServerStore: ServerStore {
   }
 
   func waitForBackup(toContain revision: Revision) async -> Bool {
-    await OwnThread.value { [database] in
-      let deadline = ContinuousClock.now + Self.catchUpTimeout
+    // The projection may be in a checkpoint, which takes several syncs.
+    let syncs = Duration.milliseconds(6 * (await replica.status()?.syncMilliseconds ?? 0))
+    return await OwnThread.value { [database] in
+      let deadline = ContinuousClock.now + Self.catchUpTimeout + syncs
       while ((try? HistoryReader(path: database))?.newestRevision ?? 0) < revision {
         guard ContinuousClock.now < deadline else { return false }
         usleep(50_000)
