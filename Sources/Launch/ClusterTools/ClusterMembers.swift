@@ -43,8 +43,12 @@ extension ClusterClients {
     var reason = "no leader: a quorum of replicas is unreachable"
     // The leader may be about to change, to complete another change, or to let go of a server that leaves, which
     // takes five seconds.
-    for _ in 0..<16 {
+    var (attempts, limit) = (0, 16)
+    while attempts < limit {
+      attempts += 1
       let status = await status()
+      // An election and a write at the measured speed, in pauses of 500 ms.
+      limit = max(limit, 16 + min(120, 3 * status.slowestWriteMilliseconds / 500))
       guard let leader = status.leader,
         let server = servers.first(where: { $0.id == leader.id })
       else {

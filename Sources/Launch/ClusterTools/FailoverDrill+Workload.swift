@@ -18,7 +18,8 @@ extension FailoverDrill {
     for lease in LeaderLease.allCases {
       guard let old = try await lease.read(clients.endpoint) else { continue }
       if lease == .scheduler { hasScheduler = true }
-      if try await !lease.move(toServer: leader, clients.endpoint, withinSeconds: timeoutSeconds / 3)
+      if try await !lease.move(
+        toServer: leader, clients.endpoint, withinSeconds: timeoutSeconds / 3)
       {
         progress("note: the leader does not hold the \(lease.rawValue) Lease")
       } else if old.holder != "server-\(leader)" {
