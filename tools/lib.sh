@@ -302,6 +302,8 @@ long_tests=(
   theNodeBenchmarkRestartsItsHostsAndRemovesItsFiles theWriteBenchmarkRunsAndRemovesItsFiles
   scenariosReportARatioAndRemoveTheirFiles theBenchmarkReportsItsRatios
   theRecordBenchmarkReportsItsTargets theSlowBenchmarkJudgesItsRowsAndRemovesItsFiles
+  # A join over a round trip of a second.
+  aDistantWorkerJoinsAndStaysReady
   # Longer forms of tests that tools/test runs.
   outagesOfTheCorpus kubectlVersions theAdvisedUndoLastsOnARecordingOfUpstream
 )
