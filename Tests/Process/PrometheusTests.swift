@@ -128,8 +128,9 @@ import Testing
       try await prometheus.waitFor("absent(\(query))")
       // This cluster has no etcd, no bucket and no snapshot in flight.
       for name in query.matches(of: /(?:taffrail|process)_\w+/).map({ String($0.0) })
-      where !["etcd_", "backup_s3_", "snapshot_"].contains(where: { name.hasPrefix("taffrail_" + $0) })
-      {
+      where !["etcd_", "backup_s3_", "snapshot_"].contains(where: {
+        name.hasPrefix("taffrail_" + $0)
+      }) {
         #expect(names.contains(.string(name)), "\(name) is not served")
       }
     }

@@ -66,7 +66,8 @@ struct ServerHealthTests {
         .ended().expect(status: 0)
       try await host.initialize()
       running.append(
-        try ServerProcess(["run"], environment: ["TAFFRAIL_HOME": host.home, "LD_PRELOAD": library]))
+        try ServerProcess(
+          ["run"], environment: ["TAFFRAIL_HOME": host.home, "LD_PRELOAD": library]))
       try await host.client().untilReady(running[0])
 
       func report(_ command: String) async throws -> Int? {
@@ -83,7 +84,9 @@ struct ServerHealthTests {
       try "".write(toFile: flag, atomically: true, encoding: .utf8)
       try await eventually("the metric has the sync time") { try await seconds() ?? 0 >= 0.3 }
       for command in ["status", "check"] {
-        try await eventually("\(command) names the server") { try await report(command) ?? 0 >= 300 }
+        try await eventually("\(command) names the server") {
+          try await report(command) ?? 0 >= 300
+        }
       }
       try FileManager.default.removeItem(atPath: flag)
       try await eventually("the metric is 0") { try await seconds() == 0 }

@@ -102,7 +102,8 @@ struct ChecksTests {
       #"{"component":"SlowDisk","cause":"server \#($0) is slow","remedy":"check \#($0)"}"#
     }
     var record = try Self.object(
-      "v1", "ConfigMap", "taffrail-health", "data: {server-1: '[\(values.joined(separator: ","))]'}")
+      "v1", "ConfigMap", "taffrail-health", "data: {server-1: '[\(values.joined(separator: ","))]'}"
+    )
     record.meta.namespace = "kube-system"
     #expect(findings([record]).map(\.severity) == [.warning, .warning])
     #expect(findings([record]).last?.message.contains("server 3 is slow") == true)
