@@ -211,7 +211,7 @@ let modules: [Target] = [
       "AdaptiveTimeout",
       "ChildProcesses", "ConnectionSupport", "HTTPRelay", "JSONDocument", "KubernetesCore",
       "MetricFamilies", "Outbound", "UserText", "YAMLDocument", heap, logging, nio, nioHPACK,
-      nioHTTP1, nioHTTP2, nioLocks, nioPosix, "AdaptiveTimeout",
+      nioHTTP1, nioHTTP2, nioLocks, nioPosix,
     ]),
   module(
     "API/ClusterMessages",
