@@ -71,7 +71,12 @@ public actor KeyCoordinator {
     let isAlone = await memberView()?.members == [member]
     if isAlone { _ = await reconcile() }
     task = Task { await run() }
-    let deadline = ContinuousClock.now + Self.transferWait
+    let begun = ContinuousClock.now
+    var deadline = begun + Self.transferWait
+    if !isAlone, !missingKeys().isEmpty, (try? await base.barrier()) != nil {
+      // A transfer is several reads and writes in a row, each about as slow as this read.
+      deadline += min(.seconds(90), (.now - begun) * 12)
+    }
     while !isAlone, !missingKeys().isEmpty, ContinuousClock.now < deadline, !Task.isCancelled {
       try? await Task.sleep(for: .milliseconds(20))
     }
