@@ -10,8 +10,8 @@ public struct CheckReport: Sendable {
   /// The most lines of a section in `lines`. The JSON form has no limit.
   private static let sectionLimit: Int = 50
   private static let quorumNote: String =
-    "no server completes a linearizable read, so writes fail and this replica may be stale; run "
-    + "`taffrail status`"
+    "no quorum of servers responds and syncs its disks, so writes fail and this state may be "
+    + "stale; run `taffrail status`"
 
   private let findings: [Finding]
   private let revision: Revision

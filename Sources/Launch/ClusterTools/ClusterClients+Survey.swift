@@ -3,7 +3,7 @@ import ClusterMessages
 import KubernetesClient
 
 extension ClusterClients {
-  /// A server whose linearizable read has succeeded.
+  /// A server whose linearizable read has succeeded, and whose quorum can sync.
   public struct QuorumWitness: Sendable {
     public var address: HostPort
     /// At least the revision of every write that was acknowledged before the read.
@@ -37,7 +37,7 @@ extension ClusterClients {
     // The status also rules out another cluster's server at this address.
     guard let address = server.address,
       (try? await server.direct?.raw(method: "GET", path: "/readyz/etcd"))?.status == 200,
-      let response = await server.status().answer
+      let response = await server.status().answer, response.votersStallingWrites.isEmpty
     else { return nil }
     return QuorumWitness(address: address, revision: UInt64(clamping: response.revision ?? 0))
   }

@@ -104,6 +104,8 @@ public struct ClusterStatus: Sendable {
       }
     } else if leader == nil, !usesEtcd {
       notes.append(leaderlessNote)
+    } else if let stallNote {
+      notes.append(stallNote)
     }
     return notes
   }

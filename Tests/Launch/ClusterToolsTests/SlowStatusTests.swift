@@ -50,6 +50,26 @@ struct SlowStatusTests {
     #expect(try status([response]).patience(waiting: [3], slowest: slowest) == expected)
   }
 
+  /// A sync time of nil stands for a peer that is down.
+  @Test(
+    arguments: [
+      ([2, 2_000, 2_000], []), ([2, 13_000, 2], []), ([13_000, 2, 2], []),
+      ([2, 13_000, 13_000], [2, 3]), ([13_000, 13_000, 13_000], [1, 2, 3]),
+      ([2, 13_000, nil], [2]),
+    ] as [([Int?], [Int64])])
+  func stalledDisksFailOnlyIfAQuorumNeedsThem(syncs: [Int?], expected: [Int64]) throws {
+    let peers = (2...3).map { id in
+      let fields = syncs[id - 1].map { #""connected":true,"syncMilliseconds":\#($0)"# }
+      return #"{"id":\#(id),\#(fields ?? #""connected":false"#)}"#
+    }
+    let status = try status([
+      #""id":1,"role":"leader","syncMilliseconds":\#(syncs[0] ?? 0),"#
+        + #""peers":[\#(peers.joined(separator: ","))]"#
+    ])
+    #expect(status.leader?.answer?.votersStallingWrites == expected)
+    #expect(status.notes.contains { $0.hasPrefix("no write commits") } == !expected.isEmpty)
+  }
+
   @Test func theTableEndsWithTheLatencies() throws {
     let status = try status([Self.leader(roundTrip: 360), #""syncMilliseconds":2000"#, nil])
     #expect(Array(ClusterStatus.header[10...]) == ["VERSION", "SYNC", "RTT"])

@@ -61,7 +61,9 @@ struct ClusterCommand: AsyncParsableCommand {
         if let summary = status.backupSummary { print(summary) }
         for note in status.notes { print(TerminalText.escaped(note)) }
       }
-      if status.leader == nil || host?.addressCommand != nil { throw ExitCode(1) }
+      if status.leader == nil || status.stallNote != nil || host?.addressCommand != nil {
+        throw ExitCode(1)
+      }
     }
   }
 

@@ -18,12 +18,16 @@ extension CheckCommand {
         showsSecrets: source.backup == nil || source.passphrase.passphraseFile != nil,
         scope: scope.namespace, through: server)
     }
-    guard source.at == nil, source.backup == nil, source.log.data == nil,
-      case .local(let configuration, let home) = try LogOptions.resolve(source.log.cluster),
+    let isLive = source.at == nil && source.backup == nil && source.log.data == nil
+    let target = isLive ? try LogOptions.resolve(source.log.cluster) : nil
+    guard case .local(let configuration, let home)? = target,
       LogOptions.hasReplica(configuration, home)
     else {
       let (state, context) = try await read()
-      return (state, context, false)
+      guard case .remote(let kubeconfig)? = target, state.foreign == nil else {
+        return (state, context, false)
+      }
+      return (state, context, try await Self.isStalled(kubeconfig))
     }
     let clients = try ClusterClients(
       configuration: configuration, home: home, userAgent: "taffrail-check")
@@ -35,5 +39,14 @@ extension CheckCommand {
         through: clients.endpoint.configuration.connecting(to: witness.address))
     }
     return (state, context, witness == nil)
+  }
+
+  /// Whether stalled disks stop all writes. False if the user may not read the server's status.
+  private static func isStalled(_ kubeconfig: KubeConfiguration) async throws -> Bool {
+    let client = try HTTPSClient(
+      configuration: kubeconfig, options: .patient(userAgent: "taffrail-check"))
+    defer { client.shutDown() }
+    let status = await ClusterClients.replica(id: 0, address: "", client: client).answer
+    return status?.votersStallingWrites.isEmpty == false
   }
 }
