@@ -82,8 +82,11 @@ import Testing
     for (command, rows) in Dictionary(grouping: try release.rows("outputs.tsv"), by: { $0[0] }) {
       var present: [String] = []
       if command == "metric" {
-        let page = try await network.get("/metrics", as: home.client(1)).body
-        present = page.matches(of: /# TYPE (\w+)/).map { String($0.1) }
+        // Only the leader has the metrics of its followers.
+        for id in 1...3 {
+          let page = try await network.get("/metrics", as: home.client(id)).body
+          present += page.matches(of: /# TYPE (\w+)/).map { String($0.1) }
+        }
       } else {
         // Only the plan of a command has every field.
         let input = command == "plan" ? ["--", "kubectl", "apply", "-f", manifest] : []
