@@ -14,7 +14,14 @@ extension KeyCoordinator {
       spareKeyFile: SpareFiles.directory(beside: store.dataDirectory).map(Keyring.file),
       logger: logger
     ) {
-      await store.keyHolders()
+      guard var view = await store.keyHolders() else { return nil }
+      guard !view.connected.isEmpty else { return view }
+      // A peer that reports its sync time is no older build, however long its writes take.
+      let status = await store.status()
+      view.connected = view.connected.filter {
+        status.peer(Int64(clamping: $0))?.syncMilliseconds == nil
+      }
+      return view
     }
     await coordinator.start()
     return coordinator

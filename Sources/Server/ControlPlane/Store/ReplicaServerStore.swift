@@ -32,11 +32,9 @@ struct ReplicaServerStore: ServerStore {
   func keyHolders() async -> MemberView? {
     guard let status = await replica.status() else { return nil }
     let membership = status.membership
-    // A peer that reports its sync time is no older build, however long its writes take.
-    let unidentified = status.peers.filter { $0.connected && $0.syncMilliseconds == nil }
     return MemberView(
       members: membership.members.filter { !membership.leaving.contains($0) },
-      connected: Set(unidentified.map(\.id)), isLeader: status.role == .leader)
+      connected: Set(status.peers.filter(\.connected).map(\.id)), isLeader: status.role == .leader)
   }
 
   func hostMembers(registered: Set<Int>) async -> HostMembers? {
