@@ -60,6 +60,16 @@ import Testing
     #expect(cores.cores[1]?.probes.measurements.keys.sorted() == [2])
   }
 
+  @Test func anIdleReplicaForgetsASlowSync() {
+    var cores = Cores(1...1)
+    cores.elect(1)
+    cores.input(1) { $0.synced(batches: 0, milliseconds: 400) }
+    cores.tick(1_000)
+    #expect(cores.cores[1]?.syncMilliseconds == 400)
+    cores.tick(5_000)
+    #expect(cores.cores[1]?.syncMilliseconds == 168)
+  }
+
   @Test func probesCrossRealConnections() async throws {
     let cluster = try TestCluster()
     for replica in try await cluster.startAll() {

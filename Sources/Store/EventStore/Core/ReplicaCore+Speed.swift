@@ -50,6 +50,10 @@ extension ReplicaCore {
   }
 
   mutating func tickProbes() {
+    // An idle replica takes no measurements, so the last ones must fade.
+    if now.isMultiple(of: 20 * PeerProbes.intervalTicks), raft.pendingSyncTicks == 0 {
+      synced(batches: 0, milliseconds: 0)
+    }
     guard raft.hasPeers else { return }
     if now.isMultiple(of: PeerProbes.intervalTicks / 4) {
       for peer in probes.expired(now: now) { forgetSpeed(of: peer) }
