@@ -6,6 +6,7 @@ import KubernetesClient
 import KubernetesCore
 import Linearizability
 import Raft
+import Synchronization
 
 /// Three servers in processes of their own, killed, stopped and cut off while clients and watches
 /// use them; afterwards what all of those saw must be what one store could have shown.
@@ -395,11 +396,14 @@ public struct TortureRun: Sendable {
     return ends.min().map { Double($0 - after) / 1e6 }
   }
 
+  private static let allocatedPorts: Atomic<Int> = Atomic(0)
+
   /// Ports that nobody listens on, below those that the kernel gives to outgoing connections. Each
   /// process looks from a place of its own on, so that two that begin together find others.
   static func freePorts(_ count: Int) throws -> [Int] {
     let range = 26_000..<32_000
-    let start = Int(getpid()) * 16
+    // An earlier call's ports may not be bound yet.
+    let start = Int(getpid()) * 16 + allocatedPorts.add(count, ordering: .relaxed).oldValue
     var ports: Set<Int> = []
     for offset in range.indices where ports.count < count {
       let port = range.lowerBound + (start + offset) % range.count
