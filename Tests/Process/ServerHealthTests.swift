@@ -59,6 +59,7 @@ struct ServerHealthTests {
       #include <unistd.h>
       int fdatasync(int fd) {
         if (access("\(flag)", F_OK) == 0) usleep(400000);
+        while (access("\(flag).stall", F_OK) == 0) usleep(10000);
         return syscall(SYS_fdatasync, fd);
       }
       """.write(toFile: library + ".c", atomically: true, encoding: .utf8)
@@ -70,14 +71,22 @@ struct ServerHealthTests {
           ["run"], environment: ["TAFFRAIL_HOME": host.home, "LD_PRELOAD": library]))
       try await host.client().untilReady(running[0])
 
+      // Only writes measure the disk.
+      @Sendable func write(_ client: APIClient) async throws {
+        var written = Acknowledged()
+        try await written.write(to: client)
+      }
+      let client = host.client()
       func report(_ command: String) async throws -> Int? {
+        try await write(client)
         let end = try await host.taffrail([command])
         let match = end.output.firstMatch(of: /server 1 \(one\) takes (\d+) ms to sync its log/)
         if match != nil { end.expect(status: 0) }
         return match.flatMap { Int($0.1) }
       }
       func seconds() async throws -> Double? {
-        try await host.client().get("/metrics").body
+        try await write(client)
+        return try await client.get("/metrics").body
           .firstMatch(of: /\ntaffrail_server_slow_seconds\{component="SlowDisk",server="1"\} (\S+)/)
           .flatMap { Double($0.1) }
       }
@@ -88,9 +97,25 @@ struct ServerHealthTests {
           try await report(command) ?? 0 >= 300
         }
       }
+      try "".write(toFile: flag + ".stall", atomically: true, encoding: .utf8)
+      let stalled = Task { try? await write(client) }
+      for (command, text, status) in [
+        (["status"], "no write commits", 1), (["check"], "No quorum", 2),
+        (["check", "--kubeconfig", host.home + "/kubeconfig"], "No quorum", 2),
+      ] {
+        try await eventually("\(command) fails while the disk stalls") {
+          let end = try await host.taffrail(command)
+          return end.status == status && end.output.contains(text)
+        }
+      }
+      try FileManager.default.removeItem(atPath: flag + ".stall")
       try FileManager.default.removeItem(atPath: flag)
+      _ = await stalled.value
       try await eventually("the metric is 0") { try await seconds() == 0 }
-      try await eventually("the warning has ended") { try await report("check") == nil }
+      try await eventually("the warning has ended") {
+        let end = try await host.taffrail(["check"])
+        return end.status == 0 && !end.output.contains("to sync its log")
+      }
     }
   }
 }

@@ -46,7 +46,7 @@ extension CheckCommand {
     let client = try HTTPSClient(
       configuration: kubeconfig, options: .patient(userAgent: "taffrail-check"))
     defer { client.shutDown() }
-    let status = await ClusterClients.replica(id: 0, address: "", client: client).answer
-    return status?.votersStallingWrites.isEmpty == false
+    guard let status = try? await client.read(path: ServerRoute.status.path) else { return false }
+    return !ServerStatus(status).votersStallingWrites.isEmpty
   }
 }
