@@ -227,6 +227,7 @@ let modules: [Target] = [
     ]),
   module("API/KubernetesRules", ["CEL", "JSONDocument", "KubernetesCore", "KubernetesSchema"]),
   module("API/PeerViews", ["JSONDocument", "KubernetesCore"]),
+  module("API/PortClaims", ["JSONDocument", "KubernetesCore"]),
   module("API/LogHistory", ["JSONDocument", "Keyspace", "KubernetesCore"]),
 
   module(
@@ -259,8 +260,8 @@ let modules: [Target] = [
   module(
     "Server/ControllerManager",
     [
-      "ClusterConfiguration", "JSONDocument", "KubernetesClient", "KubernetesCore", asn1, crypto,
-      logging, nioLocks, x509,
+      "ClusterConfiguration", "JSONDocument", "KubernetesClient", "KubernetesCore", "PortClaims",
+      asn1, crypto, logging, nioLocks, x509,
     ]),
   module(
     "Server/Scheduler",
@@ -314,8 +315,8 @@ let modules: [Target] = [
     "Node/ServiceProxy",
     [
       "ChildProcesses", "ClusterConfiguration", "ConnectionSupport", "JSONDocument",
-      "KubernetesClient", "KubernetesCore", "MetricFamilies", "PeerViews", "PodNetwork", logging,
-      nio, nioHTTP1, nioPosix,
+      "KubernetesClient", "KubernetesCore", "MetricFamilies", "PeerViews", "PodNetwork",
+      "PortClaims", logging, nio, nioHTTP1, nioPosix,
     ]),
   module(
     "Node/Kubelet",
@@ -323,7 +324,8 @@ let modules: [Target] = [
       "ChildProcesses", "ClusterConfiguration", "ClusterDNS", "ConnectionSupport",
       "ContainerRuntime", "HTTPRelay", "JSONDocument", "KubernetesClient", "KubernetesCore",
       "KubernetesRules", "KubernetesSchema", "MetricFamilies", "NodeSettings", "Outbound",
-      "PeerViews", "PluginProtocols", "PodNetwork", "ServiceProxy", "UserText", "YAMLDocument",
+      "PeerViews", "PluginProtocols", "PodNetwork", "PortClaims", "ServiceProxy", "UserText",
+      "YAMLDocument",
       crypto, logging, nio, nioHTTP1, nioPosix, nioSSL, protobuf, x509,
     ]),
 
@@ -370,7 +372,8 @@ let modules: [Target] = [
       "APIRegistry", "APIServer", "Admission", "ClusterConfiguration", "ClusterDNS",
       "ClusterMessages", "ComponentHealth", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet",
       "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
-      "PodNetwork", "Scheduler", "ServiceProxy", "YAMLDocument", asn1, logging, nioPosix, x509,
+      "PodNetwork", "PortClaims", "Scheduler", "ServiceProxy", "YAMLDocument", asn1, logging,
+      nioPosix, x509,
     ]),
   module(
     "Diagnosis/ChangePlan",
@@ -458,7 +461,7 @@ let modules: [Target] = [
       "ClusterConfiguration", "ClusterFork", "ClusterReader", "ClusterTools", "ControllerManager",
       "EventStore", "HostEnrollment", "JSONDocument", "Keyspace", "KubernetesClient",
       "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogTools", "NodeSettings",
-      "PastCluster", "SecretEncryption", "YAMLDocument", logging,
+      "PastCluster", "PortClaims", "SecretEncryption", "YAMLDocument", logging,
     ]),
   module("Tools/Linearizability"),
   module(
@@ -585,7 +588,7 @@ let testTargets: [Target] = [
     "Server/ControllerManagerTests",
     [
       "ControllerFixtures", "ControllerManager", "JSONDocument", "KubernetesClient",
-      "KubernetesCore", "TestSupport", crypto, nioLocks, x509,
+      "KubernetesCore", "PortClaims", "TestSupport", crypto, nioLocks, x509,
     ]),
   tests(
     "Server/SchedulerTests",

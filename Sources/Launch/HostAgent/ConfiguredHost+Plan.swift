@@ -30,6 +30,7 @@ extension ConfiguredHost {
     plan.configureRegistries(home: home)
     plan.kubelet.externalAddresses = host.addresses.external
     plan.kubelet.port = host.ports.kubelet
+    plan.kubelet.serverPorts = host.serverID == nil ? nil : [host.ports.api, host.ports.peer]
     plan.kubelet.hostHealthFile = home.hostHealthFile
     plan.kubelet.defaults.kubeReserved = try ResourceReservation.standard(
       isServer: host.serverID != nil)

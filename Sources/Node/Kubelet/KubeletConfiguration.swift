@@ -14,6 +14,8 @@ public struct KubeletConfiguration: Sendable {
   public var secondaryAddress: String?
   /// The Node's ExternalIPs. The kubelet does not listen on them.
   var externalAddresses: [String] = []
+  /// The API and Raft ports of a server on the same host.
+  var serverPorts: [Int] = []
   public var kubeconfig: String
   /// Holds volumes and hosts files; absolute.
   public var rootDirectory: String

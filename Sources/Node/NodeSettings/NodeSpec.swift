@@ -54,6 +54,8 @@ public struct NodeSpec: Sendable, Hashable, Codable {
   /// The Node's ExternalIPs.
   public var externalAddresses: [String]?
   public var port: Int = 10_250
+  /// The API and Raft ports of a server on the same host, which no load balancer may take.
+  public var serverPorts: [Int]?
   public var kubeconfig: String = ""
   public var rootDirectory: String = ""
   /// The path under which pods and plugins know `rootDirectory`; nil if it is the same.

@@ -82,12 +82,33 @@ final class FamilyProxy: Sendable {
     }
   }
 
+  /// Returns whether the informers have synced; false if cancelled. The rules of the previous run
+  /// stay in force until then, and so do its health checks.
+  private func waitForObjects() async -> Bool {
+    await withTaskGroup(of: Bool.self) { group in
+      group.addTask { [self] in
+        var hadChecks = false
+        while await Tick.next(.seconds(1)) {
+          let checks = await RecordedHealthChecks.read(table: context.tableName, family: family)
+          guard hadChecks || !checks.isEmpty, !Task.isCancelled else { continue }
+          hadChecks = true
+          health.set(checks, of: family)
+          await health.serve()
+        }
+        return false
+      }
+      defer { group.cancelAll() }
+      // Rules made from a partial list, or without the Node, would cut Services off.
+      for informer in [context.services, context.slices, context.ownNode] {
+        guard (try? await informer.waitForSync()) != nil else { return false }
+      }
+      return true
+    }
+  }
+
   private func reconcile() async {
     let (services, slices) = (context.services, context.slices)
-    // Rules made from a partial list, or without the Node, would cut Services off.
-    for informer in [services, slices, context.ownNode] {
-      guard (try? await informer.waitForSync()) != nil else { return }
-    }
+    guard await waitForObjects() else { return }
     var rules = ServiceRules(
       tableName: context.tableName, nodeName: context.nodeName, podRange: podRange,
       nodePodRange: nodePodRange)
@@ -102,10 +123,12 @@ final class FamilyProxy: Sendable {
       let keys = changedServices.withLock { exchange(&$0, with: []) }
       let node = ProxyNode(context.ownNode.get(name: context.nodeName))
       for key in keys {
+        let service = services[key]
         rules.set(
-          key, service: services[key].map(node.forwarded),
+          key, service: service.map(node.forwarded),
           slices: slices.list(index: ServiceProxy.serviceIndex, value: key.description),
-          zone: node.zone)
+          zone: node.zone,
+          isForwarded: service.map { node.forwardsAll(of: $0, family: family) } ?? true)
       }
       if flushes.takeFlush() { rules.needsReplacement = true }
       let (isReplacement, sharedChains) = (rules.needsReplacement, rules.sharesChains)

@@ -94,10 +94,11 @@ extension ServiceTable.HealthCheck {
       \t\t"name": "\(service)"
       \t},
       \t"localEndpoints": \(localEndpoints),
-      \t"serviceProxyHealthy": \(isProxyHealthy)
+      \t"serviceProxyHealthy": \(isProxyHealthy)\(isForwarded ? "" : ",\n\t\"forwarded\": false")
       }
       """
     return HealthAnswer(
-      isGood: localEndpoints > 0 && isProxyHealthy, body: body, weight: localEndpoints)
+      isGood: localEndpoints > 0 && isProxyHealthy && isForwarded, body: body,
+      weight: isForwarded ? localEndpoints : 0)
   }
 }

@@ -29,6 +29,7 @@ struct Ruleset: Sendable {
   let settings: Settings
   private(set) var objects: RuleObjects = RuleObjects()
   private var services: [ObjectKey: [ServiceTable.Port]] = [:]
+  private var checks: [ObjectKey: ServiceTable.HealthCheck] = [:]
 
   init(tableName: String = "taffrail", _ settings: Settings) {
     self.tableName = tableName
@@ -42,6 +43,7 @@ struct Ruleset: Sendable {
     settings.sharesChains = false
     var ruleset = Ruleset(tableName: tableName, settings)
     for (service, ports) in services { ruleset.set(ports, of: service) }
+    for (service, check) in checks { ruleset.set(check, of: service) }
     return ruleset
   }
 
@@ -50,6 +52,14 @@ struct Ruleset: Sendable {
     guard ports != old else { return }
     services[service] = ports.isEmpty ? nil : ports
     let claims = [old, ports].map { $0.flatMap { PortRules($0, settings).claims } }
+    objects.replace(claims[0], with: claims[1])
+  }
+
+  mutating func set(_ check: ServiceTable.HealthCheck?, of service: ObjectKey) {
+    let claims = [checks[service], check].map {
+      RecordedHealthChecks.claims(of: $0, family: settings.family)
+    }
+    checks[service] = check
     objects.replace(claims[0], with: claims[1])
   }
 

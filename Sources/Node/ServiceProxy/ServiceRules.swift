@@ -25,8 +25,11 @@ package struct ServiceRules: Sendable {
   package var sharesChains: Bool { ruleset.settings.sharesChains }
 
   /// Sets the state of one Service; nil if it was deleted.
+  ///
+  /// - Parameter isForwarded: False fails its health check.
   package mutating func set(
-    _ key: ObjectKey, service: JSONValue?, slices: [JSONValue], zone: String?
+    _ key: ObjectKey, service: JSONValue?, slices: [JSONValue], zone: String?,
+    isForwarded: Bool = true
   ) {
     let table = ServiceTable(
       services: service.map { [$0] } ?? [], slices: slices, nodeName: nodeName, zone: zone,
@@ -37,8 +40,11 @@ package struct ServiceRules: Sendable {
       udpPorts[key] = udp.isEmpty ? nil : udp
       hasUDPChanges = true
     }
-    if table.healthChecks.first != checks[key] {
-      checks[key] = table.healthChecks.first
+    var check = table.healthChecks.first
+    check?.isForwarded = isForwarded
+    if check != checks[key] {
+      ruleset.set(check, of: key)
+      checks[key] = check
       hasCheckChanges = true
     }
   }

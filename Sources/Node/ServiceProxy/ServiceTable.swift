@@ -66,6 +66,10 @@ public struct ServiceTable: Sendable, Hashable {
     var port: Int
     /// How many are ready.
     var localEndpoints: Int
+    /// One of them that has a TCP port.
+    var endpoint: Endpoint?
+    /// False if this node does not forward the Service's load balancer.
+    var isForwarded: Bool = true
   }
 
   public var ports: [Port]
@@ -100,10 +104,12 @@ public struct ServiceTable: Sendable, Hashable {
       ports += found
       if let number = Self.healthPort(service), let first = found.first {
         let local = found.reduce(into: Set<String>()) { $0.formUnion($1.choice.localReady) }
+        let endpoint = found.filter { $0.transport == "tcp" }.flatMap(\.choice.local)
+          .first { local.contains($0.address) }
         healthChecks.append(
           HealthCheck(
             namespace: first.namespace, service: first.service, port: number,
-            localEndpoints: local.count))
+            localEndpoints: local.count, endpoint: endpoint))
       }
     }
     ports.sort {

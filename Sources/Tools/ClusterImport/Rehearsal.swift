@@ -11,6 +11,7 @@ import KubernetesCore
 import LogTools
 import Logging
 import PastCluster
+import PortClaims
 
 /// Forks an import onto its planned hosts, and compares the result with the source.
 public struct Rehearsal: Sendable {
@@ -94,6 +95,7 @@ public struct Rehearsal: Sendable {
       CoreV1.Node.importedHeartbeatAnnotation: .null,
       LoadBalancerMember.cloudAnnotation: .null,
       NodeAnnotation.servesDNS: isEnabled(.dns) ? "true" : .null,
+      SystemPorts.annotation: "",
       NodeAnnotation.listeningPorts: isEnabled(.dns) && !isEnabled(.serviceProxy)
         ? "TCP/53,UDP/53" : "TCP/10250",
     ]

@@ -106,7 +106,9 @@ enum ConditionCheck: Check {
     return conditions.first { $0.reason == "ExternalPortConflict" }.map {
       Finding(
         $0.status == "True" ? .warning : .harm, .statusFailed, subject, aspect: "external",
-        "its load balancer lacks an external address until you free the port"
+        $0.status == "True"
+          ? "some host does not serve its load balancer's external address until you free the port"
+          : "its load balancer lacks an external address until you free the port"
       ).adding(detail: $0.message)
     }
   }

@@ -53,7 +53,7 @@ struct ClosureCause: Hashable {
     } else if member?.has(address) == false {
       aspect = "addresses"
       remedy = "add the address to \(option), or pass \(accept)"
-    } else if !requested.isEmpty, service.status.conditions.last?.reason != "PortConflict" {
+    } else if !requested.isEmpty, service.loadBalancerCondition?.reason != "PortConflict" {
       aspect = "loadBalancerIP"
       remedy = "remove spec.loadBalancerIP, which ServiceLB ignored"
     } else {
@@ -77,5 +77,13 @@ struct ClosureCause: Hashable {
 extension LoadBalancerMember {
   fileprivate func has(_ address: String) -> Bool {
     (internalAddresses + externalAddresses).contains { $0.description == address }
+  }
+}
+
+extension CoreV1.Service {
+  /// The verdict of the built-in load balancer, or else the last condition of another one.
+  var loadBalancerCondition: MetaV1.Condition? {
+    status.conditions.first { $0.type == LoadBalancerMember.conditionType }
+      ?? status.conditions.last
   }
 }

@@ -74,7 +74,7 @@ struct ExposureChange {
     guard !ingress.isEmpty else {
       let published = all.filter { lost in former.contains { $0.ip + $0.hostname == lost.address } }
       let known = causes(of: published).map(\.key).filter(\.isSpecific).map(\.remedy)
-      let cause = known.first ?? new.status.conditions.last?.message ?? "nothing serves it"
+      let cause = known.first ?? new.loadBalancerCondition?.message ?? "nothing serves it"
       return [Finding(.harm, .portRemoved, subject, "loses its load balancer: \(cause)")]
     }
     let served = ingress.flatMap(\.ports)

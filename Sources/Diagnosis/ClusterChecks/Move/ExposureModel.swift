@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
+import PortClaims
 
 /// A node, address and port at which clients outside the cluster reach a Service.
 struct Frontend: Hashable {
@@ -114,6 +115,7 @@ struct ExposureModel {
     }
     let published = Dictionary(grouping: service.status.loadBalancer.ingress, by: \.ip)
     let clients = Self.ranges(service.spec.loadBalancerSourceRanges)
+    let claims = PortClaims(of: service)
     for host in pool where !host.planned.isExcluded {
       let own = host.planned.internalAddresses.map(\.description)
       // A floating address stays published while this node has no endpoint for it.
@@ -124,8 +126,12 @@ struct ExposureModel {
       }
       for address in own + host.planned.externalAddresses.map(\.description) {
         let listed = published[address]?.flatMap(\.ports) ?? []
+        let family = IPAddress(address)?.family
+        let via = host.planned.internalAddresses.first { $0.family == family }
+        let place = PortClaims.Place(address, on: via?.description)
         let ports = service.spec.ports.filter { port in
           listed.contains { $0.port == port.port && $0.protocol == port.protocol }
+            && claims.allows(PortClaims.name(port.protocol, port.port), at: place)
         }
         Self.add([(host.name, address)], ports: ports, clients: clients, of: service, to: &exposure)
       }

@@ -21,6 +21,7 @@ extension KubeletConfiguration {
     settings = spec.cluster.settings
     secondaryAddress = addresses?.secondary?.description
     externalAddresses = spec.externalAddresses ?? []
+    serverPorts = spec.serverPorts ?? []
     advertisedRoot = spec.advertisedRoot.map { URL(fileURLWithPath: $0).standardized.path }
     registries = spec.registries ?? registries
     hostHealthFile = spec.hostHealthFile

@@ -12,7 +12,6 @@ import ServiceProxy
 struct NodeNetworkAgent: Sendable {
   /// Restores what other programs changed, such as the exceptions in a reloaded firewall.
   private static let resyncInterval: Duration = .seconds(10)
-  private static let maximumReportedPorts: Int = 1_000
 
   private let settings: NodeNetworkSettings
   private let nodeName: String
@@ -22,7 +21,7 @@ struct NodeNetworkAgent: Sendable {
   private let customTunnelPort: Int?
   private let nodePorts: ClosedRange<Int>
   private let servesDNS: Bool
-  private let sharedPorts: Set<String>
+  private let portReport: HostPortReport
   private let client: any KubernetesClient
   private let slices: Informer
   /// The whole object of this node, which has annotations that its peers do not receive.
@@ -54,7 +53,7 @@ struct NodeNetworkAgent: Sendable {
     customTunnelPort = configuration.settings.network.customTunnelPort
     nodePorts = configuration.settings.network.nodePorts
     servesDNS = configuration.servesDNS
-    sharedPorts = configuration.sharedPorts
+    portReport = HostPortReport(configuration)
     self.client = client
     slices = informers.slices
     ownNode = informers.node
@@ -91,6 +90,7 @@ struct NodeNetworkAgent: Sendable {
         guard (try? await informer.waitForSync()) != nil else { return }
       }
       var reported: [String] = []
+      var ports = portReport
       for await _ in changes {
         let allocated = ownNode.get(name: nodeName).flatMap { CoreV1.Node($0).allocatedPodRanges }
         if settings.fixedPodRanges == nil, let allocated, allocated != podRanges {
@@ -98,7 +98,7 @@ struct NodeNetworkAgent: Sendable {
         }
         var warnings: [String]
         do {
-          warnings = try await reconcile(nodes.list())
+          warnings = try await reconcile(nodes.list(), ports: &ports)
           flushes.expectRules(true)
           health.set(nil, of: .podNetwork)
           health.set(nil, of: .encryption)
@@ -124,7 +124,9 @@ struct NodeNetworkAgent: Sendable {
     }
   }
 
-  private func reconcile(_ nodes: [JSONValue]) async throws -> [String] {
+  private func reconcile(_ nodes: [JSONValue], ports: inout HostPortReport) async throws
+    -> [String]
+  {
     var uplinks: [OverlayHost.Uplink] = []
     for address in settings.addresses { uplinks.append(try await host.uplink(address: address)) }
     guard let networks = IPRanges(uplinks.map(\.network)) else { return [] }
@@ -143,12 +145,12 @@ struct NodeNetworkAgent: Sendable {
       health.set(OverlayHost.failure(forWarnings: warnings + silence), of: .podRoutes)
     } catch {
       // Peers that know this node's addresses send no clear traffic to its hostNetwork pods.
-      if wireGuardDevice != nil, let own { try? await annotate(own, as: node) }
+      if wireGuardDevice != nil, let own { try? await annotate(own, as: node, ports: &ports) }
       throw error
     }
     // The store may reject writes. That holds back only a node that its peers cannot know yet.
     do {
-      if let own { try await annotate(own, as: node) }
+      if let own { try await annotate(own, as: node, ports: &ports) }
     } catch  where own.map(Self.isNew) == false {
       warnings.append("cannot update the node's network annotations: \(error)")
     }
@@ -191,21 +193,21 @@ struct NodeNetworkAgent: Sendable {
 
   /// Publishes the node's subnets and key for its peers, and its ports for the `loadbalancer`
   /// controller.
-  private func annotate(_ node: JSONValue, as own: OverlayPlan.Node) async throws {
+  private func annotate(_ node: JSONValue, as own: OverlayPlan.Node, ports: inout HostPortReport)
+    async throws
+  {
     let external = LoadBalancerMember(CoreV1.Node(node)).externalAddresses
-    var ports = try await host.listeningPorts(addresses: Array(settings.addresses) + external)
-    ports.removeAll(where: sharedPorts.contains)
-    // The controller reserves only the default ports of the tunnels by itself.
-    if let tunnel = customTunnelPort.map({ "UDP/\($0)" }), !ports.contains(tunnel) {
-      ports.insert(tunnel, at: 0)
-    }
+    let listening = try await host.listeningPorts(addresses: Array(settings.addresses) + external)
     // Nil removes an annotation.
     var annotations: [String: String?] = [
       NodeAnnotation.hostNetwork: own.networks.primary.description,
       NodeAnnotation.secondaryHostNetwork: own.networks.secondary?.description,
       NodeAnnotation.wireGuardKey: own.wireGuardKey?.description,
-      NodeAnnotation.listeningPorts: ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
     ]
+    for (key, value) in ports.annotations(listening: listening, node: CoreV1.Node(node), now: .now)
+    {
+      annotations[key] = value
+    }
     if let ranges = settings.fixedPodRanges {
       annotations[NodeAnnotation.fixedPodRange] = ranges.description
     }

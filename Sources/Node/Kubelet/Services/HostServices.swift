@@ -10,27 +10,26 @@ import ServiceProxy
 /// Publishes the host's ports for the `loadbalancer` controller, and withdraws the node from the
 /// built-in pod network, while that is disabled.
 struct HostAnnotationService: NodeService {
-  private static let maximumReportedPorts: Int = 1_000
-
   var addresses: IPAddresses
-  var sharedPorts: Set<String>
+  var report: HostPortReport
   var client: any KubernetesClient
   var knownNode: @Sendable () -> JSONValue?
   var logger: Logger
 
   func run() async {
     while knownNode() == nil, (try? await Task.sleep(for: .milliseconds(500))) != nil {}
+    var report = report
     await logger.repeating("update the node's network annotations") {
       guard let json = knownNode() else { return }
       let (node, external) = (json.meta, LoadBalancerMember(CoreV1.Node(json)).externalAddresses)
       let ports = try await OverlayHost().listeningPorts(addresses: Array(addresses) + external)
-        .filter { !sharedPorts.contains($0) }
-      let wanted: [String: String?] = [
-        NodeAnnotation.listeningPorts:
-          ports.prefix(Self.maximumReportedPorts).joined(separator: ","),
+      var wanted: [String: String?] = [
         NodeAnnotation.hostNetwork: nil, NodeAnnotation.secondaryHostNetwork: nil,
         NodeAnnotation.wireGuardKey: nil,
       ]
+      for (key, value) in report.annotations(listening: ports, node: CoreV1.Node(json), now: .now) {
+        wanted[key] = value
+      }
       var changes: JSONValue = [:]
       for (key, value) in wanted where node.annotation(key) != value {
         changes[key] = value.map(JSONValue.string) ?? JSONValue.null

@@ -67,7 +67,7 @@ struct NodeServices: Sendable {
       guard let settings = configuration.network else { return }
       enabled.append(
         HostAnnotationService(
-          addresses: settings.addresses, sharedPorts: self.configuration.sharedPorts,
+          addresses: settings.addresses, report: HostPortReport(self.configuration),
           client: client, knownNode: informers.ownNode,
           logger: logger))
       if server != nil {

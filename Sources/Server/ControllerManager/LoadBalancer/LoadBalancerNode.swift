@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
+import PortClaims
 
 /// A protocol and a port number.
 struct TransportPort: Sendable, Hashable, CustomStringConvertible {
@@ -10,7 +11,7 @@ struct TransportPort: Sendable, Hashable, CustomStringConvertible {
   init(_ text: String) { description = text }
 
   init(_ transport: String, _ number: Int64?) {
-    description = "\(transport.isEmpty ? "TCP" : transport)/\(number ?? 0)"
+    description = PortClaims.name(transport, number)
   }
 }
 
@@ -37,22 +38,31 @@ struct LoadBalancerNode: Sendable, Hashable {
   var reservedPorts: Set<TransportPort>
   /// The ports of the host's own processes, as its kubelet reports them.
   var listeningPorts: Set<TransportPort>
+  var isReady: Bool
+  /// Whether its service proxy forwards a floating address only as `PortClaims` allow.
+  var followsClaims: Bool
 
-  /// Returns nil for a node that is not ready, is excluded by label or has no service proxy.
+  /// Returns nil for a node without a service proxy, and for one that is not ready or is excluded by
+  /// label, unless it has an external address and has reported its ports.
   init?(_ json: JSONValue) {
     let node = CoreV1.Node(json)
     let metadata = node.metadata
     member = LoadBalancerMember(node)
     let routable = member.internalAddresses
-    guard !routable.isEmpty, node.isReady, !metadata.isBeingDeleted, !member.isExcluded,
-      metadata.label("taffrail.dev/hollow") == nil
+    let listening = metadata.annotation(NodeAnnotation.listeningPorts)
+    isReady = node.isReady
+    guard !routable.isEmpty, !metadata.isBeingDeleted, metadata.label("taffrail.dev/hollow") == nil,
+      isReady && !member.isExcluded || !member.externalAddresses.isEmpty && listening != nil
     else { return nil }
     name = metadata.name
     addresses = Dictionary(routable.map { ($0.family, $0.description) }) { first, _ in first }
     externalAddresses = Dictionary(grouping: member.externalAddresses, by: \.family)
       .mapValues { $0.map(\.description) }
     reservedPorts = Set(Self.systemPorts.map { TransportPort($0) })
-    let listening = metadata.annotation(NodeAnnotation.listeningPorts)
+    let configured = metadata.annotation(SystemPorts.annotation)
+    followsClaims = configured != nil
+    reservedPorts.formUnion(
+      (configured ?? "").split(separator: ",").map { TransportPort(String($0)) })
     listeningPorts = Set((listening ?? "").split(separator: ",").map { TransportPort(String($0)) })
     if listening == nil || !listeningPorts.isDisjoint(with: Self.dnsPorts) {
       reservedPorts.formUnion(Self.dnsPorts)

@@ -1,6 +1,7 @@
 import ClusterConfiguration
 import JSONDocument
 import KubernetesCore
+import PortClaims
 
 /// Decides which node addresses each Service of type LoadBalancer gets.
 ///
@@ -9,7 +10,8 @@ import KubernetesCore
 /// reserved ones, which the status then omits. Each of the Service's families is decided separately.
 ///
 /// External addresses come first, with `ipMode: Proxy`. Only the nodes that name one forward it, so
-/// that no node can divert the traffic of others by naming an address.
+/// that no node can divert the traffic of others by naming an address. `PortClaims` say which ports
+/// of a floating address each of them forwards.
 struct LoadBalancerPlanner: Sendable {
   /// The class that selects this implementation explicitly.
   static let className: String = "taffrail.dev/node"
@@ -27,20 +29,7 @@ struct LoadBalancerPlanner: Sendable {
     var families: [IPFamily]
   }
 
-  private struct Slot: Hashable {
-    var address: String
-    var port: TransportPort
-  }
-
-  private struct Candidate {
-    var node: LoadBalancerNode
-    var address: String
-    var isExternal: Bool = false
-    /// The internal address that the Service must have first, since translated packets arrive there.
-    var prerequisite: String?
-    /// Whether the ports are only reserved, because the node has no pod of a `Local` Service.
-    var isStandby: Bool = false
-  }
+  private typealias Candidate = AddressAssignment.Candidate
 
   /// If false, published addresses are withdrawn.
   var isEnabled: Bool = true
@@ -106,29 +95,16 @@ struct LoadBalancerPlanner: Sendable {
     // A Service whose pods or nodes are away gets its ports back before those that wait for them.
     let isIncumbent = { Self.hasCondition($0) && !Self.awaitsPorts($0) }
     let owned = byAge.filter(isIncumbent) + byAge.filter { !isIncumbent($0) }
-    var holders = fixedHolders()
-    // By address, so that a second Node with the same one cannot hide a host's listeners.
-    var listeners: [Slot: String] = [:]
-    for node in nodes {
-      for address in node.allAddresses() {
-        for port in node.listeningPorts {
-          listeners[Slot(address: address, port: port)] = node.name
-        }
-      }
-    }
-    // A Service keeps the ports that it has.
-    for service in owned where isServed(service) {
-      for slot in Self.publishedSlots(of: service) where holders[slot] == nil {
-        holders[slot] = Self.title(of: service)
-      }
-    }
+    var ledger = PortLedger(self, served: owned.filter(isServed))
     return owned.compactMap { service in
       var status = service.status
       if isServed(service) {
-        publish(service, in: &status, holders: &holders, listeners: listeners)
+        publish(service, in: &status, ledger: &ledger)
       } else if Self.hasCondition(service) {
         if Self.ownsStatus(of: service) { status.loadBalancer.ingress = [] }
-        status.conditions.removeAll { $0.type == Self.conditionType }
+        status.conditions.removeAll {
+          $0.type == Self.conditionType || $0.type == PortClaims.conditionType
+        }
       }
       return status == service.status ? nil : (service, status)
     }
@@ -172,148 +148,58 @@ struct LoadBalancerPlanner: Sendable {
     service.status.loadBalancer.ingress.allSatisfy { hasCondition(service) && !$0.ports.isEmpty }
   }
 
-  private static func title(of service: CoreV1.Service) -> String {
-    "Service \(service.metadata.namespace)/\(service.metadata.name)"
-  }
-
-  private static func ports(of service: CoreV1.Service) -> [TransportPort] {
-    service.spec.ports.map { TransportPort($0.protocol, $0.port) }
-  }
-
-  private static func publishedSlots(of service: CoreV1.Service) -> [Slot] {
-    let wanted = ports(of: service)
-    return service.status.loadBalancer.ingress.flatMap { ingress in
-      ingress.ports.map { Slot(address: ingress.ip, port: TransportPort($0.protocol, $0.port)) }
-    }.filter { wanted.contains($0.port) }
-  }
-
-  /// The users of ports that always take precedence: the node, node ports and host ports.
-  private func fixedHolders() -> [Slot: String] {
-    let wanted = Set(services.filter(isServed).flatMap(Self.ports))
-    let nodePorts = services.flatMap { service in
-      let ports =
-        service.spec.ports.map { TransportPort($0.protocol, $0.nodePort) }
-        + [TransportPort("TCP", service.spec.healthCheckNodePort)]
-      return ports.filter(wanted.contains).map {
-        (PortUse(port: $0, families: service.families), Self.title(of: service))
-      }
-    }
-    let pods = Dictionary(grouping: hostPortPods, by: \.spec.nodeName)
-    var holders: [Slot: String] = [:]
-    for node in nodes {
-      let hostPorts = (pods[node.name] ?? []).flatMap { pod in
-        Self.hostPorts(of: pod).map { ($0, "the hostPort of a pod") }
-      }
-      let reserved = node.reservedPorts.union(reservedPorts).map {
-        (PortUse(port: $0, families: IPFamily.allCases), "the host")
-      }
-      for (use, holder) in nodePorts + hostPorts + reserved {
-        for address in node.allAddresses(use.families) {
-          holders[Slot(address: address, port: use.port)] = holder
-        }
-      }
-    }
-    return holders
-  }
-
   private func publish(
-    _ service: CoreV1.Service, in status: inout CoreV1.ServiceStatus, holders: inout [Slot: String],
-    listeners: [Slot: String]
+    _ service: CoreV1.Service, in status: inout CoreV1.ServiceStatus, ledger: inout PortLedger
   ) {
-    let title = Self.title(of: service)
     let endpoints = endpoints[service.json.key] ?? []
-    let backends = Set(endpoints.flatMap(\.addresses))
-    var (addresses, standby): (Set<String>, Set<String>) = ([], [])
-    var ingress: [CoreV1.LoadBalancerIngress] = []
-    var external: [CoreV1.LoadBalancerIngress] = []
-    var conflict: String?
-    var conflicts: [String: String] = [:]
-    var wanted: [String] = []
-    for candidate in candidates(for: service, endpoints: endpoints) {
-      let (node, address) = (candidate.node, candidate.address)
-      if candidate.isExternal, !candidate.isStandby { wanted.append(address) }
-      if let own = candidate.prerequisite, !addresses.contains(own), !standby.contains(own) {
-        conflicts[address] = conflicts[address] ?? conflicts[own]
-        continue
-      }
-      // The listener of a hostNetwork pod is the Service's own backend.
-      let isBackend =
-        backends.contains(address)
-        || candidate.isExternal && !backends.isDisjoint(with: node.addresses.values)
-      let reserved = node.reservedPorts.union(reservedPorts)
-      var ports = service.spec.ports.filter {
-        !reserved.contains(TransportPort($0.protocol, $0.port))
-      }
-      if ports.isEmpty || !canOmitPorts { ports = service.spec.ports }
-      let slots = ports.map { Slot(address: address, port: TransportPort($0.protocol, $0.port)) }
-      let taken = slots.compactMap { slot -> String? in
-        let listener = listeners[slot].map {
-          candidate.isExternal ? "a process on \($0)" : "the host"
-        }
-        guard let holder = holders[slot] ?? (isBackend ? nil : listener), holder != title else {
-          return nil
-        }
-        let owner = candidate.isExternal ? address : "node \(node.name)"
-        return "Port \(slot.port) of \(owner) is used by \(holder)"
-      }
-      conflict = conflict ?? taken.first
-      conflicts[address] = conflicts[address] ?? taken.first
-      guard taken.isEmpty else { continue }
-      for slot in slots { holders[slot] = title }
-      if candidate.isStandby { standby.insert(address) }
-      guard !candidate.isStandby, addresses.insert(address).inserted else { continue }
-      if conflict == nil, let port = Self.ports(of: service).first(where: reserved.contains) {
-        conflict = "Port \(port) of node \(node.name) is reserved; the other ports are served"
-      }
-      let listed = ports.map { port -> JSONValue in
-        ["port": .int(port.port ?? 0), "protocol": .string(port.protocol)]
-      }
-      let entry = CoreV1.LoadBalancerIngress([
-        "ip": .string(address), "ipMode": candidate.isExternal && canOmitPorts ? "Proxy" : "VIP",
-        "ports": .array(listed),
-      ])
-      if candidate.isExternal { external.append(entry) } else { ingress.append(entry) }
-    }
-    status.loadBalancer.ingress = external + ingress
-    var (reason, message) = ("NodesAssigned", conflict ?? "The Service is available on its nodes")
-    if addresses.isEmpty, standby.isEmpty, let conflict {
-      (reason, message) = ("PortConflict", "\(conflict); choose another port")
-    } else if addresses.isEmpty {
-      reason = "NoEligibleNode"
-      message = Self.requirement(of: service) + (conflict.map { ". \($0)" } ?? "")
-    } else if let withheld = wanted.first(where: { !addresses.contains($0) }) {
-      (reason, message) = ("ExternalPortConflict", conflicts[withheld] ?? message)
-    }
-    let isReady = wanted.isEmpty ? !addresses.isEmpty : !external.isEmpty
+    let assignment = AddressAssignment(
+      service, candidates: candidates(for: service, endpoints: endpoints, ledger: ledger),
+      backends: Set(endpoints.flatMap(\.addresses)), planner: self, ledger: &ledger)
+    status.loadBalancer.ingress = assignment.ingress
+    let (reason, message) = assignment.outcome(requirement: Self.requirement(of: service))
     var conditions = status.conditions.map(\.json)
     let condition: JSONValue = [
-      "type": .string(Self.conditionType), "status": isReady ? "True" : "False",
+      "type": .string(Self.conditionType), "status": assignment.isReady ? "True" : "False",
       "reason": .string(reason), "message": .string(message),
     ]
     Conditions.set(condition, in: &conditions, now: now.rfc3339())
+    if let claims = assignment.claims.condition {
+      Conditions.set(claims, in: &conditions, now: now.rfc3339())
+    } else {
+      conditions.removeAll { MetaV1.Condition($0).type == PortClaims.conditionType }
+    }
     status.conditions = conditions.map { MetaV1.Condition($0) }
   }
 
   /// Returns the addresses that may serve a Service, by family and then by node name.
-  private func candidates(for service: CoreV1.Service, endpoints: [DiscoveryV1.Endpoint])
-    -> [Candidate]
-  {
+  private func candidates(
+    for service: CoreV1.Service, endpoints: [DiscoveryV1.Endpoint], ledger: PortLedger
+  ) -> [Candidate] {
     let (spec, families) = (service.spec, service.families)
     let requested = ServiceEndpoints.canonical(spec.loadBalancerIP)
     let eligible = nodes.filter { node in
-      node.member.isInPool(of: service)
+      !node.member.isExcluded && node.member.isInPool(of: service)
         && (requested.isEmpty || node.allAddresses(families).contains(requested))
     }
     // Terminating endpoints that still serve receive traffic if their node has no ready one.
     let serving = endpoints.filter { $0.conditions.serving ?? $0.conditions.ready ?? true }
+    let (occupied, ports) = (
+      Set(endpoints.map(\.nodeName)), LoadBalancerWorklist.wantedPorts(of: service)
+    )
+    let name = service.holderName
     return families.flatMap { family -> [Candidate] in
       let local = Set(
         serving.filter { IPAddress($0.addresses.first ?? "")?.family == family }.map(\.nodeName))
       return eligible.flatMap { node -> [Candidate] in
         let all = Self.candidates(of: node, family: family, requested: requested)
-        if spec.externalTrafficPolicy != "Local" || local.contains(node.name) { return all }
-        // Other nodes can be divided among Services by the placement of their pods.
-        guard node.externalAddresses[family]?.isEmpty == false else { return [] }
+        let isLocal = spec.externalTrafficPolicy == "Local"
+        if node.isReady, !isLocal || local.contains(node.name) { return all }
+        // Nodes without an external address can be divided among Services by the placement of their
+        // pods. There a Service keeps only what it has, until its pods serve elsewhere.
+        let keepsNode =
+          (serving.isEmpty || occupied.contains(node.name))
+          && all.contains { own in ports.contains { ledger.holder(of: $0, at: own.host) == name } }
+        guard keepsNode || node.externalAddresses[family]?.isEmpty == false else { return [] }
         return all.map { candidate in
           var candidate = candidate
           candidate.isStandby = true
@@ -329,14 +215,13 @@ struct LoadBalancerPlanner: Sendable {
     -> [Candidate]
   {
     guard let own = node.addresses[family] else { return [] }
-    let first = Candidate(node: node, address: own)
+    let first = Candidate(node: node, address: own, host: own)
     if node.addresses.values.contains(requested) { return [first] }
     let external = node.externalAddresses[family] ?? []
     return [first]
       + (external.contains(requested) ? [requested] : external).map {
         // Services that select different external addresses can have the same port.
-        Candidate(
-          node: node, address: $0, isExternal: true, prerequisite: $0 == requested ? nil : own)
+        Candidate(node: node, address: $0, host: own, needsHost: $0 != requested)
       }
   }
 

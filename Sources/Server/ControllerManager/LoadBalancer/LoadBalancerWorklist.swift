@@ -1,6 +1,7 @@
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import PortClaims
 
 /// The changes since the last pass, which select the Services that the next one plans. Pure.
 ///
@@ -29,6 +30,7 @@ struct LoadBalancerWorklist: Sendable {
       spec.healthCheckNodePort ?? 0 > 0 ? [TransportPort("TCP", spec.healthCheckNodePort)] : []
     let reserves =
       spec.externalTrafficPolicy == "Local" && !LoadBalancerPlanner.awaitsPorts(service)
+      || service.status.conditions.contains { $0.type == PortClaims.conditionType }
     return nodePorts + healthCheck
       + (service.status.loadBalancer.ingress.isEmpty && !reserves ? [] : wantedPorts(of: service))
   }
