@@ -20,7 +20,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A server has no Raft leader and rejects writes.
-          description: Run "taffrail cluster status" on {{ $labels.instance }}, and restore a quorum.
+          description: Run "taffrail status" on {{ $labels.instance }}, and restore a quorum.
       - alert: TaffrailPeerDisconnected
         expr: taffrail_peer_connected == 0
         for: 5m
@@ -102,7 +102,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: etcd reports an alarm or error.
-          description: Run "taffrail cluster status" on {{ $labels.instance }} to see it.
+          description: Run "taffrail status" on {{ $labels.instance }} to see it.
 
   - name: taffrail-backup
     rules:
@@ -115,14 +115,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A server has no scheduled backup from the last two intervals.
-          description: Run "taffrail cluster status" on {{ $labels.instance }} to see the error.
+          description: Run "taffrail status" on {{ $labels.instance }} to see the error.
       - alert: TaffrailContinuousBackupLagging
         expr: taffrail_backup_s3_lag_seconds > 10 or taffrail_backup_s3_failing == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The continuous backup to S3 is behind or failing.
-          description: Run "taffrail cluster status" on {{ $labels.instance }} to see the error.
+          description: Run "taffrail status" on {{ $labels.instance }} to see the error.
       - alert: TaffrailContinuousBackupGap
         expr: increase(taffrail_backup_s3_gaps_total[1h]) > 0
         for: 1m
@@ -142,7 +142,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A certificate is overdue for renewal.
-          description: Run "taffrail cluster status" on {{ $labels.instance }} to see why {{ $labels.name }} is not renewed.
+          description: Run "taffrail status" on {{ $labels.instance }} to see why {{ $labels.name }} is not renewed.
       - alert: TaffrailCertificateExpiryImminent
         expr: |
           taffrail_certificate_expiration_timestamp_seconds - time()
@@ -151,4 +151,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A certificate is about to expire.
-          description: Run "taffrail cluster status" on {{ $labels.instance }} to see why {{ $labels.name }} is not renewed.
+          description: Run "taffrail status" on {{ $labels.instance }} to see why {{ $labels.name }} is not renewed.

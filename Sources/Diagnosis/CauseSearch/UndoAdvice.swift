@@ -23,7 +23,7 @@ public enum UndoAdvice: Sendable, Hashable {
   /// Offers to undo the whole change of a write, or else the write alone.
   package init(undoing change: Change, isSuspect: Bool, in source: any LogSource) async throws {
     let write = change.event
-    let command = "taffrail log revert "
+    let command = "taffrail revert "
     if let target = try await Self.predecessor(of: write, in: source) {
       let object = write.key.description.split(separator: "/").joined(separator: "/")
       self = .restoration(

@@ -97,7 +97,7 @@ public struct CheckReport: Sendable {
       + " (\(place), revision \(revision))"
     let broken = findings.filter { $0.severity == .harm && !gate.accepts($0) }
     if let first = broken.first?.subject {
-      let command = "taffrail log why \(ShellWord.quoted(first.description))\(historyFlags)"
+      let command = "taffrail why \(ShellWord.quoted(first.description))\(historyFlags)"
       return "Check: \(counted(broken.count, "fault"))\(scope)."
         + (hasHistory ? " For the cause, run: \(command)" : "")
     }

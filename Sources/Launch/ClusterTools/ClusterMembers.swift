@@ -83,7 +83,7 @@ extension ClusterClients {
         throw MemberChangeError(
           description:
             "\(what) is \(state) after \(seconds) seconds; the change continues in the background, see "
-            + "taffrail cluster status")
+            + "taffrail status")
       }
       try await Task.sleep(for: .milliseconds(250))
     }

@@ -60,7 +60,7 @@ public struct FailoverDrill: Sendable {
     let status = await clients.status()
     guard let leader = status.leader else {
       throw Failure(
-        description: "no leader found; check `taffrail cluster status`, or run"
+        description: "no leader found; check `taffrail status`, or run"
           + " `taffrail up` to start the cluster")
     }
     let target = try LeaderFault(leader: leader, clients: clients)

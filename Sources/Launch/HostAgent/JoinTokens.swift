@@ -80,7 +80,7 @@ public final class JoinTokens: Sendable {
       }
       guard ContinuousClock.now < deadline else {
         throw OperationError(
-          "the API is not ready after \(Self.startupSeconds) s; see `taffrail cluster status` and "
+          "the API is not ready after \(Self.startupSeconds) s; see `taffrail status` and "
             + "the logs in \(home.logsFolder)")
       }
       try await Task.sleep(for: .milliseconds(100))

@@ -232,7 +232,7 @@ public struct ClusterStart: Sendable {
       }
       guard deadline.isExpired(at: elapsed, work: work) else { return nil }
       return "the API did not become ready in \(elapsed.components.seconds) s (\(reason)); "
-        + "run `taffrail cluster status` to check the replicas"
+        + "run `taffrail status` to check the replicas"
     }
   }
 

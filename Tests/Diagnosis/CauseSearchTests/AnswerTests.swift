@@ -23,7 +23,7 @@ struct AnswerTests {
   ) async throws -> Answer {
     let diagnosis = try await story.why(log: log)
     let text = diagnosis.answer.text + diagnosis.text
-    let offers = text.split(separator: "\n").filter { $0.contains("log revert") }
+    let offers = text.split(separator: "\n").filter { $0.contains("taffrail revert") }
       .compactMap { Revision($0.split(separator: " ").last ?? "") }
     #expect(
       diagnosis.answer.verdict == verdict && offers == [change].compactMap(\.self)

@@ -34,7 +34,7 @@ struct UndoAdviceTests {
       let creation = try await history.write("\(resource)/a/web")
       try await history.write("\(reporter)/a/web", user: Self.controller)
       #expect(
-        try await advice(creation, history) == .command("taffrail log revert --change \(creation)"))
+        try await advice(creation, history) == .command("taffrail revert --change \(creation)"))
       try await history.write("\(reporter)/a/web", value: healthy, user: Self.controller)
       try await history.write("\(reporter)/a/web", user: Self.controller)
       #expect("\(try await advice(creation, history))".contains("which has been healthy"))
@@ -71,7 +71,7 @@ struct UndoAdviceTests {
       let second = try await history.write("services/a/web")
       #expect(
         try await advice(second, history).command
-          == "taffrail log revert services/a/web --overwrite --to \(first)")
+          == "taffrail revert services/a/web --overwrite --to \(first)")
     }
   }
 
@@ -83,7 +83,7 @@ struct UndoAdviceTests {
         "deployments.apps/a/web", value: ["status": ["readyReplicas": 1]], user: Self.controller)
       #expect(
         try await advice(policy, history)
-          == .command("taffrail log revert \(policy)", isWholeChange: false))
+          == .command("taffrail revert \(policy)", isWholeChange: false))
     }
   }
 

@@ -83,7 +83,7 @@ class DiagnosisTests(unittest.TestCase):
             )
             why = ns.taffrail("log why services/demo/web")
             command = re.search("To undo .*?: (.*)", why)[1]
-            self.assertEqual(command, f"taffrail log revert --change {bad}", why)
+            self.assertEqual(command, f"taffrail revert --change {bad}", why)
             until("the fault on the page", lambda: self.counts(ns) == {"down": 1, "healthy": 1})
             self.assertEqual(self.incident(ns)["revert"], command)
             self.assertEqual(self.cluster.run(command + " --yes").returncode, 0)
@@ -103,7 +103,7 @@ class DiagnosisTests(unittest.TestCase):
         ns.do("set selector svc/web app=x")
         until("no endpoints", lambda: not ns.endpoints())
         ns.do("set selector svc/web app=y")
-        command = re.search("taffrail log revert.*", ns.taffrail("log why svc/web"))[0]
+        command = re.search("taffrail revert.*", ns.taffrail("log why svc/web"))[0]
         self.assertIn("the plan has conflicts", self.cluster.run(command + " --yes").stderr)
         self.assertIn("\nRestored.", self.cluster.run(command + " --yes --overwrite").stdout)
 

@@ -127,7 +127,7 @@ class OnTaffrail(unittest.TestCase):
         self.assertEqual(cleared[0]["objects"][1:], ["ingresses/shop/cart", "services/shop/cart"])
         notices = {message["finding"]["type"]: message for message in self.posted("notice")}
         self.assertEqual((sorted(notices), len(self.posted("notice"))), (["permissionLost", "portRemoved"], 2))
-        self.assertIn("taffrail log revert", notices["permissionLost"]["undo"])
+        self.assertIn("taffrail revert", notices["permissionLost"]["undo"])
         self.assertIn("/token/#object=services/shop/public&write=", notices["portRemoved"]["link"])
 
     def test_a_dropped_message_is_reported_after_a_restart(self):

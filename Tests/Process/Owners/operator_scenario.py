@@ -38,7 +38,7 @@ class OperatorScenario(Scenario):
         operator.reconcile(site)
         owner = {"tool": "operator", "kind": "Site", "namespace": "wiki", "name": "docs", "edit": edit}
         answer = self.diagnose(ns, follower, owner, words=["docs"])
-        self.assertRegex(answer["undo"], rf"^taffrail log revert --change {edit}\b")
+        self.assertRegex(answer["undo"], rf"^taffrail revert --change {edit}\b")
         self.shell(answer["undo"] + " --yes")
         operator.reconcile(site)
         self.assert_healthy(ns)

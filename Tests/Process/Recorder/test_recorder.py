@@ -61,7 +61,7 @@ def account(name, role):
 def undo_command(recording, subject):
     return until(
         f"the cause of {subject}",
-        lambda: re.findall(r"taffrail log revert --change .*", recording.run(f"why {subject}", None).stdout),
+        lambda: re.findall(r"taffrail revert --change .*", recording.run(f"why {subject}", None).stdout),
     )[0]
 
 

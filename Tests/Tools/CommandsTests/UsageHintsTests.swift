@@ -8,7 +8,8 @@ import Testing
 struct UsageHintsTests {
   @Test(arguments: [
     ("inti", "did you mean `taffrail init`?"), ("help inti", "`taffrail init`"),
-    ("cluster stauts --json", "`taffrail cluster status`"),
+    ("cluster stauts --json", "`taffrail status`"),
+    ("cluster why", "did you mean `taffrail why`?"),
     ("token crate", "`taffrail token create`"), ("revret", "`taffrail revert`"),
     ("blame", "`taffrail log blame`"), ("log zzzzzzzz", "it has list, "),
     ("agent --help", "`taffrail join URL"), ("zzzzzzzz", "it has init, token, "),

@@ -29,7 +29,7 @@ function headline({ name, namespace, incident: { start, end, state, reason } }) 
 function cause({ key, incident: { start, reason, suspect, isExamined, finding, revert } }) {
   if (!start.time) return element("p", "It was already broken at the oldest revision read.");
   if (!isExamined) {
-    const command = `taffrail log why ${shellWord(key)}${cluster.range.flags}`;
+    const command = `taffrail why ${shellWord(key)}${cluster.range.flags}`;
     return element("p", "For the cause, run ", element("code", command));
   }
   if (!suspect) {

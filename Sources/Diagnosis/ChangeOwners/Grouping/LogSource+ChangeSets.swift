@@ -50,7 +50,7 @@ extension LogSource {
     let write = transaction.first.map { " (\($0.event.objectName) by \($0.event.who))" } ?? ""
     throw LogToolError(
       "revision \(revision)\(write) is not a change by a person or an outside tool; "
-        + "`taffrail log changes` lists those, and `taffrail log why` finds the one behind a write",
+        + "`taffrail log changes` lists those, and `taffrail why` finds the one behind a write",
       kind: .invalid)
   }
 

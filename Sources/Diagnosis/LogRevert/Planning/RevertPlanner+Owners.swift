@@ -12,7 +12,7 @@ extension RevertPlanner {
       skip(
         subject,
         "\(owner.kind) \(owner.name) controls it; revert the write to that object instead "
-          + "(`taffrail log why` finds it)")
+          + "(`taffrail why` finds it)")
     } else if subject.role == .named, subject.reference.resource == Regeneration.attachments {
       skip(subject, "it follows the pods that use the volume; revert the write to the workload")
     } else if subject.role == .named, subject.current == nil {

@@ -65,7 +65,7 @@ extension RevertReader {
     guard own?.target?.meta.isBeingDeleted != true else {
       throw LogToolError(
         "namespace \(namespace) was already terminating at revision \(revision); choose a time "
-          + "before its deletion, which `taffrail log why namespaces/\(namespace)` shows")
+          + "before its deletion, which `taffrail why namespaces/\(namespace)` shows")
     }
     return found
   }
@@ -94,7 +94,7 @@ extension RevertReader {
     guard subject.target?.meta.isBeingDeleted != true else {
       throw LogToolError(
         "\(reference) was already terminating at revision \(revision); choose a time before its "
-          + "deletion, which `taffrail log why` shows")
+          + "deletion, which `taffrail why` shows")
     }
     subject.role = .named
     return subject

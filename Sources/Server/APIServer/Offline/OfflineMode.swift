@@ -48,7 +48,7 @@ public struct OfflineMode: Sendable {
     }
     if info.isMutating, fork == nil, !Self.isSelfReview(info) {
       throw rejection(
-        "write with the live cluster's kubeconfig, or restore objects with `taffrail log revert`")
+        "write with the live cluster's kubeconfig, or restore objects with `taffrail revert`")
     }
     guard !info.isMutating, info.group.isEmpty, info.resource == "secrets",
       !Self.asksForTable(request),

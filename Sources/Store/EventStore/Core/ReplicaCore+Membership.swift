@@ -104,7 +104,7 @@ extension ReplicaCore {
           id: change.id,
           result: isItself
             ? .success(membership)
-            : .failure(.unavailable("the leader changed; run `taffrail cluster status` to see if the change applied"))
+            : .failure(.unavailable("the leader changed; run `taffrail status` to see if the change applied"))
         ))
     }
     changes.removeAll { $0.index <= entry.index }
@@ -120,7 +120,7 @@ extension ReplicaCore {
   /// A leader that has lost its office does not know what becomes of its changes.
   mutating func showMembership() {
     if raft.role != .leader, !changes.isEmpty {
-      failChanges(.unavailable("the leader changed; run `taffrail cluster status` to see if the change applied"))
+      failChanges(.unavailable("the leader changed; run `taffrail status` to see if the change applied"))
     }
     guard raft.membership != shownMembership else { return }
     shownMembership = raft.membership

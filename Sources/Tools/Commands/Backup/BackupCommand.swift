@@ -91,7 +91,7 @@ struct BackupCommand: AsyncParsableCommand {
       guard !source.mustBeCurrent || made.header.revision >= source.newest else {
         throw BackupError(
           "\(made.file) ends at revision \(made.header.revision), but the cluster is at "
-            + "\(source.newest); check `taffrail cluster status` for lag or a full disk, or back "
+            + "\(source.newest); check `taffrail status` for lag or a full disk, or back "
             + "up another server")
       }
       return (made, source.newest)
@@ -124,7 +124,7 @@ struct BackupCommand: AsyncParsableCommand {
       if made.header.revision < newest {
         print(
           "note: revision \(newest) is not yet in the server's database, so the backup lacks it; "
-            + "check `taffrail cluster status` for lag or a full disk")
+            + "check `taffrail status` for lag or a full disk")
       }
       let content =
         made.header.isIncremental

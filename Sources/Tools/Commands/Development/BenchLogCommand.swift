@@ -8,7 +8,7 @@ import LogTools
 struct BenchLogCommand: AsyncParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "log",
-    abstract: "Measure log why, blame and at for one object on a short and a long history.",
+    abstract: "Measure why, log blame and log at for one object on a short and a long history.",
     discussion: """
       Times whole commands, through the history API of a standalone server and on its stopped data \
       directory. Reports medians and the ratio between the two histories.

@@ -43,7 +43,7 @@ struct UpCommand: AsyncParsableCommand {
 
         export KUBECONFIG=\(home.kubeconfig)\(plugin ?? "")
         kubectl get nodes -o wide
-        \(program) cluster status\(config)
+        \(program) status\(config)
         \(program) down\(config)    # --wipe also removes \(home.path)
       """)
   }

@@ -8,6 +8,11 @@ import PastCluster
 struct CheckCommand: AsyncParsableCommand {
   enum Format: String, ExpressibleByArgument, CaseIterable { case text, json }
 
+  struct FormatOptions: ParsableArguments {
+    @Option(name: [.customShort("o"), .long], help: "Output format.")
+    var output: Format = .text
+  }
+
   static let name: String = "check"
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: name,
@@ -23,13 +28,14 @@ struct CheckCommand: AsyncParsableCommand {
       names the change behind each fault.
       """)
 
-  @OptionGroup var source: StateOptions
-  @OptionGroup var scope: NamespaceOptions
-  @OptionGroup var accepted: AcceptOptions
+  // The help shows the titled groups in this order, and options without a title after them.
+  @OptionGroup(title: "Common options") var scope: NamespaceOptions
+  @OptionGroup(title: "Common options") var format: FormatOptions
+  @OptionGroup(title: "Common options") var source: StateOptions
+  @OptionGroup(title: "Common options") var accepted: AcceptOptions
   @OptionGroup(title: "Alerts") var following: FollowOptions
 
-  @Option(name: [.customShort("o"), .long], help: "Output format.")
-  var output: Format = .text
+  var output: Format { format.output }
 
   func validate() throws {
     guard following.follow, source.at != nil || source.backup != nil else { return }

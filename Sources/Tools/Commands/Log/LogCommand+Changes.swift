@@ -11,7 +11,7 @@ extension LogCommand {
         Leaves out the writes of the built-in controllers, the scheduler and the kubelets, as well \
         as Events, Lease renewals and routine writes. An entry names the application or release that \
         made it, or from which it drifted. The filters select entries; an \
-        entry always has all writes of its run. `taffrail log revert --change CHANGE` undoes \
+        entry always has all writes of its run. `taffrail revert --change CHANGE` undoes \
         an entry. With a namespace, standard error names the cluster-scoped changes that affect it.
         """)
 

@@ -123,7 +123,7 @@ struct RevertTargetOptions: ParsableArguments {
     return "This is only part of change \(set.firstRevision) (\(set.title)), which also wrote "
       + names.prefix(3).joined(separator: ", ")
       + (names.count > 3 ? " and \(names.count - 3) more" : "")
-      + ". `taffrail log revert --change \(set.firstRevision)\(log.source.commandFlags)` undoes "
+      + ". `taffrail revert --change \(set.firstRevision)\(log.source.commandFlags)` undoes "
       + "all of it."
   }
 

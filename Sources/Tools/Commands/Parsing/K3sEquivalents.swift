@@ -52,7 +52,7 @@ enum K3sEquivalents {
     ),
     (
       ["certificate", "certs"],
-      "certificates are renewed automatically, and `taffrail cluster status` reports their "
+      "certificates are renewed automatically, and `taffrail status` reports their "
         + "expiry"
     ),
     (["token rotate"], "use `taffrail token create`, then `taffrail token delete ID`"),

@@ -91,7 +91,20 @@ struct UsageHints {
       ?? (word.count > 2 ? Suggestion.nearest(to: word, among: names) : nil)
     let candidates = elsewhere.isEmpty ? nearest.map { [path + [$0]] } ?? [] : elsewhere
     guard !candidates.isEmpty else { return "it has \(names.joined(separator: ", "))" }
-    return "did you mean \(candidates.map { "`\(Self.line($0))`" }.joined(separator: " or "))?"
+    var lines: [String] = []
+    for line in candidates.map({ "`\(Self.line(Self.shortForm(of: $0)))`" })
+    where !lines.contains(line) {
+      lines.append(line)
+    }
+    return "did you mean \(lines.joined(separator: " or "))?"
+  }
+
+  /// Returns the top-level name of a command that has one, and otherwise `path`.
+  private static func shortForm(of path: [String]) -> [String] {
+    guard path.count == 2, let short = Taffrail.subcommand(named: path[1]),
+      let long = Taffrail.subcommand(named: path[0])?.subcommand(named: path[1]), short == long
+    else { return path }
+    return [path[1]]
   }
 
   private static func line(_ path: [String]) -> String {
