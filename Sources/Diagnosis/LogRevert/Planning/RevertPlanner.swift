@@ -121,7 +121,7 @@ struct RevertPlanner {
     let object = ShellWord.quoted("\(subject.reference.resource)/\(subject.reference.name ?? "")")
     skip(
       subject,
-      "\(state), and is cluster-scoped; run `taffrail log revert \(object) --to "
+      "\(state), and is cluster-scoped; run `taffrail revert \(object) --to "
         + "\(input.targetRevision)`")
   }
 
