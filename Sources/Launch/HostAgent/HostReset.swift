@@ -28,9 +28,6 @@ public struct HostReset: Sendable {
     let data = HostData(home: home)
     let deletesData = policy.deletesVolumes && !(data.volumes + data.driverData).isEmpty
     guard HostDirectory.isUsed(home) || deletesData else {
-      guard access(home.path, R_OK | X_OK) == 0 || errno == ENOENT else {
-        throw HomeError(path: home.path, message: "is not readable; run this command as root")
-      }
       progress.note("There is no host in \(home.path); nothing was changed.")
       return noteVolumes()
     }

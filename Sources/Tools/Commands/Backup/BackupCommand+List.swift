@@ -29,6 +29,7 @@ extension BackupCommand {
         guard let settings = try bucket.settings(for: source) else { return try list(source) }
         return try await list(settings)
       }
+      try options.checkLocalDirectories()
       let isHost = FileManager.default.fileExists(atPath: TaffrailHome.host().hostFile)
       guard isHost || options.existingPath != nil else {
         throw BackupError(
@@ -37,7 +38,7 @@ extension BackupCommand {
       let (configuration, home) = try options.loadLocal()
       let backups = configuration.settings.backups
       let directory = home.resolve(backups.directory)
-      if FileManager.default.fileExists(atPath: directory) {
+      if FileManager.default.fileExists(atPath: directory) || ReadDenial(directory) != nil {
         try list(directory)
       } else {
         print("\(directory): no backups")
@@ -47,6 +48,7 @@ extension BackupCommand {
     }
 
     private func list(_ directory: String) throws {
+      try ReadDenial.check([directory])
       guard let names = try? FileManager.default.contentsOfDirectory(atPath: directory) else {
         throw BackupError("\(directory) is not a readable directory")
       }

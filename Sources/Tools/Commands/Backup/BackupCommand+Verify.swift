@@ -30,6 +30,7 @@ extension BackupCommand {
       guard !file.hasPrefix(S3Settings.Location.scheme), !isDirectory.boolValue else {
         return print("good: \(try await rehearse().extent)")
       }
+      try ReadDenial.check([file])
       var keys: [UInt8]?
       let headers = try Backup.verify(file) { keys = $0 }
       let isUnopened =

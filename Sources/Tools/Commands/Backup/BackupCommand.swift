@@ -66,8 +66,10 @@ struct BackupCommand: AsyncParsableCommand {
 
     /// Returns the backup and the newest revision that existed when it began.
     private func make(passphrase: [UInt8]?) async throws -> (made: Backup.Made, newest: UInt64) {
+      if let since { try ReadDenial.check([since]) }
       let source: BackupReplica
       if let data {
+        try ReadDenial.check(data: data)
         if let made = try await makeFromEtcd([data], passphrase: passphrase) { return (made, 0) }
         source = try await BackupReplica.caughtUp(directory: data)
       } else {

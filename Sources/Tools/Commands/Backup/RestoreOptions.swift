@@ -48,6 +48,7 @@ struct RestoreOptions: ParsableArguments {
     _ source: String, defaults: S3Settings, mode: RestoreMode?,
     _ body: (_ path: String, StoreRestore.Moment, RestoreKeys) async throws -> Value
   ) async throws -> Value {
+    if !source.hasPrefix(S3Settings.Location.scheme) { try ReadDenial.check(data: source) }
     let (moment, passphrase) = (try moment(), try passphrase.read())
     let download = try await bucket.download(
       source, at: moment, passphrase: passphrase, defaults: defaults)

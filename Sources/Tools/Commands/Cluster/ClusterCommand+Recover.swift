@@ -26,6 +26,7 @@ extension ClusterCommand {
     var yes: Bool = false
 
     func run() async throws {
+      try options.checkLocalDirectories()
       let hostHome = TaffrailHome.host()
       let isHost =
         options.existingPath == nil

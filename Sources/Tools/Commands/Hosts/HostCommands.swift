@@ -45,7 +45,7 @@ struct JoinCommand: AsyncParsableCommand {
         "\(url.debugDescription) is not a URL such as https://192.0.2.1:6443 or "
           + "https://[2001:db8::1]:6443")
     }
-    let hasJoined = FileManager.default.fileExists(atPath: TaffrailHome.host().hostFile)
+    let hasJoined = FileManager.default.fileExists(atPath: try TaffrailHome.readableHost().hostFile)
     let token = hasJoined && !tokens.isGiven ? nil : try tokens.joining(asServer: server)
     guard server || host.san.isEmpty else { throw ValidationError("--san requires --server") }
     var join = HostJoin(
@@ -84,7 +84,7 @@ struct RunCommand: AsyncParsableCommand {
     logFormat.apply()
     let stop = await Signals.listen(for: [SIGTERM, SIGINT, SIGPWR])
     try await HostRun.run(
-      home: .host(), storedView: { ClusterView(replicaDirectory: $0) },
+      home: .readableHost(), storedView: { ClusterView(replicaDirectory: $0) },
       lastWrite: { LocalReplica(path: $0)?.lastWrite },
       log: logFormat.lines(of: "taffrail.host"),
       waitForStop: { await StopReason.of(signal: stop.value) })
@@ -119,7 +119,7 @@ struct ResetCommand: AsyncParsableCommand {
   var deleteVolumes: Bool = false
 
   func run() async throws {
-    try await HostReset(home: .host()).run(
+    try await HostReset(home: .readableHost()).run(
       ResetPolicy(yes: yes, force: force, deletesVolumes: deleteVolumes),
       confirm: Confirmation.require)
   }

@@ -47,6 +47,7 @@ struct ImagesCommand: AsyncParsableCommand {
   private static func target(_ options: ConfigurationOptions) throws -> (
     [NodeRuntime], TaffrailHome
   ) {
+    try options.checkLocalDirectories()
     let namesHost = FileManager.default.fileExists(atPath: BuiltInConfiguration.home().hostFile)
     if options.config != nil || options.existingPath != nil && !namesHost {
       let home = try options.describe().home

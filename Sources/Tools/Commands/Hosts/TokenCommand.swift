@@ -26,7 +26,7 @@ struct TokenCommand: AsyncParsableCommand {
 
     func run() async throws {
       let seconds = try TokenOptions.seconds(ttl, flag: "--ttl")
-      let tokens = try await JoinTokens(home: .host())
+      let tokens = try await JoinTokens(home: .readableHost())
       let token = try await tokens.create(
         role: server ? .server : .worker, lifetimeSeconds: seconds)
       guard !quiet else { return print(token.text) }
@@ -55,7 +55,7 @@ struct TokenCommand: AsyncParsableCommand {
       abstract: "List the tokens, without their secrets.")
 
     func run() async throws {
-      let tokens = try await JoinTokens(home: .host()).list()
+      let tokens = try await JoinTokens(home: .readableHost()).list()
       print("ID      ROLE    EXPIRES")
       for token in tokens {
         let expiry = token.expiry.map {
@@ -79,7 +79,7 @@ struct TokenCommand: AsyncParsableCommand {
       guard let id = JoinToken.isID(token) ? token : whole?.id else {
         throw ValidationError("give a token, or an ID from `taffrail token list`")
       }
-      try await JoinTokens(home: .host()).delete(id: id)
+      try await JoinTokens(home: .readableHost()).delete(id: id)
       print("Revoked the token \(id).")
     }
   }

@@ -41,6 +41,7 @@ struct LogOptions: ParsableArguments {
   }
 
   func validate() throws {
+    if let data { try ReadDenial.check(data: data) }
     guard data == nil || !cluster.namesKubeconfig || recording != nil else {
       throw ValidationError(
         "--data cannot be combined with --kubeconfig or --context, unless it is a recording")
@@ -58,10 +59,9 @@ struct LogOptions: ParsableArguments {
       return OpenedLog(source: source, restrictedNamespace: source.restrictedNamespace)
     }
     if let data {
-      guard FileManager.default.isReadableFile(atPath: data) else {
+      guard FileManager.default.fileExists(atPath: data) else {
         throw LogToolError(
-          "\(data) does not exist, or you may not read it; --data takes the directory of "
-            + "`taffrail record`, or a server's")
+          "\(data) does not exist; --data takes the directory of `taffrail record`, or a server's")
       }
       guard try EtcdDirectory.record(in: data) == nil else {
         throw LogToolError(
@@ -118,6 +118,7 @@ struct LogOptions: ParsableArguments {
     {
       return try ClusterTarget.resolve(local: configuration, home)
     }
+    try ReadDenial.check(listed)
     return listed.isEmpty ? try cluster.resolve() : .remote(try .load(paths: listed))
   }
 

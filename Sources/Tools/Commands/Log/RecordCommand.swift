@@ -69,6 +69,7 @@ struct RecordCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
+    try ReadDenial.check(data: data)
     var options = Recorder.Options(directory: data)
     (options.namespaces, options.exclusions) = (Self.items(namespace), Self.items(exclude))
     options.storesSecretValues = secretValues

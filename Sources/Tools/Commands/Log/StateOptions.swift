@@ -40,6 +40,7 @@ struct StateOptions: ParsableArguments {
     through server: KubeConfiguration? = nil
   ) async throws -> (state: PastState, contextNamespace: String) {
     if let backup {
+      try ReadDenial.check([backup])
       var isDirectory: ObjCBool = false
       if FileManager.default.fileExists(atPath: backup, isDirectory: &isDirectory),
         isDirectory.boolValue

@@ -6,6 +6,7 @@ import Foundation
 import HostAgent
 import JSONDocument
 import KubernetesClient
+import LogTools
 
 /// The flags that select the cluster of `cluster`, `secrets` and `backup`.
 struct ClusterTarget: ParsableArguments {
@@ -36,6 +37,31 @@ struct ClusterTarget: ParsableArguments {
   }
 
   func resolve() throws -> Resolved {
+    do { return try locate() } catch var denial as ReadDenial {
+      denial.alternative = "pass a kubeconfig that you may read with --kubeconfig"
+      throw denial
+    }
+  }
+
+  /// The file that kubectl reads without `KUBECONFIG`.
+  private static var personalKubeconfig: String {
+    (ProcessInfo.processInfo.environment["HOME"] ?? "") + "/.kube/config"
+  }
+
+  /// Reports, once for each process, a directory that was passed over for `~/.kube/config`. This is
+  /// no error, because users of a host other than root reach its cluster that way.
+  private static let skippedDirectoryNote: Void = {
+    guard let denial = ReadDenial(TaffrailHome.host().hostFile) ?? ReadDenial("cluster.conf")
+    else { return }
+    LogOutput.note(
+      TerminalText.escaped(
+        "note: this user may not read \(denial.path), so the cluster is that of "
+          + "\(personalKubeconfig); set KUBECONFIG to select it without this note"))
+  }()
+
+  private func locate() throws -> Resolved {
+    let searches = !namesKubeconfig && !KubectlPlugin.isRunning && Self.listedKubeconfigs.isEmpty
+    if searches { try options.checkSavedConfiguration() }
     let hints = ClusterLocation.Hints(
       config: options.config, kubeconfig: kubeconfig, context: context,
       environment: ProcessInfo.processInfo.environment, installed: options.installed,
@@ -46,13 +72,18 @@ struct ClusterTarget: ParsableArguments {
       guard options.config == nil else { return .local(configuration, home) }
       return try Self.resolve(local: configuration, home)
     case .kubeconfig(let paths):
+      try ReadDenial.check(paths)
+      if searches { Self.skippedDirectoryNote }
       let kubeconfig = try KubeConfiguration.load(paths: paths, context: context)
       return .remote(kubeconfig.followingProxyVariables())
     case nil where context != nil:
+      try ReadDenial.check([Self.personalKubeconfig])
       throw ClusterAccessError(
         "--context needs a kubeconfig: KUBECONFIG is not set and ~/.kube/config is missing; pass "
           + "--kubeconfig FILE")
     case nil:
+      try options.checkLocalDirectories()
+      try ReadDenial.check([Self.personalKubeconfig])
       throw ClusterAccessError(
         "no cluster found: cluster.conf is missing and KUBECONFIG is not set; pass --kubeconfig "
           + "FILE or --config FILE, or run this command as root on a server host")
@@ -61,15 +92,17 @@ struct ClusterTarget: ParsableArguments {
 
   /// Loads the kubeconfig that kubectl would use, whatever Taffrail cluster is on this machine.
   static func load(kubeconfig: String?, context: String?) throws -> KubeConfiguration {
-    let home = ProcessInfo.processInfo.environment["HOME"] ?? ""
-    let listed = listedKubeconfigs.isEmpty ? [home + "/.kube/config"] : listedKubeconfigs
+    let listed = listedKubeconfigs.isEmpty ? [personalKubeconfig] : listedKubeconfigs
+    // A pod's user often may not read HOME, which must not hide the service account.
+    if kubeconfig == nil { try ReadDenial.check(listedKubeconfigs) }
     if kubeconfig == nil, context == nil,
       !listed.contains(where: FileManager.default.fileExists(atPath:)), let pod = try inCluster()
     {
       return pod
     }
-    return try KubeConfiguration.load(paths: kubeconfig.map { [$0] } ?? listed, context: context)
-      .followingProxyVariables()
+    let paths = kubeconfig.map { [$0] } ?? listed
+    try ReadDenial.check(paths)
+    return try KubeConfiguration.load(paths: paths, context: context).followingProxyVariables()
   }
 
   /// Returns the service account of the pod in which this process runs; nil outside a pod.
@@ -140,6 +173,7 @@ extension ConfigurationOptions {
 
   /// Like `load`, but falls back to this server host, for commands that need a data directory.
   func loadLocal() throws -> (configuration: any ClusterDescription, home: TaffrailHome) {
+    try checkLocalDirectories()
     let hostFile = TaffrailHome.host().hostFile
     let isHost = FileManager.default.fileExists(atPath: hostFile)
     guard let path = existingPath ?? (isHost ? hostFile : nil) else { return try describe() }
@@ -150,8 +184,9 @@ extension ConfigurationOptions {
   /// data directory that belongs to a host.
   func loadLocal(path: String) throws -> (configuration: any ClusterDescription, home: TaffrailHome)
   {
+    try ReadDenial.check([path])
     var configuration = try ClusterConfiguration.describe(path: path)
-    let home = TaffrailHome.resolve(configuration)
+    let home = try Self.readableHome(of: configuration)
     if config == nil, FileManager.default.fileExists(atPath: home.hostFile) {
       configuration = try HostFiles(home: home)
     }

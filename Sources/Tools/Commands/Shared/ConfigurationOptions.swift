@@ -27,20 +27,56 @@ struct ConfigurationOptions: ParsableArguments {
     return FileManager.default.fileExists(atPath: saved) ? saved : nil
   }
 
+  /// Throws if the data directory that `TAFFRAIL_HOME` names, or that lies in the working
+  /// directory, is unreadable, so that `existingPath` cannot see a saved configuration.
+  func checkSavedConfiguration() throws {
+    guard usesBuiltInConfiguration else { return }
+    let home = BuiltInConfiguration.home()
+    let isNamed = ProcessInfo.processInfo.environment["TAFFRAIL_HOME"]?.isEmpty == false
+    var status = stat()
+    guard isNamed || lstat((home.path as NSString).lastPathComponent, &status) == 0 else { return }
+    try ReadDenial.check(home: home)
+  }
+
+  /// Throws if an unreadable directory may hide this machine's local cluster or host.
+  func checkLocalDirectories() throws {
+    try checkSavedConfiguration()
+    guard existingPath == nil else { return }
+    try ReadDenial.check(home: .host())
+    guard !FileManager.default.fileExists(atPath: TaffrailHome.host().hostFile) else { return }
+    try ReadDenial.check([Self.fileName])
+  }
+
+  private func readablePath() throws -> String {
+    try checkSavedConfiguration()
+    let path = existingPath ?? Self.fileName
+    try ReadDenial.check([path])
+    return path
+  }
+
+  /// Returns the data directory of `configuration`; throws if this user may not read it.
+  static func readableHome(of configuration: any ClusterDescription) throws -> TaffrailHome {
+    let home = TaffrailHome.resolve(configuration)
+    try ReadDenial.check(home: home)
+    return home
+  }
+
   func load() throws -> (configuration: ClusterConfiguration, home: TaffrailHome) {
-    let configuration = try ClusterConfiguration.load(path: existingPath ?? Self.fileName)
-    return (configuration, TaffrailHome.resolve(configuration))
+    let configuration = try ClusterConfiguration.load(path: readablePath())
+    return (configuration, try Self.readableHome(of: configuration))
   }
 
   /// Like `load()`, but `--config` may also name the `host.json` of a host.
   func describe() throws -> (configuration: any ClusterDescription, home: TaffrailHome) {
-    let configuration = try ClusterConfiguration.describe(path: existingPath ?? Self.fileName)
-    return (configuration, TaffrailHome.resolve(configuration))
+    let configuration = try ClusterConfiguration.describe(path: readablePath())
+    return (configuration, try Self.readableHome(of: configuration))
   }
 
-  /// Throws if the data directory belongs to `init` or `join`, whose service manages it.
+  /// Throws if the data directory is unreadable, or belongs to `init` or `join`, whose service
+  /// manages it.
   func rejectHostDirectory() throws {
     let home = existingPath == nil ? BuiltInConfiguration.home() : try describe().home
+    try ReadDenial.check(home: home)
     guard FileManager.default.fileExists(atPath: home.hostFile) else { return }
     throw OperationError(
       "\(home.path) belongs to a host created by `taffrail init` or `join`; use its service or "
