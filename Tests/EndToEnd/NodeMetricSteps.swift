@@ -22,6 +22,7 @@ enum NodeMetrics {
       "kube-proxy": "kubeproxy_network_programming_duration_seconds_count",
     ]
     let all = scrape("")
+    #expect(all.contains(#"kubelet_started_containers_total{container_type="container"}"#))
     for (component, counter) in counters {
       let text = scrape("?component=\(component)")
       #expect(

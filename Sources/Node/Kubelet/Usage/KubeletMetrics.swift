@@ -26,7 +26,11 @@ final class KubeletMetrics: Sendable {
     var durations: [Operation: LatencyHistogram] = [:]
     var runtimeErrors: [String: Int] = [:]
     var evictions: [String: Int] = [:]
+    var lifecycle: [LifecycleCount: Int] = [.podStart: 0, .podStartError: 0]
   }
+
+  /// Beyond this many series, a new exit code or reason is counted as `Other`.
+  static let maximumLifecycleSeries: Int = 1_000
 
   private let state: Mutex<State> = Mutex(State())
 
@@ -46,6 +50,14 @@ final class KubeletMetrics: Sendable {
   /// - Parameter signal: an eviction signal, such as `memory.available`.
   func countEviction(signal: String) {
     state.withLock { $0.evictions[signal, default: 0] += 1 }
+  }
+
+  func count(_ event: LifecycleCount) {
+    state.withLock { state in
+      let isFull = state.lifecycle.count >= Self.maximumLifecycleSeries
+      let key = isFull && state.lifecycle[event] == nil ? event.generalized : event
+      state.lifecycle[key, default: 0] += 1
+    }
   }
 
   /// Records the calls of a `ContainerRuntimeClient`.
@@ -72,7 +84,14 @@ final class KubeletMetrics: Sendable {
     for (signal, count) in state.evictions.sorted(by: { $0.key < $1.key }) {
       evictions.add(count, ["eviction_signal": signal])
     }
-    return (histograms.values + [calls, errors, evictions]).sorted { $0.name < $1.name }
+    var counters: [String: MetricFamily] = [:]
+    let events = state.lifecycle.map { (order: "\($0.key.labels)", event: $0.key, count: $0.value) }
+    for (_, event, count) in events.sorted(by: { $0.order < $1.order }) {
+      let (name, help) = event.family
+      counters[name, default: MetricFamily(name, .counter, help)].add(count, event.labels)
+    }
+    let all = Array(histograms.values) + counters.values + [calls, errors, evictions]
+    return all.sorted { $0.name < $1.name }
   }
 }
 
