@@ -18,3 +18,21 @@ extension ObservedPod.Sandbox {
     }
   }
 }
+
+extension ObservedPod {
+  /// Returns the addresses that the pod can send from. The runtime may report none for a sandbox
+  /// whose containers still run, and those must stay under their NetworkPolicies.
+  func addressesInUse(by pod: PodSpecification) -> [String] {
+    if let addresses = sandbox?.addresses, !addresses.isEmpty { return addresses }
+    for container in containers where container.state == .running {
+      let cached = sandboxes.first { $0.id == container.sandboxID }?.addresses ?? []
+      if !cached.isEmpty { return cached }
+      // A status that names another instance may have the addresses of an earlier sandbox.
+      let reported = pod.status(of: container.name).map { CoreV1.ContainerStatus($0).containerID }
+      if !pod.view.usesHostNetwork, reported?.hasSuffix("://\(container.id)") == true {
+        return pod.view.status.podIPs.map(\.ip)
+      }
+    }
+    return []
+  }
+}

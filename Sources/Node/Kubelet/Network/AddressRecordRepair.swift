@@ -6,6 +6,7 @@ import PodNetwork
 actor AddressRecordRepair {
   private let records: AddressRecords
   private let runtime: any RuntimeService
+  private let unreported: UnreportedAddresses
   /// The addresses of each ready sandbox, by ID; empty in the host's network.
   private var addresses: [String: [String]] = [:]
   /// The newest pass, and whether it has yet to list the sandboxes.
@@ -15,6 +16,7 @@ actor AddressRecordRepair {
   init(_ settings: NodeNetworkSettings, runtime: any RuntimeService) {
     records = AddressRecords(ipamDirectory: settings.ipamDirectory, network: settings.cniNetwork)
     self.runtime = runtime
+    unreported = UnreportedAddresses(ranges: settings.clusterRanges)
   }
 
   /// Call it before creating a sandbox. Pods that start together share a pass over all sandboxes.
@@ -40,8 +42,10 @@ actor AddressRecordRepair {
       guard ready[sandbox.id] == nil,
         let status = try? await runtime.podSandboxStatus(id: sandbox.id)
       else { continue }
-      ready[sandbox.id] = [status.network.ip] + status.network.additionalIps.map(\.ip)
-      if status.awaitsAddress { pending.insert(sandbox.id) }
+      let reported = [status.network.ip] + status.network.additionalIps.map(\.ip)
+      let found = unreported.completing(reported.filter { !$0.isEmpty })
+      ready[sandbox.id] = found
+      if status.awaitsAddress || unreported.lacksFamily(found) { pending.insert(sandbox.id) }
     }
     addresses = ready.filter { !pending.contains($0.key) }
     try records.repair(addresses: ready, sandboxes: Set(sandboxes.map(\.id)))

@@ -48,6 +48,9 @@ struct NodeServices: Sendable {
       let policies = NetworkPolicies(
         client: client, nodeName: configuration.nodeName, pods: informers.pods, families: families,
         podsMayShareLink: !isEnabled(.network), dns: proxy == nil && isEnabled(.dns) ? dns : nil,
+        unknownAddresses: UnknownAddressGuard(
+          nodeRanges: isEnabled(.network) ? configuration.podRanges : nil,
+          clusterRanges: configuration.clusterPodRanges),
         health: health)
       enabled.append(NetworkPolicyService(policies: policies))
     }

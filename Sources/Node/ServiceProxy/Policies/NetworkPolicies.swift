@@ -36,6 +36,7 @@ public final class NetworkPolicies: Sendable {
   private let client: any KubernetesClient
   private let node: String
   private let health: NodeHealth
+  private let unknownAddresses: UnknownAddressGuard?
   private let objects: Informer
   private let boundPods: Informer
   private let changes = Changes()
@@ -50,10 +51,13 @@ public final class NetworkPolicies: Sendable {
   ///   - families: Empty for a simulated node, which opens the same watches and writes no rules.
   ///   - podsMayShareLink: Whether the CNI plugin may attach pods to a bridge.
   ///   - dns: Nil unless the built-in DNS is used with a third-party service proxy.
+  ///   - unknownAddresses: Nil for a simulated node.
   public init(
     client: any KubernetesClient, nodeName: String, pods: Informer, families: [IPFamily],
-    podsMayShareLink: Bool, dns: DNSExemption? = nil, health: NodeHealth = NodeHealth()
+    podsMayShareLink: Bool, dns: DNSExemption? = nil, unknownAddresses: UnknownAddressGuard? = nil,
+    health: NodeHealth = NodeHealth()
   ) {
+    self.unknownAddresses = unknownAddresses
     self.health = health
     flushes = FlushDetector(families: families, table: ProxyTable.policies.name, chain: "forward")
     initialTables = families.map {
@@ -234,10 +238,11 @@ public final class NetworkPolicies: Sendable {
         continue
       }
       if tables.isEmpty { continue }
+      let rules = rules(policies, state, peers)
+      health.set(
+        rules.compactMap(\.unknown).first?.failure, of: .networkPolicy, source: "addresses")
       // A container waits until its peers are known.
-      await write(
-        rules(policies, state, peers), to: &tables,
-        knowing: isKnown ? state.changes : state.enforced)
+      await write(rules, to: &tables, knowing: isKnown ? state.changes : state.enforced)
       // However much changes, the node has most of its time for other things.
       let end = ContinuousClock.now
       earliest = end + min((end - start) * 4, .seconds(1))
@@ -255,8 +260,11 @@ public final class NetworkPolicies: Sendable {
       peers.pods.filter { !local.contains($0.uid) } + state.boundPods.values,
       own: Array(state.pods.values))
     return initialTables.map {
-      PolicyRules(
+      var rules = PolicyRules(
         policies: policies, namespaces: namespaces, pods: pods, node: node, family: $0.family)
+      rules.unknown = unknownAddresses?.block(
+        $0.family, policies: policies, pods: pods.filter { local.contains($0.uid) })
+      return rules
     }
   }
 
@@ -265,9 +273,9 @@ public final class NetworkPolicies: Sendable {
     async
   {
     if flushes.takeFlush() { tables = initialTables }
-    let present = tables.filter { !$0.rules.clauses.isEmpty }.map(\.family)
+    let present = tables.filter { !$0.rules.isEmpty }.map(\.family)
     let text = tables.indices.map { tables[$0].change(to: rules[$0]) }.joined()
-    let wanted = tables.filter { !$0.rules.clauses.isEmpty }.map(\.family)
+    let wanted = tables.filter { !$0.rules.isEmpty }.map(\.family)
     flushes.expectRules(in: present.filter(wanted.contains))
     do {
       if !text.isEmpty { try await NFT.apply(text) }

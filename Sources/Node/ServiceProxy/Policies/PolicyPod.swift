@@ -18,6 +18,8 @@ struct PolicyPod: Sendable, Hashable {
   var ports: [Port]
   /// Empty while it has none of its own: nobody can mean it then.
   var addresses: [IPAddress] = []
+  /// Whether its status reports a running container.
+  var isRunning: Bool = false
 
   /// Nil for a pod in its node's network, which policies do not concern.
   init?(_ object: JSONValue) {
@@ -43,7 +45,10 @@ struct PolicyPod: Sendable, Hashable {
     }
     // The next pod may have the address of one that has ended.
     if !["Succeeded", "Failed"].contains(status?["phase"]?.stringValue) {
-      setAddresses(CoreV1.Pod(object).reportedAddresses)
+      let pod = CoreV1.Pod(object)
+      setAddresses(pod.reportedAddresses)
+      isRunning = (pod.status.initContainerStatuses + pod.status.containerStatuses)
+        .contains(where: \.state.running.isPresent)
     }
   }
 
@@ -59,6 +64,7 @@ struct PolicyPod: Sendable, Hashable {
   func isAlike(_ other: PolicyPod) -> Bool {
     var other = other
     other.revision = revision
+    if !addresses.isEmpty { other.isRunning = isRunning }
     return self == other
   }
 }
@@ -79,7 +85,8 @@ extension PolicyPod {
     let (known, taken) = (Set(own.map(\.uid)), Set(own.flatMap(\.addresses)))
     return running
       + pods.filter { pod in
-        !known.contains(pod.uid) && !pod.addresses.isEmpty && taken.isDisjoint(with: pod.addresses)
+        !known.contains(pod.uid) && (pod.isRunning || !pod.addresses.isEmpty)
+          && taken.isDisjoint(with: pod.addresses)
       }
   }
 }

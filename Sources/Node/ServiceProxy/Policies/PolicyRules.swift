@@ -40,6 +40,11 @@ struct PolicyRules: Sendable, Hashable {
   private(set) var members: [Group: Set<Member>] = [:]
   /// By the address of an isolated pod; nothing else is let through.
   private(set) var clauses: [Direction: [IPAddress: [Clause]]] = [:]
+  /// Set while an isolated pod has no known address in this family.
+  var unknown: UnknownAddressGuard.Block?
+
+  /// Whether all traffic passes.
+  var isEmpty: Bool { clauses.isEmpty && unknown == nil }
 
   /// The pods that a policy holds something back from.
   var isolated: Set<IPAddress> { Set(clauses.values.flatMap(\.keys)) }

@@ -37,12 +37,12 @@ struct PolicyTable: Sendable {
   /// - Returns: what `nft` has to do for it; empty for nothing.
   mutating func change(to new: PolicyRules) -> String {
     if isKnown, new == rules { return "" }
-    guard !new.clauses.isEmpty else {
+    guard !new.isEmpty else {
       self = PolicyTable(emptyOf: self)
       return "table \(table)\ndelete table \(table)\n"
     }
     var text = ""
-    if !isKnown || rules.clauses.isEmpty {
+    if !isKnown || rules.isEmpty {
       self = PolicyTable(emptyOf: self)
       text = skeleton
     }
@@ -59,6 +59,7 @@ struct PolicyTable: Sendable {
       text += lead(direction, from: old.clauses[direction] ?? [:])
     }
     text += elements("own", from: own(old), to: own(new))
+    if new.unknown != old.unknown { text += dropUnknown(new.unknown) }
     // What nothing refers to any more.
     for (chain, name) in chains where !wanted.contains(chain) {
       text += "flush chain \(table) \(name)\ndelete chain \(table) \(name)\n"
@@ -97,6 +98,9 @@ struct PolicyTable: Sendable {
         type \(family.nftAddressType) . \(family.nftAddressType)
       }
 
+      chain unknown {
+      }
+
       chain forward {
         type filter hook forward priority filter + 5; policy accept;
         ct state established,related accept\(linkRules)
@@ -105,6 +109,7 @@ struct PolicyTable: Sendable {
         \(dns?.rule(family) ?? "th dport 53 \(DNSFailover.match) accept")
         \(ip) saddr vmap @egress
         \(ip) daddr vmap @ingress
+        jump unknown
       }
     }
 
@@ -127,6 +132,19 @@ struct PolicyTable: Sendable {
 
   private func own(_ rules: PolicyRules) -> Set<String> {
     Set(rules.isolated.map { "\(Self.text($0)) . \(Self.text($0))" })
+  }
+
+  /// Replaces the rules for addresses that belong to no known pod.
+  private func dropUnknown(_ block: UnknownAddressGuard.Block?) -> String {
+    var text = "flush chain \(table) unknown\n"
+    guard let block else { return text }
+    let known = block.known.sorted().map(Self.text).joined(separator: ", ")
+    for direction in PolicyRules.Direction.allCases where block.directions.contains(direction) {
+      let end = direction == .ingress ? "\(ip) daddr" : "\(ip) saddr"
+      let exception = known.isEmpty ? "" : "\(end) != { \(known) } "
+      text += "add rule \(table) unknown \(end) \(block.range.canonicalText) \(exception)drop\n"
+    }
+    return text
   }
 
   private mutating func newName(_ kind: String) -> String {
