@@ -48,6 +48,23 @@ import Testing
       self.plan(Self.cronJob(["schedule": "x"])).events.map(\.reason) == ["UnparseableSchedule"])
   }
 
+  @Test func aLastScheduleTimeInTheFutureStartsNoJob() {
+    let plan = plan(Self.cronJob(status: ["lastScheduleTime": "2027-01-01T00:00:00Z"]))
+    #expect(plan.due == nil && plan.events.isEmpty)
+    #expect(plan.waitMilliseconds == 580_000 && plan.requeueMilliseconds == 300_000)
+    #expect(self.plan(Self.cronJob(["startingDeadlineSeconds": 10])).requeueMilliseconds == 580_000)
+  }
+
+  @Test func anEditUnderAClockThatWasAheadCountsFromTheCorrection() {
+    var edits = ScheduleEdits()
+    var edited = BatchV1.CronJob(Self.cronJob(["schedule": "* * * * *"]))
+    edited.metadata.generation = 2
+    edits.observe(BatchV1.CronJob(Self.cronJob()), now: Self.now)
+    edits.observe(edited, now: Self.now.adding(seconds: 86_400))
+    let times = [0, 60].map { edits.observe(edited, now: Self.now.adding(seconds: $0)) }
+    #expect(times == [Self.now, Self.now])
+  }
+
   @Test func anEditOfTheScheduleMakesNoPastTimeDue() {
     func due(after edit: [String: JSONValue], secondsAgo: Int64) -> String? {
       var edits = ScheduleEdits()

@@ -73,7 +73,7 @@ struct CronJobController: Sendable {
     try await WriteContext.with(cause) { try await carryOut(plan, planner, zone, reference) }
     // Last, so that a Job that cannot be deleted does not stop the schedule.
     for job in plan.forget { try await delete(job, reference) }
-    return plan.waitMilliseconds.map { .after(milliseconds: $0) }
+    return plan.requeueMilliseconds.map { .after(milliseconds: $0) }
   }
 
   /// Starts the Job that is due, if any, and writes the status.

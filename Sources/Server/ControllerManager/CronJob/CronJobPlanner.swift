@@ -15,6 +15,12 @@ struct CronJobPlanner {
     var status: JSONValue = [:]
     var events: [JobPlanner.RecordedEnd] = []
     var waitMilliseconds: Int64?
+
+    /// The delay until the next reconcile. Timers are monotonic, so one that was set under a wrong
+    /// clock would be late; five minutes bound that. A plan with Events would only repeat them.
+    var requeueMilliseconds: Int64? {
+      waitMilliseconds.map { events.isEmpty ? min($0, 300_000) : $0 }
+    }
   }
 
   static let scheduledTime = "batch.kubernetes.io/cronjob-scheduled-timestamp"

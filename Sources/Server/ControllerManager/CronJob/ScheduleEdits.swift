@@ -23,7 +23,10 @@ struct ScheduleEdits: Sendable {
     var entry = Entry(
       uid: cronJob.metadata.uid, generation: cronJob.metadata.generation,
       schedule: [cronJob.spec.schedule, cronJob.spec.timeZone])
-    if let known = entries[cronJob.json.key], known.uid == entry.uid {
+    if var known = entries[cronJob.json.key], known.uid == entry.uid {
+      // An edit under a clock that was ahead must not stop the schedule once the clock is back.
+      known.editedAt = known.editedAt.map { min($0, now) }
+      entries[cronJob.json.key] = known
       if entry.generation <= known.generation { return known.editedAt }
       entry.editedAt = entry.schedule == known.schedule ? known.editedAt : now
     }
