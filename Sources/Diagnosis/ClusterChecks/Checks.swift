@@ -40,6 +40,7 @@ public enum Checks {
   private static let all: [any Check.Type] = [
     StatusCheck.self,
     CronJobCheck.self,
+    ScheduleCheck.self,
     ConditionCheck.self,
     NodeCheck.self,
     ServerCheck.self,
@@ -96,21 +97,30 @@ public enum Checks {
   /// Returns the faults of a state, the most severe first, and a finding for each resource that a
   /// check needed and could not read.
   ///
-  /// - Parameter namespace: Limits the subjects; nil for all namespaces and cluster-scoped objects.
-  public static func findings(in state: ClusterState, namespace: String? = nil) -> [Finding] {
+  /// - Parameters:
+  ///   - namespace: Limits the subjects; nil for all namespaces and cluster-scoped objects.
+  ///   - needsCertificates: Makes a served certificate that cannot be read `unknown`.
+  public static func findings(
+    in state: ClusterState, namespace: String? = nil, needsCertificates: Bool = false
+  ) -> [Finding] {
     let reader = StateReader(state)
     let faults = findings(in: reader, namespace: namespace)
-    return (faults + gaps(in: reader, namespace: namespace)).sorted(by: Finding.isOrdered)
+    let needed = needsCertificates ? reader.hiddenCertificates : []
+    return (faults + gaps(in: reader, namespace: namespace, needed: needed))
+      .sorted(by: Finding.isOrdered)
   }
 
-  static func gaps(in reader: StateReader, namespace: String?) -> [Finding] {
+  static func gaps(in reader: StateReader, namespace: String?, needed: Set<String> = [])
+    -> [Finding]
+  {
     let state = reader.state
     return reader.unreadable.filter { resource in
-      !state.coverage.includes(resource, throughout: namespace)
+      needed.contains(resource) || !state.coverage.includes(resource, throughout: namespace)
     }.map { resource in
       let hasFailed = state.failedLists.contains(resource)
+      let isNeeded = essential.contains(resource) || needed.contains(resource)
       return Finding(
-        hasFailed || essential.contains(resource) ? .unknown : .warning, .unreadable,
+        hasFailed || isNeeded ? .unknown : .warning, .unreadable,
         Subject(resource: resource, namespace: "", name: ""),
         (hasFailed ? "their list failed" : "you may not list them")
           + ", so what depends on them was not checked")

@@ -19,10 +19,12 @@ public struct Finding: Sendable, Hashable {
     case claimDeleted, volumeDeleted, dataLeftBehind, fieldsPruned
     case serviceWithoutEndpoints, serviceDeleted, serviceInterrupted, objectsDeleted
     case podsNotReplaced, denied, invalid, evictionBlocked, podsPending, podsNotReady
-    case rolloutIncomplete, jobFailed, referenceMissing, podRejected, podUnschedulable
+    case rolloutIncomplete, jobFailed, scheduleStalled
+    case referenceMissing, podRejected, podUnschedulable
     case volumeUnavailable, containerInvalid, endpointsLost, nameUnresolved
     case portWithoutEndpoints, portNotDeclared, portRemoved, foreignPods, routeBroken
-    case certificateInvalid, connectionDenied, connectionBroken, permissionLost, valueUnintended
+    case certificateInvalid, certificateExpiring
+    case connectionDenied, connectionBroken, permissionLost, valueUnintended
     case autoscalerBroken, statusFailed, budgetBlocksDrain
     case deletionBlocked, claimPending, nodeDegraded, serverDegraded
     case notReconciled, unreadable, rolled, scaled, podsReplaced, podsStarted

@@ -37,7 +37,10 @@ public struct CheckReport: Sendable {
     place =
       namespace.map { "namespace \($0)" }
       ?? (read.isEmpty ? "all namespaces" : "namespaces \(listed(read))")
-    findings = Checks.findings(in: state.checked, namespace: namespace)
+    // Recordings and backups hide Secret values by default, whatever the user's permissions.
+    findings = Checks.findings(
+      in: state.checked, namespace: namespace,
+      needsCertificates: state.gaps == nil && !state.isBackup)
     revision = state.revision
     let hasFailedLists = state.foreign?.unavailable.isEmpty == false
     unreadableCause =

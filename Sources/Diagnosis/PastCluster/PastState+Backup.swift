@@ -21,7 +21,7 @@ extension PastState {
       }
     let backup = try StoreRestore(from: file, at: moment, clusterID: 1)
     self.init(revision: backup.restored)
-    notes = backup.notes
+    (notes, isBackup) = (backup.notes, true)
 
     var keyring = Keyring()
     var isSealed = false

@@ -17,6 +17,7 @@ public struct PastState: Sendable {
   package private(set) var gaps: [RecordingGap]?
   /// Whether the requested time is in one of them, so that the state is an older one.
   package var isStale: Bool = false
+  var isBackup: Bool = false
   /// The `LogSource.commandFlags` of its history.
   private(set) var historyFlags: String = ""
   /// Warnings about omitted objects, for the user. May contain text from objects.

@@ -1,10 +1,8 @@
 import ClusterChecks
-import Crypto
 import Foundation
 import JSONDocument
 import KubernetesCore
 import Testing
-import X509
 import YAMLDocument
 
 /// The corpus in `Tests/Process/Corpus` covers each check against a real server.
@@ -192,28 +190,5 @@ struct ChecksTests {
     let (good, bad) = (try state(Self.node("a")), try state(cordoned))
     #expect(Checks.findings(from: good, to: bad).map(\.kind) == [.podUnschedulable])
     #expect(Checks.findings(from: bad, to: try state(cordoned, Self.node("b", cpu: 1))).isEmpty)
-  }
-
-  @Test(arguments: [
-    ("*.example.com", 60, nil), ("*.example.com", -60, "an expired certificate"),
-    ("example.com", 60, "not valid for shop.example.com"),
-  ])
-  func anIngressNeedsAValidCertificate(name: String, seconds: Int, fault: String?) throws {
-    let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
-    let certificate = try Certificate(
-      version: .v3, serialNumber: .init(), publicKey: key.publicKey,
-      notValidBefore: Date(timeIntervalSince1970: 0),
-      notValidAfter: Date(timeIntervalSince1970: Double(Int(Self.now.seconds) + seconds)),
-      issuer: .init(), subject: .init(), signatureAlgorithm: .ecdsaWithSHA256,
-      extensions: Certificate.Extensions { SubjectAlternativeNames([.dnsName(name)]) },
-      issuerPrivateKey: key)
-    let pem = Base64.encode(try certificate.serializeAsPEM().pemString.utf8)
-    let found = findings([
-      try Self.object("v1", "Secret", "tls", "data: {tls.crt: '\(pem)'}"),
-      try Self.object(
-        "networking.k8s.io/v1", "Ingress", "web",
-        "spec: {tls: [{secretName: tls, hosts: [shop.example.com]}]}"),
-    ])
-    #expect(found.map { $0.message.hasSuffix(fault ?? "") } == (fault == nil ? [] : [true]))
   }
 }

@@ -10,7 +10,7 @@ import unittest
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 
-from cases import OUTAGES, ROLL, WEB, claim, widgets, with_claim
+from cases import INGRESS, OUTAGES, ROLL, WEB, claim, widgets, with_claim
 from Harness.cluster import Cluster
 from Harness.wait import until
 from namespaces import Namespace
@@ -79,6 +79,8 @@ CHECKS = {
 }
 # A user who may create Deployments, and list neither their pods nor their ReplicaSets.
 BLIND = {"notReconciled", "unreadable"}
+# Time causes these, and each has its own test.
+TIMED = {"certificateExpiring", "scheduleStalled"}
 
 
 class FindingTests(unittest.TestCase):
@@ -99,6 +101,7 @@ class FindingTests(unittest.TestCase):
         with open(PAGE) as page:
             rows = re.findall(r"^\| (`.*?) \|", page.read().split("## Accepting")[0], re.M)
         cases = {case.finding for case in OUTAGES if case.finding} | set(PLANS) | set(CHECKS) | BLIND | IMPORTS
+        cases |= TIMED
         self.assertEqual(set(re.findall(r"\w+", " ".join(rows))), cases)
 
     def test_plans_report_their_types(self):
@@ -123,6 +126,44 @@ class FindingTests(unittest.TestCase):
         )
         tenant = ns.tenant("taffrail:history-reader", "blind")
         self.assertLessEqual(BLIND, self.plan(ns, deployment(), flags=f"--kubeconfig {tenant}"))
+
+    def test_a_certificate_is_reported_before_its_chain_expires(self):
+        ns = Namespace(self.cluster, "expiring")
+        request = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256"
+        made = self.cluster.run(
+            f"{request} -subj /CN=ca -days 14 -keyout ca.key -out ca.crt && "
+            f"{request} -subj /CN=shop -days 90 -keyout tls.key -out leaf.crt -CA ca.crt -CAkey ca.key && "
+            "cat leaf.crt ca.crt >tls.crt"
+        )
+        self.assertEqual(made.returncode, 0, made.stderr)
+        ns.do(
+            WEB,
+            "create secret generic tls --from-file tls.crt --from-file tls.key",
+            INGRESS | {"spec": INGRESS["spec"] | {"tls": [{"secretName": "tls"}]}},
+        )
+        ns.settle()
+        self.assertRegex(ns.taffrail("check"), r"Warnings:\n.* expires at .*\(certificateExpiring\)")
+        tenant = ns.tenant("taffrail:history-reader", "view")
+        report = json.loads(ns.taffrail(f"check -o json --kubeconfig {tenant}", status=2))
+        unknown = [each["resource"] for each in report["findings"] if each["severity"] == "unknown"]
+        self.assertEqual(unknown, ["secrets"])
+
+    def test_the_advised_command_restarts_a_schedule_after_a_clock_jump(self):
+        ns = Namespace(self.cluster, "jumped")
+        job = {"spec": {"template": template("tick", restartPolicy="Never")}}
+        future = json.dumps({"status": {"lastScheduleTime": "2100-01-01T00:00:00Z"}})
+        ns.do(
+            make("CronJob", "tick", {"schedule": "@every 1s", "suspend": True, "jobTemplate": job}),
+            f"patch cronjob tick --subresource status --type merge -p '{future}'",
+        )
+        ns.taffrail("check")
+        ns.do("""patch cronjob tick -p '{"spec": {"suspend": false}}'""")
+        (command,) = re.findall(r"run: (kubectl .*) \(scheduleStalled\)", ns.taffrail("check", status=2))
+        self.assertEqual(ns.list("jobs", "batch/v1"), [])
+        self.assertEqual(self.cluster.run(command).returncode, 0)
+        until("a Job", lambda: ns.list("jobs", "batch/v1"))
+        self.assertNotIn("scheduleStalled", self.types("check -n jumped -o json"))
+        ns.do("delete cronjob tick")
 
     def test_z_checks_report_their_types(self):
         for kind, steps in CHECKS.items():

@@ -71,7 +71,11 @@ package final class IncrementalChecks {
   }
 
   /// Whether a failure of pods has only paused: it is still a warning, or a container has restarted.
+  /// An expiring certificate has not recovered by becoming invalid either.
   package func mayReturn(_ finding: Finding) -> Bool {
+    if finding.kind == .certificateExpiring {
+      return found[finding.subject]?.contains { $0.kind == .certificateInvalid } == true
+    }
     guard finding.isSymptom else { return false }
     let present = found[finding.subject]?.first(where: finding.isSameFault)
     return present.map { $0.severity == .warning } ?? state.mayCrashAgain(finding.subject)

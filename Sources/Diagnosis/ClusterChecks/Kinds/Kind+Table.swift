@@ -112,6 +112,19 @@ extension Finding.Kind {
           """,
         remedy: "Read the logs of its pods, and run it again.",
         traits: [.symptom])
+    case .scheduleStalled:
+      Definition(
+        scope: .state, severities: [.harm, .warning],
+        meaning: """
+          A CronJob starts no Jobs: a clock jump has left its last schedule time or its creation \
+          in the future, or a run is ten minutes overdue. With `startingDeadlineSeconds`, two \
+          missed runs are a warning.
+          """,
+        remedy: """
+          After a clock jump, correct the clock, run the `kubectl patch` that `check` prints, and \
+          delete the Jobs with a future creation time. Otherwise read the CronJob's Events.
+          """,
+        traits: [.impairsRunningPods, .repeatsStatus])
     case .referenceMissing:
       Definition(
         scope: .state, severities: [.harm, .unknown, .warning, .info],
@@ -225,10 +238,20 @@ extension Finding.Kind {
       Definition(
         scope: .state, severities: [.harm, .warning],
         meaning: """
-          The TLS Secret of an Ingress or Gateway is missing, expired or for another host, or a CA \
-          bundle is missing.
+          The TLS Secret of an Ingress or Gateway is missing, expired, not valid yet or for \
+          another host, or a CA bundle is missing.
           """,
         remedy: "Store a valid certificate for the host in the Secret.",
+        traits: [])
+    case .certificateExpiring:
+      Definition(
+        scope: .state, severities: [.harm, .warning],
+        meaning: """
+          The certificate of an Ingress or Gateway, or an issuer in its chain, expires within a \
+          quarter of the certificate's lifetime, at most 21 days. It is harm within a twelfth, at \
+          most 7 days. A renewal that cert-manager has scheduled is awaited.
+          """,
+        remedy: "Renew the certificate, or repair its automatic renewal.",
         traits: [])
     case .connectionDenied:
       Definition(

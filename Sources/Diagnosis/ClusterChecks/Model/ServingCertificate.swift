@@ -1,14 +1,13 @@
-import Foundation
 import JSONDocument
 import KubernetesCore
-import SwiftASN1
-import X509
 
-/// Judges the TLS Secret of a route. No part of its values appears in a finding.
+/// Judges the TLS Secret of a route. Of its values, only the expiry appears in a finding.
 enum ServingCertificate {
   private static let issuerAnnotations: [String] = [
     "cert-manager.io/issuer", "cert-manager.io/cluster-issuer",
   ]
+  /// The time that an issuer gets for a renewal.
+  private static let issuanceSeconds: Int64 = 3_600
 
   static func finding(of route: Subject, secret: Subject, hosts: [String], in state: StateReader)
     -> Finding?
@@ -21,7 +20,10 @@ enum ServingCertificate {
     let validity = "is valid" + (hosts.isEmpty ? "" : " for \(hosts.joined(separator: ", "))")
     guard let object = state.object(secret) else {
       guard state.lacksOptional(secret) else {
-        if !secret.name.isEmpty { state.assume(secret, validity) }
+        if !secret.name.isEmpty {
+          state.assume(secret, validity)
+          state.hiddenCertificates.insert(secret.resource)
+        }
         return nil
       }
       let metadata = state.object(route)?.meta
@@ -36,25 +38,44 @@ enum ServingCertificate {
     }
     // A redacted value is empty.
     guard let bytes = Base64.decode(encoded), !bytes.isEmpty else {
-      if !state.canList(Subject.secretValues) { state.assume(secret, validity) }
+      if !state.canList(Subject.secretValues) {
+        state.assume(secret, validity)
+        state.hiddenCertificates.insert(Subject.secretValues.resource)
+      }
       return nil
     }
-    let documents = try? PEMDocument.parseMultiple(
-      pemString: String(decoding: bytes, as: UTF8.self))
-    guard let leaf = documents?.first(where: { $0.discriminator == "CERTIFICATE" }),
-      let certificate = try? Certificate(pemDocument: leaf)
-    else { return finding(.harm, "holds no valid certificate") }
-    if certificate.notValidAfter.timeIntervalSince1970 < Double(state.now.seconds) {
-      return finding(.harm, "holds an expired certificate")
+    let parsed = state.shared("certificate", for: secret) { CertificateValidity(pem: bytes) }
+    guard let chain = parsed else { return finding(.harm, "holds no valid certificate") }
+    let noun = chain.isLimitedByIssuer ? "issuer certificate" : "certificate"
+    if chain.expiry.seconds < state.now.seconds {
+      return finding(.harm, "holds an expired \(noun)")
     }
-    let alternatives = (try? certificate.extensions.subjectAlternativeNames).map(Array.init) ?? []
-    let names = alternatives.compactMap { name in
-      if case .dnsName(let text) = name { text.lowercased() } else { nil }
+    if state.isFuture(chain.start) {
+      return finding(.harm, "holds a certificate that is not valid yet")
     }
-    let uncovered = hosts.first { host in
-      !names.contains(host) && !names.contains("*" + host.drop { $0 != "." })
+    if let host = hosts.first(where: { !chain.covers($0) }) {
+      return finding(.harm, "holds a certificate that is not valid for \(host)")
     }
-    return uncovered.map { finding(.harm, "holds a certificate that is not valid for \($0)") }
+    guard chain.renewalLate < state.now, !awaitsRenewal(object, before: chain.expiry, in: state)
+    else { return nil }
+    // Alerts leave out warnings. A change is not harmful for using a certificate that still works.
+    let isUrgent = chain.renewalUrgent < state.now && state.earlier == nil
+    return Finding(
+      isUrgent ? .harm : .warning, .certificateExpiring, route, aspect: secret.description,
+      "the \(noun) in its TLS Secret \(secret.name) expires at \(chain.expiry.rfc3339()); renew it")
+  }
+
+  /// Whether cert-manager has scheduled a renewal that is not late yet.
+  private static func awaitsRenewal(
+    _ secret: JSONValue, before expiry: Timestamp, in state: StateReader
+  ) -> Bool {
+    let source = Subject(
+      resource: "certificates.cert-manager.io", namespace: secret.meta.namespace,
+      name: secret.meta.annotation("cert-manager.io/certificate-name") ?? "")
+    guard let renewal = state.object(source).flatMap({ SecretSourceView($0).renewalTime }) else {
+      return false
+    }
+    return renewal < expiry && state.now < renewal.adding(seconds: issuanceSeconds)
   }
 }
 

@@ -136,4 +136,6 @@ struct SecretSourceView: JSONView {
     return [text("spec", "target", "name"), text("spec", "destination", "name"), json.meta.name]
       .first { !$0.isEmpty }
   }
+  /// The time at which cert-manager will renew a Certificate.
+  var renewalTime: Timestamp? { Timestamp(parsing: text("status", "renewalTime")) }
 }

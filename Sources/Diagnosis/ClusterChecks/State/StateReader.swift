@@ -77,6 +77,8 @@ final class StateReader {
   var reportsAssumptions: Bool = false
   /// The resources that a check needed and the caller may not list everywhere.
   private(set) var unreadable: Set<String> = []
+  /// Those of them that hide a served certificate.
+  var hiddenCertificates: Set<String> = []
   private var reads: Reads = Reads()
   private var objects: [Subject: JSONValue] = [:]
   private var results: [Subject: [String: (value: AnyObject, reads: Reads)]] = [:]
@@ -210,6 +212,9 @@ final class StateReader {
     reads.partial.append(.clock)
     return state.time
   }
+
+  /// Whether a time is later than the state's by more than the skew between working clocks.
+  func isFuture(_ time: Timestamp) -> Bool { time > now.adding(seconds: 300) }
 }
 
 extension StateReader {
