@@ -747,7 +747,8 @@ let testTargets: [Target] = [
       "Recorder", "Releases", "TimelinePage", "Twin",
     ]),
   tests(
-    "EndToEnd", ["ChildProcesses", "ClusterHarness", "TestSupport"],
+    "EndToEnd",
+    ["ChildProcesses", "ClusterConfiguration", "ClusterHarness", "Supervision", "TestSupport"],
     exclude: [
       "Clients", "Emulation", "Guest", "Host", "Plugins", "Registry", "Reports", "Soak", "Tooling",
       "Twin",

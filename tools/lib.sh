@@ -9,8 +9,8 @@ source "$root/tools/build/workspace.sh"
 programs=$cache/programs
 
 # Debian packages that provide the build's libraries and the nodes' programs; see is_provided.
-build_packages=(libsqlite3-dev liblz4-dev zlib1g-dev pkg-config rsync)
-node_packages=(containerd runc containernetworking-plugins nftables iproute2 procps busybox-static)
+build_packages=(libsqlite3-dev liblz4-dev zlib1g-dev pkg-config rsync git ca-certificates g++)
+node_packages=(containerd runc containernetworking-plugins nftables iproute2 procps mount busybox-static)
 # Debian packages that tools/test --guest needs to package Taffrail, and to build and run the guest.
 guest_packages=(qemu-utils mmdebstrap debian-archive-keyring e2fsprogs binutils python3)
 if [ "$(uname -m)" = x86_64 ]; then guest_packages+=(qemu-system-x86); else guest_packages+=(qemu-system-arm); fi
@@ -91,6 +91,10 @@ is_provided() {
     libsqlite3-dev) pkg-config --exists sqlite3 2>/dev/null ;;
     liblz4-dev) pkg-config --exists liblz4 2>/dev/null ;;
     zlib1g-dev) pkg-config --exists zlib 2>/dev/null ;;
+    ca-certificates) [[ -s /etc/ssl/certs/ca-certificates.crt || -s /etc/pki/tls/certs/ca-bundle.crt ]] ;;
+    # Swift's clang needs only its headers and libraries.
+    g++) compgen -G '/usr/include/c++/*/vector' >/dev/null || has_programs g++ ;;
+    tzdata) [ -e /usr/share/zoneinfo/Europe/Berlin ] ;;
     containerd) has_programs containerd containerd-shim-runc-v2 ctr ;;
     containernetworking-plugins) has_cni_plugins ;;
     nftables) has_programs nft ;;
@@ -103,7 +107,7 @@ is_provided() {
     e2fsprogs) has_programs mkfs.ext4 ;;
     binutils) has_programs readelf strip ;;
     mmdebstrap | python3) has_programs "$1" ;;
-    pkg-config | rsync | runc | iptables) has_programs "$1" ;;
+    pkg-config | rsync | git | mount | runc | iptables) has_programs "$1" ;;
     *) [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ] ;;
   esac
 }
@@ -248,6 +252,60 @@ install_server() {
   PATH="$PATH:$programs/$1/run:/usr/sbin"
   if ! command -v "$1" >/dev/null && command -v apt-get >/dev/null; then
     (step "Installing $1" unpack_program "$1" "$programs/$1") || true
+  fi
+}
+
+# Debian 13 has kubectl 1.32, which also runs on Debian 12, whose own is 1.20.
+kubectl_source='deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian trixie main'
+
+# download_kubectl PACKAGE [APT-OPTION...]: unpacks a package in the working directory, and keeps its
+# kubectl if it runs. apt verifies the package. It gets its own lists, so this needs no root.
+download_kubectl() {
+  local apt=(apt-get -q -o "Dir::State::Lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt"
+    -o Dir::State::status=/dev/null -o Acquire::Languages=none "${@:2}")
+  rm -rf apt && mkdir -p apt/lists/partial || return
+  # One broken source must not hide the others.
+  "${apt[@]}" update || true
+  (cd apt && "${apt[@]}" download "$1" && dpkg-deb --extract ./*.deb .) &&
+    apt/usr/bin/kubectl version --client && cp -L apt/usr/bin/kubectl apt/kubectl && mv apt/kubectl kubectl
+}
+
+# unpack_kubectl DIRECTORY: writes DIRECTORY/kubectl, from $kubectl_source or else the system's sources.
+unpack_kubectl() (
+  cd "$1" && echo "$kubectl_source" >sources.list || exit
+  trap 'rm -rf apt sources.list' EXIT
+  download_kubectl kubectl -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=- ||
+    download_kubectl kubectl || download_kubectl kubernetes-client
+)
+
+# install_kubectl: installs $programs/kubectl/kubectl, unless it is there. Fails if that is impossible.
+install_kubectl() (
+  create_cache
+  mkdir -p "$programs/kubectl" && exec 7>>"$programs/kubectl.lock" && flock 7 || exit
+  [ -x "$programs/kubectl/kubectl" ] ||
+    { command -v apt-get >/dev/null && step "Installing kubectl" unpack_kubectl "$programs/kubectl"; }
+)
+
+# is_kubectl_link FILE: succeeds for a link that provide_kubectl made.
+is_kubectl_link() { [[ $(readlink "$1") == */taffrail/programs/kubectl/kubectl ]]; }
+
+# has_own_kubectl: succeeds if PATH has a kubectl that is not a link of provide_kubectl.
+has_own_kubectl() {
+  local path
+  while IFS= read -r path; do
+    [[ ! -f $path || ! -x $path ]] || is_kubectl_link "$path" || return 0
+  done < <(type -aP kubectl)
+  return 1
+}
+
+# provide_kubectl DIRECTORY: links kubectl there for as long as the user has none.
+provide_kubectl() {
+  if is_kubectl_link "$1/kubectl"; then rm "$1/kubectl"; fi
+  if has_own_kubectl || [ -e "$1/kubectl" ]; then return; fi
+  if install_kubectl; then
+    ln -sfn "$programs/kubectl/kubectl" "$1/kubectl"
+  else
+    echo "kubectl could not be installed, and Taffrail starts without it; see https://kubernetes.io/docs/tasks/tools/"
   fi
 }
 

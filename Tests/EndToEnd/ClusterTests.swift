@@ -1,4 +1,6 @@
+import ClusterConfiguration
 import Foundation
+import Supervision
 import TestSupport
 import Testing
 
@@ -7,11 +9,9 @@ import Testing
 /// Tests of local clusters. They use the same ports, so one runs at a time.
 @Suite(.serialized)
 struct ClusterTests {
-  static var hasRuntime: Bool {
-    getuid() == 0
-      && ["containerd", "runc", "nft", "ip", "kubectl"].allSatisfy {
-        Shell().run(["which", $0]).status == 0
-      }
+  /// The verdict of the trial that `taffrail up` makes.
+  static let hasRuntime: Task<Bool, any Error> = Task {
+    try await ContainerProbe(home: TaffrailHome(path: "/tmp")).obstacle() == nil
   }
 }
 

@@ -17,10 +17,10 @@ func runHostScript(
 extension Trait where Self == ConditionTrait {
   /// Enables a test if containers can run and `programs` are in PATH.
   static func needsRuntime(and programs: String...) -> Self {
-    let names = ["root", "containerd", "runc", "nft", "ip", "kubectl"] + programs
-    return .enabled(
-      if: ClusterTests.hasRuntime && Shell().run(["which", "sh"] + programs).status == 0,
-      "needs \(names.joined(separator: ", ")): run tools/test as root")
+    let names = ["kubectl"] + programs
+    return .enabled("needs a machine that can run containers, and \(names.joined(separator: ", "))") {
+      try await ClusterTests.hasRuntime.value && Shell().run(["which"] + names).status == 0
+    }
   }
 }
 

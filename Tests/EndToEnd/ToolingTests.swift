@@ -16,4 +16,15 @@ struct ToolingTests {
   func theRunnerLimitsAndIsolatesItsJobs() async throws {
     try await runScript("EndToEnd/Tooling/test_runner.py").expect("\nOK", status: 0)
   }
+
+  @Test(.needsRuntime(and: "busybox"))
+  func everyBlockOfTheReadmeWorksInOrder() async throws {
+    try await runScript("EndToEnd/Tooling/readme", ["containers", "hollow"])
+      .expect("All checks passed.", status: 0)
+  }
+
+  @Test(.enabled(if: Shell().run(["which", "apt-get"]).status == 0, "needs apt-get"))
+  func aMissingKubectlIsInstalledAndNoOtherIsShadowed() async throws {
+    try await runScript("EndToEnd/Tooling/kubectl").expect("All checks passed.", status: 0)
+  }
 }

@@ -4,7 +4,6 @@ import contextlib
 import ctypes
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import threading
@@ -16,10 +15,9 @@ CLEANUP_SECONDS = 120
 
 
 def is_available() -> bool:
-    return (
-        bool(shutil.which("ip"))
-        and subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode == 0
-    )
+    """Tries the steps of `enter_network`. A container's root may create a namespace and yet not configure it."""
+    script = "ip link set lo up && ip address add 198.18.0.1/32 dev lo"
+    return subprocess.run(["unshare", "--net", "sh", "-c", script], stderr=subprocess.DEVNULL).returncode == 0
 
 
 def enter_network() -> str:

@@ -164,6 +164,9 @@ public struct ClusterPlan: Sendable {
     guard !nodes.isEmpty else {
       throw OperationError("the cluster has no node that runs containers; add one under `nodes`")
     }
+    if let reason = HollowFallback(home: home).recordedReason {
+      throw OperationError("the cluster has only hollow nodes, because this machine \(reason)")
+    }
     return nodes.map { runtime(of: $0, home: home) }
   }
 

@@ -35,12 +35,18 @@ public struct ClusterStart: Sendable {
 
   /// Harmless when the cluster runs already. `images`: a folder of image archives for the nodes.
   ///
+  /// - Parameter isProbed: Whether the caller has found that containers can run.
   /// - Returns: Whether the configured nodes were replaced by hollow ones.
   /// - Throws: an error that says what is wrong and where to look.
   @discardableResult
-  public func run(images: String?) async throws -> Bool {
-    let missing = configuration.nodes.isEmpty ? [] : NodeRequirements.missing()
-    let runsContainers = missing.isEmpty && !configuration.nodes.isEmpty
+  public func run(images: String?, isProbed: Bool = false) async throws -> Bool {
+    let fallback = HollowFallback(home: home)
+    let obstacle = configuration.nodes.isEmpty || isProbed ? nil : try await fallback.reason()
+    let runsContainers = obstacle == nil && !configuration.nodes.isEmpty
+    let running = ProcessIdentity.running(pidFile: home.pidFile("supervisor"))
+    if let obstacle, running == nil {
+      try fallback.checkNoVolumes(of: configuration, reason: obstacle)
+    }
     for warning in configuration.warnings { progress.note(warning) }
     let plan = ClusterPlan(
       configuration: configuration, home: home,
@@ -54,20 +60,23 @@ public struct ClusterStart: Sendable {
     }
     try await progress.step("Keys and certificates in \(home.path)") {
       try home.prepare()
+      if running == nil { try fallback.record(reason: obstacle) }
       try ClusterPKI.ensure(configuration: configuration, home: home)
       if let images { try copyImages(from: images) }
     }
     if runsContainers {
       for warning in try await BuiltInImages.write(to: home.imagesFolder) { progress.note(warning) }
     }
-    if !missing.isEmpty {
+    if let obstacle {
       progress.note(
-        "Cannot run containers; missing: \(missing.joined(separator: ", ")). "
-          + "Using \(configuration.nodes.count) hollow nodes, which report pod status "
-          + "without running containers.")
+        "This machine \(obstacle)\nUsing \(configuration.nodes.count) hollow nodes, which report "
+          + "pod status without running containers.")
+      for node in fallback.formerNodes(of: configuration) {
+        progress.note("warning: node \(node) does not start, and its pods will be evicted")
+      }
     }
     var started: Date?
-    if let running = ProcessIdentity.running(pidFile: home.pidFile("supervisor")) {
+    if let running {
       progress.note("The cluster is already running (supervisor \(running.pid)).")
       var loaded = try? ClusterConfiguration.load(path: home.runningConfiguration)
       // `cluster add` and `cluster remove` apply a change of the servers.
@@ -78,7 +87,7 @@ public struct ClusterStart: Sendable {
             + "applied; run `taffrail down` and `taffrail up`")
       }
     } else {
-      try await check(runsContainers: missing.isEmpty)
+      try await check(runsContainers: runsContainers)
       started = Date()
       let count = configuration.servers.count
       try await progress.step("Starting \(count) \(count == 1 ? "server" : "servers")") {
@@ -101,7 +110,7 @@ public struct ClusterStart: Sendable {
     if expected > 0 {
       let ready = try await progress.step("Waiting for the nodes") {
         if runsContainers { try await waitForKubelets(client, reportingSince: started) }
-        return try await waitForNodes(client, expected: expected, isHollow: !missing.isEmpty)
+        return try await waitForNodes(client, expected: expected, isHollow: obstacle != nil)
       }
       if ready < expected {
         progress.note("\(ready) of \(expected) nodes are Ready; the logs are in \(home.logsFolder)")
@@ -110,7 +119,7 @@ public struct ClusterStart: Sendable {
     // Nodes import the images directory only when they start.
     if let images, runsContainers, started == nil { try await importImages(from: images) }
     await nameMissingServers(kubeConfiguration)
-    return !missing.isEmpty
+    return obstacle != nil
   }
 
   /// Prints the settings of the host that keep pods from reaching the network.

@@ -32,13 +32,18 @@ public struct ClusterStop: Sendable {
     }
     if wipe { progress.note("Deleting \(dataSummary).") }
     try await ProcessStop(home: home, progress: progress).run(of: "cluster")
-    if !configuration.nodes.isEmpty, NodeRequirements.missing().isEmpty {
+    let fallback = HollowFallback(home: home)
+    let isHollow = fallback.recordedReason != nil
+    let hasNodes = isHollow ? !fallback.formerNodes(of: configuration).isEmpty : !configuration.nodes.isEmpty
+    if hasNodes, NodeRequirements.missing().isEmpty {
       let failures = await ClusterPlan.tearDownNodes(
         configuration: configuration, home: home, removingState: wipe)
-      guard failures.isEmpty else {
+      // A machine that cannot run containers may also deny the commands that look for their remains.
+      guard failures.isEmpty || isHollow else {
         throw OperationError(
           "cleanup is incomplete:\n\(failures.joined(separator: "\n"))")
       }
+      for failure in failures { progress.note("warning: \(failure)") }
     }
     for name in (try? FileManager.default.contentsOfDirectory(atPath: home.runFolder)) ?? [] {
       if name.hasSuffix(".pid") { unlink("\(home.runFolder)/\(name)") }

@@ -83,7 +83,8 @@ struct TestNode {
   @Test(
     .enabled(
       if: TestNode.whyNot == nil, "needs root, containerd and the CNI plugins: see TestNode.whyNot"
-    ))
+    ),
+    .enabled("needs a machine that can run containers") { try await ContainerProbe.passes.value })
   func runsAPodAndLeavesNothingBehind() async throws {
     let node = try TestNode(number: 71)
     try await node.withContainerd { client in

@@ -7,7 +7,7 @@ import Testing
 
 /// A temporary directory in a mount namespace that only one thread has.
 struct MountSandbox {
-  static let isAvailable: Bool = geteuid() == 0
+  static let isAvailable: Bool = Privileges.canMount
 
   let path: String
   var root: AdvertisedRoot {

@@ -114,7 +114,7 @@ struct NFSPluginTests {
     #expect(!FileManager.default.fileExists(atPath: inline().directory))
   }
 
-  @Test(.enabled(if: getuid() == 0, "only root mounts"))
+  @Test(.enabled(if: Privileges.canMount, "needs permission to mount"))
   func mountsOnceAndKeepsTheFilesAtTeardown() async throws {
     let path = directory.path
     let plugin = try plugin(

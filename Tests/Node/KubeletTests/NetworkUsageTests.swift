@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct NetworkUsageTests {
   /// The kernel returns /proc/net/dev a page at a time, and a page holds about 30 interfaces.
-  @Test(.enabled(if: geteuid() == 0, "needs root for a network namespace"))
+  @Test(.enabled(if: Privileges.canCreateNetworks, "needs a network namespace"))
   func readsEveryInterface() async throws {
     let script = """
       for n in $(seq 50); do echo "link add a$n type veth peer name b$n"; done | ip -batch -

@@ -80,7 +80,7 @@ struct VolumeLayoutTests {
     #expect(alias?.kind == kind)
   }
 
-  @Test(.enabled(if: getuid() == 0, "only root mounts"))
+  @Test(.enabled(if: Privileges.canMount, "needs permission to mount"))
   func aLocalVolumeIsBoundOnceAndSurvivesItsPod() async throws {
     defer { _ = MountTable.unmount(below: [pod]) }
     try write("precious", in: claim.data)

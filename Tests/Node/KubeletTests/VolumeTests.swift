@@ -3,6 +3,7 @@ import Glibc
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import Kubelet
@@ -27,7 +28,7 @@ import Testing
     ])
   }
 
-  @Test(.enabled(if: getuid() == 0, "only root mounts"))
+  @Test(.enabled(if: Privileges.canMount, "needs permission to mount"))
   func secretsAreInMemory() throws {
     let folder = TestFolder.folder()
     defer { #expect(FolderRemoval.remove(folder)) }
@@ -177,7 +178,7 @@ import Testing
   }
 
   /// Mounts of most machines are shared: what is unmounted in one place is so in all.
-  @Test(.enabled(if: getuid() == 0, "only root mounts"))
+  @Test(.enabled(if: Privileges.canMount, "needs permission to mount"))
   func removalLeavesMountsOfTheMachine() throws {
     let (folder, machine) = (TestFolder.folder(), TestFolder.folder())
     defer { #expect(FolderRemoval.remove(machine)) }
@@ -196,7 +197,7 @@ import Testing
   }
 
   /// What a container saw of a volume outlives the pod's folder.
-  @Test(.enabled(if: getuid() == 0, "only root mounts"))
+  @Test(.enabled(if: Privileges.canMount, "needs permission to mount"))
   func removalDoesNotReachThroughMounts() throws {
     let (folder, volume) = (TestFolder.folder(), TestFolder.folder())
     defer {

@@ -12,6 +12,7 @@ import Testing
 /// routes everything through the host. `inside` leads to the namespace `other`, a second network.
 struct TestHost {
   static let isSupported: Bool = {
+    guard Privileges.canRoute else { return false }
     let script = "nft list ruleset && iptables-nft -S && iptables-legacy -S && busybox true"
     return (try? ChildProcess.run(["unshare", "-n", "-m", "sh", "-c", script]))?.exit.status == 0
   }()

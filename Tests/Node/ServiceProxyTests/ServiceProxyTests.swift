@@ -2,6 +2,7 @@ import ChildProcesses
 import Foundation
 import JSONDocument
 import KubernetesCore
+import TestSupport
 import Testing
 
 @testable import ServiceProxy
@@ -83,7 +84,7 @@ struct ServiceProxyTests {
   }
 
   static var canRunRules: Bool {
-    getuid() == 0 && FileManager.default.isExecutableFile(atPath: "/usr/sbin/nft")
+    Privileges.canRoute && FileManager.default.isExecutableFile(atPath: "/usr/sbin/nft")
       && FileManager.default.isExecutableFile(atPath: "/usr/bin/unshare")
   }
 

@@ -45,7 +45,9 @@ struct SlowFaultTests {
     #expect(schedule.takeArrived(at: .seconds(1)).count == PacketSchedule.maximumPackets)
   }
 
-  @Test(.enabled(if: geteuid() == 0, "a seccomp filter needs root"), arguments: [[], ["--data"]])
+  @Test(
+    .enabled(if: Privileges.isAdministrator, "a seccomp filter needs CAP_SYS_ADMIN"),
+    arguments: [[], ["--data"]])
   func onlyTheSyncsOfASlowServerAreDelayed(flags: [String]) async throws {
     let (disks, directory) = (SlowDisks(), try TemporaryDirectory())
     defer { withExtendedLifetime(directory) {} }

@@ -14,7 +14,11 @@ enum PrivateNamespaces {
       }
       if !isThere { return "\(tool) is not in PATH" }
     }
-    return nil
+    // The root of a container may lack the capabilities.
+    let trial = try? ChildProcess.run([
+      "unshare", "--net", "--pid", "--fork", "--mount-proc", "nft", "list", "tables",
+    ])
+    return trial?.exit.status == 0 ? nil : "this machine denies namespaces or nftables"
   }
 
   /// Runs this command again in new namespaces, with `--isolated`, and returns its exit status.

@@ -15,6 +15,9 @@ struct UpCommand: AsyncParsableCommand {
 
       Without a cluster.conf in the working directory it uses the built-in configuration \
       (`taffrail config print`) and keeps its data in $TAFFRAIL_HOME or ./.taffrail.
+
+      It first tries whether this machine can run containers. If not, a configuration file gets \
+      hollow nodes, which only simulate pods, and the built-in configuration fails.
       """)
 
   @OptionGroup var options: ConfigurationOptions
@@ -23,13 +26,14 @@ struct UpCommand: AsyncParsableCommand {
 
   func run() async throws {
     try options.rejectHostDirectory()
-    if options.usesBuiltInConfiguration { try prepareBuiltInConfiguration() }
+    let isBuiltIn = options.usesBuiltInConfiguration
+    if isBuiltIn { try await prepareBuiltInConfiguration() }
     let (configuration, home) = try options.load()
     try configuration.checkControllers()
     let progress = ProgressReport()
     for warning in configuration.settings.warnings { progress.note("warning: \(warning)") }
     let isHollow = try await ClusterStart(configuration: configuration, home: home, progress: progress)
-      .run(images: images)
+      .run(images: images, isProbed: isBuiltIn)
     let state = isHollow ? "is running, but its hollow nodes start no containers" : "is ready"
     let program = Supervisor.ownExecutable()
     let config = options.config.map { " --config \($0)" } ?? ""
@@ -50,12 +54,11 @@ struct UpCommand: AsyncParsableCommand {
 
   /// Checks the prerequisites before anything is created. Only a configuration file opts into
   /// hollow nodes as a fallback.
-  private func prepareBuiltInConfiguration() throws {
-    let missing = NodeRequirements.missing()
-    guard missing.isEmpty else {
+  private func prepareBuiltInConfiguration() async throws {
+    if let reason = try await HollowFallback(home: BuiltInConfiguration.home()).reason() {
       throw OperationError(
-        NodeRequirements.advice(missing)
-          + "\nTo use hollow nodes, which run no containers: taffrail config print > cluster.conf")
+        reason + "\nTo use hollow nodes, which run no containers: "
+          + "taffrail config print > cluster.conf && taffrail up")
     }
     try BuiltInConfiguration.save(in: BuiltInConfiguration.home())
   }

@@ -21,7 +21,8 @@ struct SuperviseCommand: AsyncParsableCommand {
       configuration: configuration, home: home,
       pki: try ClusterPKI.ensure(configuration: configuration, home: home),
       executable: Supervisor.ownExecutable(),
-      runsContainers: NodeRequirements.missing().isEmpty)
+      runsContainers: NodeRequirements.missing().isEmpty
+        && HollowFallback(home: home).recordedReason == nil)
     let stop = await Signals.listen()
     try await SupervisorRun.run(plan: plan, log: logFormat.lines(of: "taffrail.supervisor")) {
       _ = await stop.value
