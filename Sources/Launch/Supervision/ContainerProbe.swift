@@ -103,7 +103,11 @@ public struct ContainerProbe: Sendable {
       trap '' INT TERM HUP
       exec >/dev/null 2>&1
       $runc delete --force "$id"
-      rmdir /sys/fs/cgroup/"$id" /sys/fs/cgroup/*/"$id"
+      # runc does not wait for the container's exit, which syncs the overlay's file system.
+      tries=0
+      for cgroup in /sys/fs/cgroup/"$id" /sys/fs/cgroup/*/"$id"; do
+        while [ -d "$cgroup" ] && ! rmdir "$cgroup" && [ $((tries += 1)) -lt 1200 ]; do sleep 0.1; done
+      done
       # runc enables the controllers of cgroup v2, which only running nodes need.
       [ $status = 0 ] || for name in $(cat $controllers); do
         case " $before " in *" $name "*) ;; *) echo "-$name" >$controllers ;; esac

@@ -48,6 +48,17 @@ struct ContainerProbeTests {
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == [])
   }
 
+  @Test func aSuccessfulTrialLeavesNoCgroup() async throws {
+    let directory = try TemporaryDirectory()
+    let setup = #"printf '%s\n' "$@" | sed -n 's/^id=//p' | tr -d '\n' >\#(directory.path)/id"#
+    #expect(try await obstacle(after: setup, home: directory.path) == nil)
+    #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["id"])
+    let id = try String(contentsOfFile: "\(directory.path)/id", encoding: .utf8)
+    for hierarchy in try FileManager.default.contentsOfDirectory(atPath: "/sys/fs/cgroup") + [""] {
+      #expect(!FileManager.default.fileExists(atPath: "/sys/fs/cgroup/\(hierarchy)/\(id)"))
+    }
+  }
+
   @Test func aDataDirectoryOnOverlayfsNeedsAnotherSnapshotter() async throws {
     let directory = try TemporaryDirectory()
     // Covers the data directory with an overlay of itself, as in a container's root file system.
