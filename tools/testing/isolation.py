@@ -15,9 +15,9 @@ CLEANUP_SECONDS = 120
 
 
 def is_available() -> bool:
-    """Tries the steps of `enter_network`. A container's root may create a namespace and yet not configure it."""
+    """Tries the steps of `enter_network`, which even root may be denied, and shows their error."""
     script = "ip link set lo up && ip address add 198.18.0.1/32 dev lo"
-    return subprocess.run(["unshare", "--net", "sh", "-c", script], stderr=subprocess.DEVNULL).returncode == 0
+    return subprocess.run(["unshare", "--net", "sh", "-c", script]).returncode == 0
 
 
 def enter_network() -> str:

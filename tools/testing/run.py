@@ -112,7 +112,7 @@ def main() -> None:
         sys.exit("No test matches the selection; check --filter and --skip.")
     isolates = isolation.is_available()
     if not isolates:
-        print("Network namespaces cannot be created here, so the jobs run one at a time.")
+        print("Network namespaces need root and ip, so the jobs run one at a time.")
     options.logs.mkdir(parents=True, exist_ok=True)
     runner = Runner(command + others, options.logs, options.slots if isolates else 1, isolates, options.idle_seconds)
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
