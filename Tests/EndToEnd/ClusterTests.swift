@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Tests of local clusters. They use the same ports, so one runs at a time.
-@Suite(.serialized)
+@Suite(.needsRunner, .serialized)
 struct ClusterTests {
   /// The verdict of the trial that `taffrail up` makes.
   static let hasRuntime: Task<Bool, any Error> = Task {

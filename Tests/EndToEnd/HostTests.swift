@@ -24,7 +24,7 @@ extension Trait where Self == ConditionTrait {
   }
 }
 
-@Suite(.serialized, .needsRuntime(and: "iptables", "python3", "busybox", "curl"))
+@Suite(.needsRunner, .serialized, .needsRuntime(and: "iptables", "python3", "busybox", "curl"))
 struct MultiHostTests {
   /// One run serves both tests.
   private static let run: Task<String, any Error> = Task { try await runHostScript("four-hosts") }
@@ -44,6 +44,7 @@ struct MultiHostTests {
 }
 
 @Suite(
+  .needsRunner,
   .serialized,
   .needsRuntime(and: "ip6tables", "python3", "busybox", "curl", "tcpdump", "wg", "wireguard-go"))
 struct DualStackTests {
@@ -58,19 +59,19 @@ struct DualStackTests {
   }
 }
 
-@Suite struct IdentityTests {
+@Suite(.needsRunner) struct IdentityTests {
   @Test(.needsRuntime(and: "busybox"))
   func noCloneOrReplacedMachineRunsAPod() async throws { try await runHostScript("identity") }
 }
 
-@Suite struct ReplacedNetworkTests {
+@Suite(.needsRunner) struct ReplacedNetworkTests {
   @Test(.needsRuntime(and: "iptables", "busybox", "curl", "kube-proxy", "coredns"))
   func otherSoftwareReplacesAllFourNetworkServices() async throws {
     try await runHostScript("replaced-network")
   }
 }
 
-@Suite struct MovingTests {
+@Suite(.needsRunner) struct MovingTests {
   @Test(
     .needsRuntime(
       and: "busybox", "curl", "helm", "etcd", "kube-apiserver", "kube-controller-manager",
@@ -78,14 +79,14 @@ struct DualStackTests {
   func anUpstreamClusterMovesToTaffrailAndBack() async throws { try await runHostScript("moving") }
 }
 
-@Suite struct WorkstationTests {
+@Suite(.needsRunner) struct WorkstationTests {
   @Test(.needsRuntime(and: "iptables", "python3", "busybox", "wg", "curl"))
   func localClustersWorkBehindAFirewallAndLeaveNoTrace() async throws {
     try await runHostScript("workstation")
   }
 }
 
-@Suite struct NodeTests {
+@Suite(.needsRunner) struct NodeTests {
   @Test(
     .needsRuntime(and: "python3", "busybox", "curl", "openssl", "mkfs.ext4"),
     arguments: ["cloud-subnet", "disk-faults"])
@@ -110,7 +111,7 @@ struct DualStackTests {
   }
 }
 
-@Suite struct PluginTests {
+@Suite(.needsRunner) struct PluginTests {
   @Test(
     .needsRuntime(and: "busybox", "losetup"),
     .enabled(if: PythonClients() != nil, "needs the Python clients that tools/test installs"))
@@ -122,6 +123,7 @@ struct DualStackTests {
 }
 
 @Suite(
+  .needsRunner,
   .needsRuntime(and: "python3", "curl"),
   .enabled(if: packagePath != nil, "needs the package: run tools/test --all"))
 struct RecorderPodTests {

@@ -5,7 +5,7 @@ import Testing
 
 let packagePath: String? = ProcessInfo.processInfo.environment["TAFFRAIL_PACKAGE"]
 
-@Suite(.enabled(if: packagePath != nil, "needs the package: run tools/test --all"))
+@Suite(.needsRunner, .enabled(if: packagePath != nil, "needs the package: run tools/test --all"))
 struct InstallTests {
   @Test(.needsRuntime())
   func executableAloneRunsPodsOrNamesTheCause() async throws {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite struct KubeletTwinTests {
+@Suite(.needsRunner) struct KubeletTwinTests {
   @Test(
     .needsRuntime(
       and: "python3", "busybox", "etcd", "kube-apiserver", "kube-controller-manager",

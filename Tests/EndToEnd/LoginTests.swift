@@ -3,7 +3,7 @@ import Testing
 
 @testable import ClusterHarness
 
-struct LoginTests {
+@Suite(.needsRunner) struct LoginTests {
   @Test(
     .enabled(
       if: PythonClients() != nil, "needs kubectl, and the Python clients that tools/test installs"))

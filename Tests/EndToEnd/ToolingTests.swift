@@ -3,7 +3,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Checks the scripts that build Taffrail and run its tests.
-struct ToolingTests {
+@Suite(.needsRunner) struct ToolingTests {
   @Test func theBuildCacheIsReusedAndNeverStale() async throws {
     try await runScript("EndToEnd/Tooling/build-cache").expect("All checks passed.", status: 0)
   }

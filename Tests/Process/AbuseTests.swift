@@ -6,7 +6,7 @@ import Testing
 
 /// What can be done wrong to a server over HTTP/2 and with bytes that are no requests: it ends the
 /// connection, harms nobody else, and does not grow.
-struct AbuseTests {
+@Suite(.needsRunner) struct AbuseTests {
   /// HTTP/2 frames, RFC 9113.
   private enum Frames {
     static let start =

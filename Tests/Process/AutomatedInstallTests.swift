@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClusterHarness
 
-struct AutomatedInstallTests {
+@Suite(.needsRunner) struct AutomatedInstallTests {
   @Test func hostsStartFromOneFileInAnyOrder() async throws {
     try await withHosts { folder, running in
       let one = try LoopbackHost("one", 171, in: folder)

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The backup commands.
-@Suite struct BackupCommandTests {
+@Suite(.needsRunner) struct BackupCommandTests {
   private let release: ReleaseFixture = .streams
 
   @Test func aServerThatHasJustJoinedBacksUpEveryAcknowledgedWrite() async throws {

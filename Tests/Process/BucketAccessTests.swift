@@ -8,7 +8,7 @@ import Testing
 @testable import S3Client
 
 /// The ways to reach a bucket, and the listings that hosted services may return.
-struct BucketAccessTests {
+@Suite(.needsRunner) struct BucketAccessTests {
   /// An HTTP proxy that prints each target and connects to its port on loopback.
   private static let proxy: String = """
     import select, socket, socketserver, sys

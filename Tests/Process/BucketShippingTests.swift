@@ -41,7 +41,7 @@ private struct SharedS3Server: SuiteTrait, TestScoping {
 }
 
 /// The shipper and the download, on a real replica and a real S3 server.
-@Suite(.needsS3Server, SharedS3Server()) private struct BucketShippingTests {
+@Suite(.needsRunner, .needsS3Server, SharedS3Server()) private struct BucketShippingTests {
   private func settings(_ base: S3Settings = SharedS3Server.plain, prefix: String = "\(UUID())")
     -> S3Settings
   {

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// `log why` and `log changes` after real runs of kubectl and helm, with controllers and a node.
-@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
+@Suite(.needsRunner, .enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct CausesInWordsTests {
   private struct Shell {
     let directory: TemporaryDirectory

@@ -8,7 +8,7 @@ import Testing
 
 /// Real processes whose certificates last seconds. Renewal at half the lifetime leaves about seven
 /// seconds for a slow machine.
-@Suite struct CertificateRenewalProcessTests {
+@Suite(.needsRunner) struct CertificateRenewalProcessTests {
   private static let lifetimeSeconds: Int = 16
   private static let configMaps: String = "/api/v1/namespaces/default/configmaps"
 

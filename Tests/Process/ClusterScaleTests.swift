@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite struct ClusterScaleTests {
+@Suite(.needsRunner) struct ClusterScaleTests {
   @Test func theClusterBenchmarkRunsAndRemovesItsFiles() async throws {
     let directory = try TemporaryDirectory()
     let end = try await runTaffrail(

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClusterHarness
 
-struct CommandReferenceTests {
+@Suite(.needsRunner) struct CommandReferenceTests {
   @Test func thePageMatchesTheHelp() async throws {
     let script = #""$0" --experimental-dump-help | "$1" | diff "$2" -"#
     let end = try await ServerProcess(command: [

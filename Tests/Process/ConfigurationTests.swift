@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// A wrong cluster.conf: the server says line, key and what is allowed, and touches nothing.
-struct ConfigurationTests {
+@Suite(.needsRunner) struct ConfigurationTests {
   /// What to replace in a file that is right, with what, and what must be said of it. `FILE`
   /// stands for its path.
   static let mistakes: [(name: String, replace: String, with: String, said: [String])] = [

@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Servers that ship to a real S3 server, and the commands that read from it.
-@Suite(.needsS3Server) struct ContinuousBackupTests {
+@Suite(.needsRunner, .needsS3Server) struct ContinuousBackupTests {
   private static let url: String = "s3://backups/production"
 
   /// Returns a cluster.conf that ships to `s3`, and the flags that read its backups.

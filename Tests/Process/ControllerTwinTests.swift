@@ -5,6 +5,7 @@ import Testing
 
 /// Runs the quick set of `Twin/controllers.py`.
 @Suite(
+  .needsRunner,
   .enabled(
     if: [
       "kubectl", "python3", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler",

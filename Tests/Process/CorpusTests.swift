@@ -6,6 +6,7 @@ import Testing
 
 /// Runs the scripts in `Corpus` against servers with hollow nodes.
 @Suite(
+  .needsRunner,
   .serialized, .enabled(if: ["kubectl", "python3"].allSatisfy(Command.exists), "needs kubectl"))
 struct CorpusTests {
   @Test func planReportsOutagesAndPassesSafeChangesAtThePublishedRates() async throws {

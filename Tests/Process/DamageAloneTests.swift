@@ -6,7 +6,7 @@ import Testing
 
 /// A server without peers whose files were damaged while it was stopped: it starts with all that
 /// was acknowledged, or refuses, names what is wrong, and touches nothing.
-struct DamageAloneTests {
+@Suite(.needsRunner) struct DamageAloneTests {
   /// A stopped server's folder with what was written to it.
   private func stopped() async throws -> (folder: TemporaryDirectory, data: String, Acknowledged) {
     let folder = try TemporaryDirectory()

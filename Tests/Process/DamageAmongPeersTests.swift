@@ -5,7 +5,7 @@ import Testing
 
 /// One of three servers whose files were damaged while it was stopped: it comes back by itself and
 /// has everything, of its own or from its peers.
-@Suite(.serialized, SharedCluster<RunningCluster>()) struct DamageAmongPeersTests {
+@Suite(.needsRunner, .serialized, SharedCluster<RunningCluster>()) struct DamageAmongPeersTests {
   @Test func aTornLastRecord() async throws { try await damaged { try $0.cutLastRecord() } }
 
   @Test func aFlippedBit() async throws { try await damaged { try $0.flipBit() } }

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Damages each file of a host in turn, and follows the remedy that `run`, `join` or `init` names.
-struct DamagedHostTests {
+@Suite(.needsRunner) struct DamagedHostTests {
   enum Role: Int, Sendable, CaseIterable { case worker, onlyServer, oneOfThreeServers }
 
   enum Damage: Int, Sendable, CaseIterable {

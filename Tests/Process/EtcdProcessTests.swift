@@ -27,7 +27,7 @@ extension EtcdCluster {
 }
 
 /// Real servers on real etcd processes.
-@Suite(.needsEtcd) struct EtcdProcessTests {
+@Suite(.needsRunner, .needsEtcd) struct EtcdProcessTests {
   private static let secret: String = "/api/v1/namespaces/default/secrets/kept"
 
   @Test func killingTheEtcdLeaderAndAServerLosesNothing() async throws {

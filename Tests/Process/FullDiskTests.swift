@@ -28,7 +28,7 @@ private struct SmallDisk {
   func remove() async throws { try await holder.stop(SIGKILL) }
 }
 
-struct FullDiskTests {
+@Suite(.needsRunner) struct FullDiskTests {
   static var canMount: Bool {
     guard geteuid() == 0, Command.exists("unshare"), Command.exists("nsenter") else { return false }
     let attempt = try? Command.run([

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite struct GrowthBenchTests {
+@Suite(.needsRunner) struct GrowthBenchTests {
   @Test func scenariosReportARatioAndRemoveTheirFiles() async throws {
     let directory = try TemporaryDirectory()
     let results = directory.path + "/results.json"

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ClusterHarness
 
-struct HelpTests {
+@Suite(.needsRunner) struct HelpTests {
   private static let hidden: [String] = [
     "bench", "simulate", "torture", "fuzz-api", "fuzz-store", "supervise", "endpoint",
   ]

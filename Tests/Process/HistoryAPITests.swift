@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The log commands and the history API on a real server, with nothing but a kubeconfig.
-@Suite struct HistoryAPITests {
+@Suite(.needsRunner) struct HistoryAPITests {
   private static let api: String = "/apis/history.taffrail.dev/v1alpha1"
   private static let rbac: String = "/apis/rbac.authorization.k8s.io/v1"
 

@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterHarness
 
 /// `taffrail kubelet --hollow --real-traffic` against a server process.
-@Suite struct HollowKubeletTests {
+@Suite(.needsRunner) struct HollowKubeletTests {
   private static let pods: String = "/api/v1/namespaces/default/pods"
   private static let requests: String = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Forms clusters with `init`, `token`, `join`, `run` and `reset`.
-struct HostClusterTests {
+@Suite(.needsRunner) struct HostClusterTests {
   @Test(.needsEtcd) func serversOnEtcdJoinAndNeedNoQuorum() async throws {
     try await EtcdCluster.withMember { url in
       try await withHosts { folder, running in

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Clones, moved disks and removed hosts, and the advice that each gets.
-struct HostIdentityTests {
+@Suite(.needsRunner) struct HostIdentityTests {
   private static let records: String = "/api/v1/namespaces/kube-system/secrets/taffrail-host-"
 
   @Test func resetStopsAServiceWhosePidFileIsLate() async throws {

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Recovers, restores, readdresses and resets hosts, and checks that their data survives.
-struct HostRecoveryTests {
+@Suite(.needsRunner) struct HostRecoveryTests {
   private static let configMaps: String = "/api/v1/namespaces/default/configmaps"
 
   /// Starts three servers and a worker at consecutive addresses; `running` gets them in order.

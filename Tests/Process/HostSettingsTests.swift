@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The settings of a cluster of hosts, as `init`, `backup verify` and `cluster status` treat them.
-struct HostSettingsTests {
+@Suite(.needsRunner) struct HostSettingsTests {
   private static let path: String = "/api/v1/namespaces/kube-system/configmaps/taffrail-cluster"
 
   @Test func aRepeatedInitFailsUnlessItsSettingsAreInEffect() async throws {

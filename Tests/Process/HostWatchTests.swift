@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClusterHarness
 
-struct HostWatchTests {
+@Suite(.needsRunner) struct HostWatchTests {
   private static let path: String = "/taffrail/host/watch"
   private static let lastChunk: String = "\r\n0\r\n\r\n"
 

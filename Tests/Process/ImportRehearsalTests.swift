@@ -3,6 +3,7 @@ import Testing
 @testable import ClusterHarness
 
 @Suite(
+  .needsRunner,
   .enabled(
     if: [
       "kubectl", "python3", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler",

@@ -2,7 +2,9 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite(.enabled(if: ["kubectl", "python3"].allSatisfy(Command.exists), "needs kubectl and Python"))
+@Suite(
+  .needsRunner,
+  .enabled(if: ["kubectl", "python3"].allSatisfy(Command.exists), "needs kubectl and Python"))
 struct IncidentTests {
   @Test func aWorkingDayPostsFiveIncidentsAndFiveResolutions() async throws {
     try await runScript("Process/Incidents/test_working_day.py", ["OnTaffrail"])

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Commands that start temporary servers.
-@Suite(.serialized) struct InterruptionTests {
+@Suite(.needsRunner, .serialized) struct InterruptionTests {
   /// Returns the command lines that contain `text`.
   private func commands(with text: String) throws -> [String] {
     try FileManager.default.contentsOfDirectory(atPath: "/proc").filter { Int($0) != nil }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite struct KillLeaderTests {
+@Suite(.needsRunner) struct KillLeaderTests {
   private static let hasNamespaces =
     (try? Command.run(["unshare", "--pid", "--fork", "--mount-proc", "true"]))?.status == 0
 

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite struct KubeconfigCreateTests {
+@Suite(.needsRunner) struct KubeconfigCreateTests {
   private func create(_ arguments: [String]) throws -> ProcessEnd {
     try Command.run([TaffrailBinary.path(), "kubeconfig", "create"] + arguments)
   }

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Kubeconfigs, flags and redaction as a kubectl user meets them, against one real server.
-@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
+@Suite(.needsRunner, .enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct KubectlHabitsTests {
   private let home: ServerHome
 

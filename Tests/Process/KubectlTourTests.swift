@@ -8,7 +8,7 @@ import Testing
 /// A tour of kubectl's subcommands that need no container, with old and new kubectls, against
 /// transcripts. `TAFFRAIL_RECORD_TOUR=1` writes the transcripts anew: read the difference before
 /// it is committed.
-struct KubectlTourTests {
+@Suite(.needsRunner) struct KubectlTourTests {
   static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
     .appendingPathComponent("KubectlTour")
 

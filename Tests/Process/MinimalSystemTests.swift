@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The executable on an older or minimal installation.
-struct MinimalSystemTests {
+@Suite(.needsRunner) struct MinimalSystemTests {
   @Test(.enabled(if: Command.exists("readelf"), "needs binutils"))
   func needsNoNewerLibraryThanRHEL9() throws {
     let check = Repository.root.path + "/tools/packaging/symbol-versions"

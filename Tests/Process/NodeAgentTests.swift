@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The node agent as a process.
-struct NodeAgentTests {
+@Suite(.needsRunner) struct NodeAgentTests {
   @Test func toldToStopItEndsInOrder() async throws {
     let folder = try TemporaryDirectory()
     let server = try await Standalone.start(folder.path + "/data").process

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite(.serialized) struct OpenFileLimitTests {
+@Suite(.needsRunner, .serialized) struct OpenFileLimitTests {
   private func start(_ arguments: [String], ulimit: String, in home: ServerHome) throws
     -> ServerProcess
   {

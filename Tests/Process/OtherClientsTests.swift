@@ -4,6 +4,7 @@ import Testing
 
 /// Runs the scripts in `Clients`, which reach the API with other TLS and HTTP stacks than kubectl's.
 @Suite(
+  .needsRunner,
   .enabled(
     if: ["python3", "openssl", "curl"].allSatisfy(Command.exists), "needs python3, openssl and curl"
   ))

@@ -4,6 +4,7 @@ import Testing
 
 /// Runs `Outbound/test_outbound.py`, which compares Taffrail's clients with upstream's.
 @Suite(
+  .needsRunner,
   .enabled(
     if: [
       "python3", "openssl", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager",

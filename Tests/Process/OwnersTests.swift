@@ -5,6 +5,7 @@ import Testing
 
 /// Runs the scenarios in `Owners`, with the real Argo CD and Helm and a simulated Flux.
 @Suite(
+  .needsRunner,
   .serialized,
   .enabled(
     if: PrivateNetwork.isAvailable

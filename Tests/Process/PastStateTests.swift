@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// `log revert` and `log serve` against a real server, as a user with a kubeconfig runs them.
-@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
+@Suite(.needsRunner, .enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct PastStateTests {
   /// A standalone server with the objects of `manifest`, and a shell with its kubeconfig.
   private struct Session {

@@ -11,7 +11,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Applies random changes to a fork and to the cluster that it was made from, and compares them.
-@Suite(.serialized, SharedCluster<PlanCluster>())
+@Suite(.needsRunner, .serialized, SharedCluster<PlanCluster>())
 struct PlanFidelityTests {
   enum Change: UInt64, CaseIterable {
     case scale, image, largeRequests, nodeSelector, deletePod, deleteWorkload, serviceSelector

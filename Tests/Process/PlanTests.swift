@@ -9,7 +9,9 @@ import Testing
 @testable import ClusterHarness
 
 /// `taffrail plan` with the real kubectl and helm. Each test has a namespace of its own.
-@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"), SharedCluster<PlanCluster>())
+@Suite(
+  .needsRunner,
+  .enabled(if: Command.exists("kubectl"), "needs kubectl"), SharedCluster<PlanCluster>())
 struct PlanTests {
   private let cluster: PlanCluster
 

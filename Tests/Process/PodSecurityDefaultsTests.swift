@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite struct PodSecurityDefaultsTests {
+@Suite(.needsRunner) struct PodSecurityDefaultsTests {
   @Test func defaultsApplyWithoutLabelsAndExemptionsOverrideLabels() async throws {
     let directory = try TemporaryDirectory()
     let settings = [

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The files in `Docs/examples/monitoring`, against a real Prometheus.
-@Suite(.needsPrometheus) struct PrometheusTests {
+@Suite(.needsRunner, .needsPrometheus) struct PrometheusTests {
   private static let rules: String = Repository.path("Docs/examples/monitoring/rules.yaml")
   private static let pods: String = "/api/v1/namespaces/default/pods"
 

@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Protobuf over the wire, both ways, as client-go speaks it.
-struct ProtobufTests {
+@Suite(.needsRunner) struct ProtobufTests {
   static let type = "application/vnd.kubernetes.protobuf"
 
   @Test func objectsListsAndErrorsComeAndGoAsProtobuf() async throws {

@@ -5,6 +5,7 @@ import Testing
 
 /// Runs the scripts in `Recorder` against upstream's control plane.
 @Suite(
+  .needsRunner,
   .serialized,
   .enabled(
     if: [

@@ -9,7 +9,7 @@ import Testing
 /// replacements on real hosts. They run no node; `Tests/EndToEnd/Host/identity` has pods.
 ///
 /// A seed fixes the choices, but not the timing. `TAFFRAIL_RECOVERY_SEEDS=4,5,6` runs other seeds.
-struct RecoverySequenceTests {
+@Suite(.needsRunner) struct RecoverySequenceTests {
   static let seeds: [UInt64] =
     (ProcessInfo.processInfo.environment["TAFFRAIL_RECOVERY_SEEDS"] ?? "1,2,3")
     .split(separator: ",").compactMap { UInt64($0) }

@@ -65,7 +65,7 @@ struct ReleaseFixture: Sendable, CustomTestStringConvertible {
   }
 }
 
-@Suite struct ReleaseCompatibilityTests {
+@Suite(.needsRunner) struct ReleaseCompatibilityTests {
   /// Returns `user_version` from a stopped server's SQLite header.
   private func projectionVersion(_ directory: String) -> UInt8? {
     FileManager.default.contents(atPath: directory + "/projection.sqlite")?[63]

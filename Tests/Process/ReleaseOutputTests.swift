@@ -9,7 +9,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The bucket, the JSON fields and the metric names of a released build.
-@Suite struct ReleaseOutputTests {
+@Suite(.needsRunner) struct ReleaseOutputTests {
   /// Returns the dotted paths of all members; lists add no component.
   private static func fields(of value: JSONValue, prefix: String = "") -> [String] {
     (value.arrayValue ?? []).flatMap { fields(of: $0, prefix: prefix) }

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// `cluster`, `secrets` and `backup` with only a kubeconfig, and the settings of `server --id`.
-struct RemoteOperationTests {
+@Suite(.needsRunner) struct RemoteOperationTests {
   private static func home(ids: [Int], settings: String) throws -> ServerHome {
     let home = try ServerHome(ids: ids)
     let text = try String(contentsOfFile: home.configuration, encoding: .utf8) + settings

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// `log revert` against the real controllers, with a hollow node.
-@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
+@Suite(.needsRunner, .enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct RevertDataLossTests {
   private static let functions: String = """
     now() {

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Incidents that `log revert` recovers from, each in its own namespace of one server.
-@Suite(.enabled(if: Command.exists("kubectl"), "needs kubectl"))
+@Suite(.needsRunner, .enabled(if: Command.exists("kubectl"), "needs kubectl"))
 struct RevertRecoveryTests {
   private struct Cluster {
     let directory: String

@@ -12,7 +12,7 @@ import Testing
 ///
 /// `TAFFRAIL_OLD_BINARY` names the executable to upgrade from. Without it, the test restarts the
 /// current one.
-struct RollingUpgradeTests {
+@Suite(.needsRunner) struct RollingUpgradeTests {
   private final class Writes: Sendable {
     let acknowledged: Mutex<Set<String>> = Mutex([])
     let failures: Mutex<[String]> = Mutex([])

@@ -4,7 +4,7 @@ import Testing
 @testable import ClusterHarness
 
 /// What three running servers are sent that they should not be; see the extensions.
-@Suite(SharedCluster<RunningCluster>()) struct RunningClusterTests {}
+@Suite(.needsRunner, SharedCluster<RunningCluster>()) struct RunningClusterTests {}
 
 // Requests that are wrong.
 extension RunningClusterTests {

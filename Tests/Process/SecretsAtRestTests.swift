@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClusterHarness
 
-@Suite struct SecretsAtRestTests {
+@Suite(.needsRunner) struct SecretsAtRestTests {
   private func keyFile(_ directory: String) throws -> String {
     try String(contentsOfFile: directory + "/secret-keys", encoding: .utf8)
   }

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The failures of background tasks, as `status`, `check` and the metric show them.
-struct ServerHealthTests {
+@Suite(.needsRunner) struct ServerHealthTests {
   @Test func anUnreachableIssuerAndAnUnwritableAuditLogShowUntilTheyAreCorrected() async throws {
     try await withHosts { folder, running in
       let host = try LoopbackHost("one", 75, in: folder)

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// A server whose disk is from the time when it was the only one.
-struct StaleServerTests {
+@Suite(.needsRunner) struct StaleServerTests {
   /// Two servers and a worker run, and the reverted server's service waits.
   private struct Cluster {
     let (stale, two, worker): (LoopbackHost, LoopbackHost, LoopbackHost)

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// What keeps a server from starting: it says so, says what to do, and leaves all as it was.
-struct StartTests {
+@Suite(.needsRunner) struct StartTests {
   @Test func anAPIPortInUseIsNamedWithItsHolder() async throws {
     let home = try ServerHome(ids: [1])
     let port = try home.server(1).apiPort

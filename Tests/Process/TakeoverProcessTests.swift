@@ -10,7 +10,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Takeover and fencing of the controllers and the scheduler among three real servers.
-struct TakeoverProcessTests {
+@Suite(.needsRunner) struct TakeoverProcessTests {
   private static let leases: String = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"
   private static let controllers: String = "kube-controller-manager"
 

@@ -7,7 +7,7 @@ import Testing
 @testable import ClusterHarness
 
 /// The scripts of `taffrail test-assets`, started as envtest starts them.
-@Suite struct TestAssetsProcessTests {
+@Suite(.needsRunner) struct TestAssetsProcessTests {
   private let directory: TemporaryDirectory
   private let assets: String
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ClusterHarness
 
-struct TimelinePageTests {
+@Suite(.needsRunner) struct TimelinePageTests {
   private static let isAvailable: Bool = ["chromium", "python3"].allSatisfy(Command.exists)
 
   /// Runs `TimelinePage/test_page.py`. As root it gets a network namespace with only loopback, so

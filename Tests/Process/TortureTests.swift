@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Real servers under faults: what their clients and watches saw is linearizable and complete.
-@Suite struct TortureTests {
+@Suite(.needsRunner) struct TortureTests {
   private static var canDropPackets: Bool {
     guard geteuid() == 0,
       ["unshare", "nsenter", "ip", "nft"].allSatisfy(Command.exists)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ClusterHarness
 
-struct VersionTests {
+@Suite(.needsRunner) struct VersionTests {
   private static let profile: String? = ProcessInfo.processInfo.environment["TAFFRAIL_PROFILE"]
 
   @Test(.enabled(if: profile != nil, "tools/test names the build"))

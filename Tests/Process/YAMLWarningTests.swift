@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterHarness
 
 /// Commands show the parts of a file that they ignore. Each fails before it contacts a cluster.
-struct YAMLWarningTests {
+@Suite(.needsRunner) struct YAMLWarningTests {
   private static let object: String = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
 
   @Test(arguments: [

@@ -113,6 +113,7 @@ def main() -> None:
     isolates = isolation.is_available()
     if not isolates:
         print("Network namespaces need root and ip, so the jobs run one at a time.")
+    os.environ["TAFFRAIL_TEST_RUNNER"] = "1"  # Enables the suites with the trait `needsRunner`.
     options.logs.mkdir(parents=True, exist_ok=True)
     runner = Runner(command + others, options.logs, options.slots if isolates else 1, isolates, options.idle_seconds)
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:

@@ -79,7 +79,11 @@ struct TestNode {
   }
 }
 
-@Suite struct PodOnContainerdTests {
+@Suite(
+  .enabled(
+    if: ProcessInfo.processInfo.environment["TAFFRAIL_TEST_RUNNER"] == "1",
+    "adds a bridge and routes, so it needs the test runner's network namespace: run tools/test"))
+struct PodOnContainerdTests {
   @Test(
     .enabled(
       if: TestNode.whyNot == nil, "needs root, containerd and the CNI plugins: see TestNode.whyNot"
