@@ -57,11 +57,13 @@ spec:
     metadata: {labels: {app: traefik}}
     spec:
       serviceAccountName: traefik
+      # The highest priority: no pod preempts Traefik, and the kubelet does not evict it under node pressure.
+      priorityClassName: system-node-critical
       enableServiceLinks: false
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       containers:
       - name: traefik
-        image: docker.io/library/traefik:v3.7.1
+        image: docker.io/library/traefik:v3.7.11
         command:
         - traefik
         - --global.checkNewVersion=false
@@ -95,7 +97,7 @@ spec:
   type: LoadBalancer
   # Preserves the client's address.
   externalTrafficPolicy: Local
-  # For keepalived: responds with 200 while this node has a ready Traefik.
+  # For keepalived: responds with 200 while this node forwards the site to a ready Traefik.
   healthCheckNodePort: 30080
   allocateLoadBalancerNodePorts: false
   selector: {app: traefik}
@@ -156,21 +158,23 @@ spec:
   concurrencyPolicy: Replace
   jobTemplate:
     spec:
-      # CAs limit failed validations.
-      backoffLimit: 2
+      # CAs limit orders, so a Job makes at most one. The next day's Job is the retry.
+      backoffLimit: 0
       activeDeadlineSeconds: 1800
       ttlSecondsAfterFinished: 172800
       template:
         metadata: {labels: {app: acme}}
         spec:
           serviceAccountName: acme
+          # Runs on a full cluster, and is not evicted between the order and the write of the Secret.
+          priorityClassName: system-cluster-critical
           restartPolicy: Never
           securityContext:
             {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
           # lego is no init container, because only a ready pod receives the challenge.
           containers:
           - name: lego
-            image: docker.io/goacme/lego:v4.9.1
+            image: docker.io/goacme/lego:v5.3.1
             envFrom: [{configMapRef: {name: acme}}]
             workingDir: /work
             command:
@@ -180,43 +184,51 @@ spec:
               trap 'touch finished' EXIT
               until [ -e started ]; do sleep 1; done
               sleep 10  # for the endpoint to reach all nodes
-              [ ! -e /secret/lego.tgz ] || tar -xzf /secret/lego.tgz
-              PATH=$PATH:/ request="$SERVER $EMAIL $DOMAINS"
-              set -- --path state --server "$SERVER" --email "$EMAIL" --accept-tos --http --http.port :8080
+              # lego alone would keep the certificate of another CA, or one with a removed name.
+              request="$SERVER $EMAIL $DOMAINS"
+              grep -qsxF "$request" state/request || rm -rf state/certificates
+              echo "$request" >state/request
+              set -- --path state --server "$SERVER" --email "$EMAIL" --accept-tos --http --http.address :8080
               for domain in $DOMAINS; do set -- "$@" --domains "$domain"; done
-              if grep -qsxF "$request" state/request; then
-                lego "$@" renew --days "${RENEW_DAYS:-30}" --no-random-sleep
-              else
-                lego "$@" run
-                echo "$request" >state/request
-              fi
-              file=state/certificates/${DOMAINS%% *}
-              ! cmp -s "$file.crt" /secret/tls.crt || exit 0
-              tar -czf lego.tgz state
-              crt=$(base64 -w0 "$file.crt")
-              key=$(base64 -w0 "$file.key")
-              state=$(base64 -w0 lego.tgz)
-              printf '{"data": {"tls.crt": "%s", "tls.key": "%s", "lego.tgz": "%s"}}' "$crt" "$key" "$state" >patch
-            volumeMounts: [{name: work, mountPath: /work}, {name: secret, mountPath: /secret}]
+              [ -z "$RENEW_DAYS" ] || set -- "$@" --renew-days "$RENEW_DAYS"
+              # Orders a certificate only if there is none, or if its renewal is due.
+              PATH=$PATH:/ lego run --no-random-sleep "$@"
+            volumeMounts: [{name: work, mountPath: /work}]
             resources: {requests: {cpu: 10m, memory: 32Mi}}
             securityContext:
               {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           - name: store
-            image: docker.io/curlimages/curl:8.11.1
+            image: docker.io/curlimages/curl:8.21.0
             workingDir: /work
             command:
             - sh
             - -ec
             - |
+              account=/var/run/secrets/kubernetes.io/serviceaccount
+              # store CERTIFICATE KEY [QUERY]: patches the Secret, and retries until the Job's deadline.
+              store() {
+                tar -czf lego.tgz state
+                crt=$(base64 <"$1")
+                key=$(base64 <"$2")
+                state=$(base64 <lego.tgz)
+                printf '{"data": {"tls.crt": "%s", "tls.key": "%s", "lego.tgz": "%s"}}' "$crt" "$key" "$state" |
+                  tr -d '\n' >patch
+                echo "Authorization: Bearer $(cat $account/token)" >authorization
+                until curl -fsS --max-time 10 --cacert $account/ca.crt -o response \
+                  -X PATCH -H @authorization -H 'Content-Type: application/merge-patch+json' -d @patch \
+                  "https://kubernetes.default.svc/api/v1/namespaces/site/secrets/certificate$3"; do sleep 5; done
+              }
+              mkdir state
+              [ ! -e /secret/lego.tgz ] || tar -xzf /secret/lego.tgz
+              # lego starts only after a dry run, so that it orders no certificate that cannot be stored.
+              store /dev/null /dev/null '?dryRun=All'
               touch started
               until [ -e finished ]; do sleep 1; done
-              [ -e patch ] || exit 0
-              account=/var/run/secrets/kubernetes.io/serviceaccount
-              echo "Authorization: Bearer $(cat $account/token)" >authorization
-              curl -fsS --max-time 10 --retry 8 --retry-all-errors --cacert $account/ca.crt -o response \
-                -X PATCH -H @authorization -H 'Content-Type: application/merge-patch+json' -d @patch \
-                https://kubernetes.default.svc/api/v1/namespaces/site/secrets/certificate
-            volumeMounts: [{name: work, mountPath: /work}]
+              # Also stores the certificate of a lego that failed after saving it.
+              for file in state/certificates/*.key; do
+                [ ! -e "$file" ] || cmp -s "${file%.key}.crt" /secret/tls.crt || store "${file%.key}.crt" "$file"
+              done
+            volumeMounts: [{name: work, mountPath: /work}, {name: secret, mountPath: /secret}]
             resources: {requests: {cpu: 10m, memory: 16Mi}}
             securityContext:
               {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

@@ -8,6 +8,10 @@ import Testing
     try await runScript("EndToEnd/Tooling/build-cache").expect("All checks passed.", status: 0)
   }
 
+  @Test func theSiteStoresEveryCertificateAndRanksItsHosts() async throws {
+    try await runScript("EndToEnd/Host/site-examples.py").expect("\nOK", status: 0)
+  }
+
   @Test func theSoakTellsLeaksFromNoise() async throws {
     try await runScript("EndToEnd/Soak/test_growth.py").expect("\nOK", status: 0)
   }

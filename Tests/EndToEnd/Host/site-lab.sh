@@ -3,6 +3,8 @@
 names=(one two three) domain=www.example.com floating=198.51.100.100
 # The address of the client and the CA, which is the router's on another subnet.
 outside=192.0.2.1
+# The last digits of the private addresses.
+declare -A private=([one]=11 [two]=12 [three]=13)
 
 # Installs the missing programs in the cache, and copies Debian's into the hosts' /usr.
 gather_programs() (
@@ -27,7 +29,18 @@ pack_as() { pack "$(sed -n "\|image: .*/$1:|s/.* //p" "$repository/Docs/examples
 add_busybox() {
   local applet
   add "$(type -P busybox)" /bin/busybox
-  for applet in sh base64 cat cmp grep gzip sleep tar touch; do ln -s busybox "$work/layer/bin/$applet"; done
+  for applet in sh base64 cat cmp grep gzip mkdir rm sleep tar touch tr; do ln -s busybox "$work/layer/bin/$applet"; done
+}
+
+# Debian has only lego 4. To run the image's version, put it into PATH.
+add_lego() {
+  if [[ $(lego run --help) == *--http.address* ]]; then
+    add "$(type -P lego)" /lego
+  else
+    echo "lego 4 runs behind site-lego.sh, in place of lego 5"
+    add "$(type -P lego)" /lego4
+    install "$here/site-lego.sh" "$work/layer/lego"
+  fi
 }
 
 build_images() {
@@ -36,7 +49,7 @@ build_images() {
   add /bin/true /bin/true
   pack_as traefik
   add_busybox
-  add "$(type -P lego)" /lego
+  add_lego
   install -D "$work/pebble.crt" "$work/layer/etc/ssl/certs/ca-certificates.crt"
   pack_as lego
   add_busybox
@@ -46,11 +59,9 @@ build_images() {
 
 # Gives a host its eth1, on a network without a router.
 connect_privately() {
-  local public
-  public=$(hosts address "$1")
   on router ip link add "private-$1" up master private type veth \
-    peer name eth1 address "02:00:00:00:0c:${public##*.}" netns "$(<"$work/hosts/$1/pid")"
-  shell "$1" "ip address add 10.0.0.${public##*.}/24 dev eth1; ip link set eth1 up"
+    peer name eth1 address "02:00:00:00:0c:${private[$1]}" netns "$(<"$work/hosts/$1/pid")"
+  shell "$1" "ip address add 10.0.0.${private[$1]}/24 dev eth1; ip link set eth1 up"
 }
 
 power_off() {
@@ -58,6 +69,30 @@ power_off() {
   on router ip link delete "private-$1"
   hosts halt "$1"
 }
+
+# Boots a host, and starts its enabled services.
+power_on() {
+  hosts boot "$1"
+  connect_privately "$1"
+  in_shell "$1" 'systemctl restart keepalived; systemctl start taffrail'
+}
+
+# new_machine HOST DIGITS: boots an empty machine in place of one that is off, with another private address.
+new_machine() {
+  rm -rf --one-file-system "${work:?}/hosts/$1"/{root,etc,work}
+  private[$1]=$2
+  hosts boot "$1"
+  connect_privately "$1"
+  write "$1" /root/shell.sh <"$here/site-shell.sh"
+}
+
+# Drops a host's Raft and API traffic on the private network. VRRP and the pod network still pass.
+cut_from_servers() {
+  on "$1" nft 'table ip outage {
+    chain in { type filter hook input priority -10; iifname eth1 tcp dport { 6443, 7101 } drop;
+      iifname eth1 tcp sport { 6443, 7101 } drop; }; }'
+}
+reconnect_to_servers() { on "$1" nft delete table ip outage; }
 
 start_ca() {
   cat >"$work/pebble.json" <<END

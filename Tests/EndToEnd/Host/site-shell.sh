@@ -10,6 +10,11 @@ systemctl() {
   local pid run=/var/lib/taffrail/run
   case $* in
     "restart keepalived") daemon keepalived keepalived --dont-fork --log-console --no-syslog --vrrp ;;
+    "reload keepalived") kill -HUP "$(</run/keepalived.pid)" ;;
+    "stop keepalived")
+      kill "$(</run/keepalived.pid)"
+      while [ -e /run/keepalived.pid ]; do sleep 0.1; done
+      ;;
     "start taffrail") daemon taffrail taffrail run ;;
     "restart taffrail")
       read -r pid _ <$run/supervisor.pid
