@@ -63,7 +63,7 @@ public struct SecretRotation: Sendable {
     if hadPlaintext {
       progress(
         "note: the log still has plaintext that an older build wrote; to purge it, see "
-          + "`taffrail secrets rotate --help`")
+          + "Docs/operate/secrets.md")
     }
   }
 

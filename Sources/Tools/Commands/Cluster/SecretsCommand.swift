@@ -96,9 +96,8 @@ struct SecretsCommand: AsyncParsableCommand {
         The new key is used only after every server has stored it, so all servers must be \
         running. An interrupted rotation is safe; run the command again to complete it.
 
-        Plaintext that an older build wrote stays in the log. To purge it: rotate, make a backup \
-        and restore it, then delete the server-N.before-* directories and older backups. This \
-        discards all history.
+        Plaintext that an older build wrote stays in the log. To purge it, follow "Purging \
+        plaintext" in Docs/operate/secrets.md. This discards all history.
         """)
 
     @OptionGroup var target: Target
