@@ -97,30 +97,21 @@ public enum Checks {
   /// Returns the faults of a state, the most severe first, and a finding for each resource that a
   /// check needed and could not read.
   ///
-  /// - Parameters:
-  ///   - namespace: Limits the subjects; nil for all namespaces and cluster-scoped objects.
-  ///   - needsCertificates: Makes a served certificate that cannot be read `unknown`.
-  public static func findings(
-    in state: ClusterState, namespace: String? = nil, needsCertificates: Bool = false
-  ) -> [Finding] {
+  /// - Parameter namespace: Limits the subjects; nil for all namespaces and cluster-scoped objects.
+  public static func findings(in state: ClusterState, namespace: String? = nil) -> [Finding] {
     let reader = StateReader(state)
     let faults = findings(in: reader, namespace: namespace)
-    let needed = needsCertificates ? reader.hiddenCertificates : []
-    return (faults + gaps(in: reader, namespace: namespace, needed: needed))
-      .sorted(by: Finding.isOrdered)
+    return (faults + gaps(in: reader, namespace: namespace)).sorted(by: Finding.isOrdered)
   }
 
-  static func gaps(in reader: StateReader, namespace: String?, needed: Set<String> = [])
-    -> [Finding]
-  {
+  static func gaps(in reader: StateReader, namespace: String?) -> [Finding] {
     let state = reader.state
     return reader.unreadable.filter { resource in
-      needed.contains(resource) || !state.coverage.includes(resource, throughout: namespace)
+      !state.coverage.includes(resource, throughout: namespace)
     }.map { resource in
       let hasFailed = state.failedLists.contains(resource)
-      let isNeeded = essential.contains(resource) || needed.contains(resource)
       return Finding(
-        hasFailed || isNeeded ? .unknown : .warning, .unreadable,
+        hasFailed || essential.contains(resource) ? .unknown : .warning, .unreadable,
         Subject(resource: resource, namespace: "", name: ""),
         (hasFailed ? "their list failed" : "you may not list them")
           + ", so what depends on them was not checked")

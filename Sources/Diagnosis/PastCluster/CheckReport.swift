@@ -37,10 +37,7 @@ public struct CheckReport: Sendable {
     place =
       namespace.map { "namespace \($0)" }
       ?? (read.isEmpty ? "all namespaces" : "namespaces \(listed(read))")
-    // Recordings and backups hide Secret values by default, whatever the user's permissions.
-    findings = Checks.findings(
-      in: state.checked, namespace: namespace,
-      needsCertificates: state.gaps == nil && !state.isBackup)
+    findings = Checks.findings(in: state.checked, namespace: namespace)
     revision = state.revision
     let hasFailedLists = state.foreign?.unavailable.isEmpty == false
     unreadableCause =

@@ -98,13 +98,12 @@ struct CertificateTests {
   }
 
   @Test(arguments: ["secrets", Subject.secretValues.resource])
-  func aHiddenCertificateIsUnknown(resource: String) throws {
+  func aHiddenCertificateIsReportedAsNotChecked(resource: String) throws {
     let objects = [Self.ingress] + (resource == "secrets" ? [] : [secret("")])
     let state = try VerdictTests.state(objects, unreadable: [resource])
-    #expect(summary(Checks.findings(in: state, needsCertificates: true)) == ["unknown unreadable"])
     #expect(summary(Checks.findings(in: state)) == ["warning unreadable"])
     let unused = try VerdictTests.state([secret("")], unreadable: [resource])
-    #expect(Checks.findings(in: unused, needsCertificates: true).isEmpty)
+    #expect(Checks.findings(in: unused).isEmpty)
   }
 
   @Test func aChangeThatUsesAnExpiringCertificateOnlyWarns() throws {

@@ -144,9 +144,8 @@ class FindingTests(unittest.TestCase):
         ns.settle()
         self.assertRegex(ns.taffrail("check"), r"Warnings:\n.* expires at .*\(certificateExpiring\)")
         tenant = ns.tenant("taffrail:history-reader", "view")
-        report = json.loads(ns.taffrail(f"check -o json --kubeconfig {tenant}", status=2))
-        unknown = [each["resource"] for each in report["findings"] if each["severity"] == "unknown"]
-        self.assertEqual(unknown, ["secrets"])
+        report = json.loads(ns.taffrail(f"check -o json --kubeconfig {tenant}"))
+        self.assertIn("secrets", [each["resource"] for each in report["findings"] if each["severity"] == "warning"])
 
     def test_the_advised_command_restarts_a_schedule_after_a_clock_jump(self):
         ns = Namespace(self.cluster, "jumped")

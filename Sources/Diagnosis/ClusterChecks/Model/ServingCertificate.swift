@@ -20,10 +20,7 @@ enum ServingCertificate {
     let validity = "is valid" + (hosts.isEmpty ? "" : " for \(hosts.joined(separator: ", "))")
     guard let object = state.object(secret) else {
       guard state.lacksOptional(secret) else {
-        if !secret.name.isEmpty {
-          state.assume(secret, validity)
-          state.hiddenCertificates.insert(secret.resource)
-        }
+        if !secret.name.isEmpty { state.assume(secret, validity) }
         return nil
       }
       let metadata = state.object(route)?.meta
@@ -38,10 +35,7 @@ enum ServingCertificate {
     }
     // A redacted value is empty.
     guard let bytes = Base64.decode(encoded), !bytes.isEmpty else {
-      if !state.canList(Subject.secretValues) {
-        state.assume(secret, validity)
-        state.hiddenCertificates.insert(Subject.secretValues.resource)
-      }
+      if !state.canList(Subject.secretValues) { state.assume(secret, validity) }
       return nil
     }
     let parsed = state.shared("certificate", for: secret) { CertificateValidity(pem: bytes) }

@@ -77,8 +77,6 @@ final class StateReader {
   var reportsAssumptions: Bool = false
   /// The resources that a check needed and the caller may not list everywhere.
   private(set) var unreadable: Set<String> = []
-  /// Those of them that hide a served certificate.
-  var hiddenCertificates: Set<String> = []
   private var reads: Reads = Reads()
   private var objects: [Subject: JSONValue] = [:]
   private var results: [Subject: [String: (value: AnyObject, reads: Reads)]] = [:]
