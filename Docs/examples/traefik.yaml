@@ -184,10 +184,10 @@ spec:
               trap 'touch finished' EXIT
               until [ -e started ]; do sleep 1; done
               sleep 10  # for the endpoint to reach all nodes
-              # lego alone would keep the certificate of another CA, or one with a removed name.
-              request="$SERVER $EMAIL $DOMAINS"
-              grep -qsxF "$request" state/request || rm -rf state/certificates
-              echo "$request" >state/request
+              # lego alone would keep a certificate of another CA or account, or one with a removed name.
+              settings="$SERVER $EMAIL $DOMAINS"
+              grep -qsxF "$settings" state/settings || rm -rf state/certificates
+              echo "$settings" >state/settings
               set -- --path state --server "$SERVER" --email "$EMAIL" --accept-tos --http --http.address :8080
               for domain in $DOMAINS; do set -- "$@" --domains "$domain"; done
               [ -z "$RENEW_DAYS" ] || set -- "$@" --renew-days "$RENEW_DAYS"

@@ -110,7 +110,7 @@ create_lab() {
   local host usr=$work/package/usr
   mkdir -p "$work/bin" "$usr"/{bin,share/site,share/doc/taffrail}
   gather_programs
-  PATH=$usr/bin:$PATH:$work/bin
+  PATH=$PATH:$usr/bin:$work/bin
   openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=pebble \
     -addext subjectAltName=IP:$outside -keyout "$work/pebble.key" -out "$work/pebble.crt" 2>"$work/openssl.log"
   build_images
