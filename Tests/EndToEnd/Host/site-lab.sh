@@ -29,7 +29,9 @@ pack_as() { pack "$(sed -n "\|image: .*/$1:|s/.* //p" "$repository/Docs/examples
 add_busybox() {
   local applet
   add "$(type -P busybox)" /bin/busybox
-  for applet in sh base64 cat cmp grep gzip mkdir rm sleep tar touch tr; do ln -s busybox "$work/layer/bin/$applet"; done
+  for applet in sh base64 cat cmp grep gzip mkdir rm sleep tar touch tr; do
+    ln -s busybox "$work/layer/bin/$applet"
+  done
 }
 
 # Debian has only lego 4. To run the image's version, put it into PATH.
