@@ -81,6 +81,7 @@ power_on() {
 
 # new_machine HOST DIGITS: boots an empty machine in place of one that is off, with another private address.
 new_machine() {
+  cat "$work/hosts/$1/root/var/log/keepalived.log" >>"$work/replaced.log"
   rm -rf --one-file-system "${work:?}/hosts/$1"/{root,etc,work}
   private[$1]=$2
   hosts boot "$1"
@@ -111,6 +112,7 @@ END
 create_lab() {
   local host usr=$work/package/usr
   mkdir -p "$work/bin" "$usr"/{bin,share/site,share/doc/taffrail}
+  touch "$work/replaced.log"
   gather_programs
   PATH=$PATH:$usr/bin:$work/bin
   openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=pebble \
