@@ -106,6 +106,12 @@ struct CertificateTests {
     #expect(Checks.findings(in: unused).isEmpty)
   }
 
+  @Test func aKeyWithoutACertificateIsNotTakenForRedacted() throws {
+    let keyOnly = "kind: Secret, metadata: {name: tls}, data: {tls.crt: '', tls.key: a2V5}"
+    let state = try VerdictTests.state([Self.ingress, keyOnly])
+    #expect(summary(Checks.findings(in: state)) == ["harm certificateInvalid"])
+  }
+
   @Test func aChangeThatUsesAnExpiringCertificateOnlyWarns() throws {
     let certificate = secret(try pem(days: 90, left: 2))
     let found = try Checks.findings(

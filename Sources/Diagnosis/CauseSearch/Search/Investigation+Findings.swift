@@ -63,6 +63,9 @@ extension Investigation {
   }
 
   private func search(_ finding: Finding) async throws -> Candidate {
+    guard !finding.kind.has(.causedByTime) else {
+      return Candidate(unexplained: finding, "it follows from a clock, and no undo ends it")
+    }
     guard let first = try await checks.firstWrite(of: finding) else {
       let oldest = PastChecks.State(revision: checks.oldest)
       guard try await checks.has(finding, in: oldest) else {

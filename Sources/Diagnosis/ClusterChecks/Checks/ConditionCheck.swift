@@ -107,7 +107,7 @@ enum ConditionCheck: Check {
       Finding(
         $0.status == "True" ? .warning : .harm, .statusFailed, subject, aspect: "external",
         $0.status == "True"
-          ? "some host does not serve its load balancer's external address until you free the port"
+          ? "a port conflict keeps some hosts from serving its external address; free the port"
           : "its load balancer lacks an external address until you free the port"
       ).adding(detail: $0.message)
     }

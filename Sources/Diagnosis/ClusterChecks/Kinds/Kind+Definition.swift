@@ -26,6 +26,8 @@ extension Finding.Kind {
     case impairsRunningPods
     /// Quotes the status of its subject, so its first write is a report and no cause.
     case repeatsStatus
+    /// Follows from a clock, so the write at which it appears is no cause and its undo no remedy.
+    case causedByTime
     /// Cuts off all clients of its subject.
     case outage
     /// May end by itself once the workloads have new, ready pods.

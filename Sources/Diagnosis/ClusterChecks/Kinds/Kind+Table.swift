@@ -124,7 +124,7 @@ extension Finding.Kind {
           After a clock jump, correct the clock, run the `kubectl patch` that `check` prints, and \
           delete the Jobs with a future creation time. Otherwise read the CronJob's Events.
           """,
-        traits: [.impairsRunningPods, .repeatsStatus])
+        traits: [.impairsRunningPods, .repeatsStatus, .causedByTime])
     case .referenceMissing:
       Definition(
         scope: .state, severities: [.harm, .unknown, .warning, .info],
@@ -252,7 +252,7 @@ extension Finding.Kind {
           most 7 days. A renewal that cert-manager has scheduled is awaited.
           """,
         remedy: "Renew the certificate, or repair its automatic renewal.",
-        traits: [])
+        traits: [.causedByTime])
     case .connectionDenied:
       Definition(
         scope: .state, severities: [.harm, .unknown, .warning],

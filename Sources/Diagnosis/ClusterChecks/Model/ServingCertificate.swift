@@ -36,7 +36,8 @@ enum ServingCertificate {
     // A redacted value is empty.
     guard let bytes = Base64.decode(encoded), !bytes.isEmpty else {
       if !state.canList(Subject.secretValues) { state.assume(secret, validity) }
-      return nil
+      let hasKey = CoreV1.Secret(object).data["tls.key"]?.isEmpty == false
+      return hasKey ? finding(.harm, "holds no valid certificate") : nil
     }
     let parsed = state.shared("certificate", for: secret) { CertificateValidity(pem: bytes) }
     guard let chain = parsed else { return finding(.harm, "holds no valid certificate") }
