@@ -40,6 +40,10 @@ struct UpCommand: AsyncParsableCommand {
     let plugin = KubectlPlugin.missingPathEntry(executable: program).map {
       "\n  export PATH=\"$PATH:\($0)\"    # for kubectl taffrail"
     }
+    let found = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
+      .map { "\($0)/taffrail" }.first(where: FileManager.default.isExecutableFile)
+    let isInPath = found.map { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path } == program
+    let command = isInPath ? "taffrail" : program
     progress.note(
       """
 
@@ -47,8 +51,8 @@ struct UpCommand: AsyncParsableCommand {
 
         export KUBECONFIG=\(home.kubeconfig)\(plugin ?? "")
         kubectl get nodes -o wide
-        \(program) status\(config)
-        \(program) down\(config)    # --wipe also removes \(home.path)
+        \(command) status\(config)
+        \(command) down\(config)    # --wipe also removes \(home.path)
       """)
   }
 
