@@ -34,7 +34,20 @@ struct ProxyNode: Sendable, Equatable {
     }
     guard Self.isBuiltIn(service) else { return service.json }
     let claims = PortClaims(of: service)
-    service.status.loadBalancer.ingress = service.status.loadBalancer.ingress.map { ingress in
+    // While the pods are away, the public must not reach a process that came after the Service.
+    let published = service.status.loadBalancer.ingress
+    let kept = member.externalAddresses.map(\.description).filter { address in
+      claims.hostCount(of: address) > 0 && !published.contains { $0.ip == address }
+    }.map { address in
+      let ports = service.spec.ports.map { port -> JSONValue in
+        [
+          "port": .int(port.port ?? 0),
+          "protocol": .string(port.protocol.isEmpty ? "TCP" : port.protocol),
+        ]
+      }
+      return CoreV1.LoadBalancerIngress(["ip": .string(address), "ports": .array(ports)])
+    }
+    service.status.loadBalancer.ingress = (published + kept).map { ingress in
       guard !ingress.ports.isEmpty, let address = IPAddress(ingress.ip) else { return ingress }
       var ingress = ingress
       if member.externalAddresses.contains(address) {

@@ -21,7 +21,8 @@ import Testing
     (Site(), all, true), (Site(claims: ""), all, true), (Site(isExcluded: true), "", false),
     (Site(named: []), "", false), (Site(named: [], claims: ""), "", false),
     (Site(named: [], published: ["10.0.0.1"]), "", false),
-    (Site(published: ["10.0.0.1"], claims: ""), "", false),
+    (Site(published: ["10.0.0.1"], claims: ""), "", false), (Site(published: []), all, false),
+    (Site(published: [], claims: "TCP/443 of 192.0.2.9 on 10.0.0.1"), "192.0.2.9:443", false),
     (Site(claims: "TCP/443 of 192.0.2.9 on 10.0.0.1"), "192.0.2.9:443", false),
     (Site(claims: "TCP/443,TCP/80 of 192.0.2.9 on 10.0.0.2"), "", false),
     (

@@ -107,6 +107,22 @@ import Testing
     #expect(cluster.settle() == Self.everywhere)
   }
 
+  @Test func everyConflictIsNamedAndLoopbackHasNone() {
+    var cluster = Cluster(hosts: 3)
+    cluster.listen(on: 1, "TCP/80")
+    cluster.listen(on: 2, "TCP/443")
+    let ports: JSONValue = [["hostPort": 80, "hostIP": "127.0.0.1"]]
+    cluster.hostPortPods = [
+      CoreV1.Pod(["spec": ["nodeName": "3", "containers": [["ports": ports]]]])
+    ]
+    cluster.add("site", on: [1, 2, 3])
+    #expect(cluster.settle().hasPrefix("192.0.2.9 10.0.0.3 | True ExternalPortConflict"))
+    #expect(
+      cluster.services[0].status.conditions[0].message
+        == "Port TCP/80 of 192.0.2.9 is used by a process on 1. "
+        + "Port TCP/443 of 192.0.2.9 is used by a process on 2")
+  }
+
   @Test func aHostThatJoinsKeepsItsListener() {
     var cluster = Cluster(hosts: 1)
     cluster.add("site", on: [1, 2])

@@ -135,12 +135,12 @@ struct AddressAssignment {
     }
     var grants: [(host: Candidate, ports: [TransportPort])] = []
     var usable: [(host: Candidate, ports: [TransportPort])] = []
+    var uses: [String] = []
     for host in hosts {
       let free = ports.filter { port in
         guard let user = localUser(of: port, at: host, in: ledger) else { return true }
         guard !host.isStandby else { return false }
-        report("Port \(port) of \(address) is used by \(user) on \(host.node.name)", at: address)
-        incomplete.insert(address)
+        uses.append("Port \(port) of \(address) is used by \(user) on \(host.node.name)")
         return false
       }
       guard !free.isEmpty else { continue }
@@ -154,6 +154,12 @@ struct AddressAssignment {
       } else {
         usable.append((host, free))
       }
+    }
+    if !uses.isEmpty {
+      let rest = uses.count > 5 ? ["\(uses.count - 5) more conflicts are not shown"] : []
+      conflicts[address] = nil
+      report((uses.prefix(5) + rest).joined(separator: ". "), at: address)
+      incomplete.insert(address)
     }
     guard !usable.isEmpty else { return }
     ledger.assign(ports, at: address, to: service)

@@ -58,7 +58,7 @@ struct LoadBalancerPlanner: Sendable {
     service.status.conditions.contains { $0.type == conditionType && $0.reason == "PortConflict" }
   }
 
-  /// The host ports of a pod that is bound to a node and has not finished.
+  /// The host ports of a pod that is bound to a node and has not finished, apart from loopback's.
   static func hostPorts(of pod: CoreV1.Pod) -> [PortUse] {
     // A hostNetwork pod listens itself, and its node reports that.
     let spec = pod.spec
@@ -66,7 +66,7 @@ struct LoadBalancerPlanner: Sendable {
       return []
     }
     return (spec.initContainers + spec.containers).flatMap(\.ports)
-      .filter { $0.hostPort ?? 0 > 0 }.map { port in
+      .filter { $0.hostPort ?? 0 > 0 && IPAddress($0.hostIP)?.isLoopback != true }.map { port in
         PortUse(
           port: TransportPort(port.protocol, port.hostPort),
           families: IPAddress(port.hostIP).map { [$0.family] } ?? IPFamily.allCases)

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterConfiguration
 import ControlPlane
+import Foundation
 import LocalCluster
 import Supervision
 
