@@ -8,7 +8,7 @@ import PodNetwork
 ///
 /// The rules outlive the kubelet, and a kubelet that starts without a quorum cannot read the
 /// Services. It serves these checks meanwhile, each for as long as its endpoint accepts connections.
-enum RecordedHealthChecks {
+package enum RecordedHealthChecks {
   private static let map: String = "health-checks"
   private static let probeTimeout: TimeAmount = .seconds(2)
 
@@ -39,10 +39,20 @@ enum RecordedHealthChecks {
     }
   }
 
+  /// Whether an earlier run has left any check in the kernel.
+  package static func exist(table: String, families: [IPFamily]) async -> Bool {
+    for family in families where await !list(table: table, family: family).isEmpty { return true }
+    return false
+  }
+
+  private static func list(table: String, family: IPFamily) async -> [ServiceTable.HealthCheck] {
+    let command = Command(["nft", "--json", "list", "map", family.nftName, table, map])
+    return parse(await CommandRunner.run(command).output, family: family)
+  }
+
   /// Reads the checks from the kernel, and probes their endpoints. A missing table has none.
   static func read(table: String, family: IPFamily) async -> [ServiceTable.HealthCheck] {
-    let command = Command(["nft", "--json", "list", "map", family.nftName, table, map])
-    let checks = parse(await CommandRunner.run(command).output, family: family)
+    let checks = await list(table: table, family: family)
     let live = await withTaskGroup(of: ServiceTable.Endpoint?.self) { group in
       for endpoint in Set(checks.compactMap(\.endpoint)) {
         group.addTask { await accepts(endpoint) ? endpoint : nil }

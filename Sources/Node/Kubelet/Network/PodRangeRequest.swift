@@ -5,6 +5,7 @@ import KubernetesClient
 import KubernetesCore
 import Logging
 import PodNetwork
+import ServiceProxy
 
 extension KubeletConfiguration {
   /// Registers the node and waits until the `nodeipam` controller has allocated its pod range,
@@ -23,12 +24,18 @@ extension KubeletConfiguration {
       serviceRanges: settings.serviceRanges, isEncrypted: self.settings.network.encryption != .none)
     var result = self
     let cache = "\(rootDirectory)/pod-range"
+    let lastRange =
+      settings.fixedPodRanges ?? (try? AtomicFile.read(cache)).flatMap { IPRanges(parsing: $0) }
+    // The host still forwards a load balancer, whose health check must not wait for a quorum.
+    let isServing = await RecordedHealthChecks.exist(
+      table: OverlayPlan.serviceTable, families: settings.clusterRanges.families)
     var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 1_000)
     var nextReport = ContinuousClock.now + .seconds(5)
     while true {
       var cause = "it has no spec.podCIDR; check `kubectl describe node \(nodeName)`"
       do {
-        let node = try await registeredNode(client)
+        let node = try await registeredNode(
+          client, within: isServing && lastRange != nil ? .seconds(2) : nil)
         let allocated = settings.fixedPodRanges ?? node.allocatedPodRanges
         if let allocated, allocated.families != settings.clusterRanges.families {
           cause =
@@ -37,15 +44,16 @@ extension KubeletConfiguration {
         } else if let range = allocated {
           result.podRange = range.description
           CNIConfiguration.remove(from: settings.cniDirectory, unlessFor: range)
-          if staticPodPath != nil { try? AtomicFile.write(result.podRange, to: cache, mode: 0o644) }
+          if range != lastRange {
+            try? AtomicFile.write(result.podRange, to: cache, mode: 0o644)
+          }
           return result
         }
       } catch {
         cause = "\(error)"
         // Static pods must start without the API. If the range has changed, the kubelet restarts.
-        if staticPodPath != nil, (error as? APIStatus)?.code == 503,
-          let range = settings.fixedPodRanges
-            ?? (try? AtomicFile.read(cache)).flatMap({ IPRanges(parsing: $0) })
+        if staticPodPath != nil || isServing, (error as? APIStatus)?.code == 503,
+          let range = lastRange
         {
           result.podRange = range.description
           return result
@@ -56,6 +64,26 @@ extension KubeletConfiguration {
         nextReport = .now + .seconds(30)
       }
       try await backoff.wait()
+    }
+  }
+
+  /// - Throws: The status 503 after `limit`.
+  private func registeredNode(_ client: HTTPSClient, within limit: Duration?) async throws
+    -> CoreV1.Node
+  {
+    guard let limit else { return try await registeredNode(client) }
+    return try await withThrowingTaskGroup(of: CoreV1.Node?.self) { group in
+      group.addTask { try await registeredNode(client) }
+      group.addTask {
+        try await Task.sleep(for: limit)
+        return nil
+      }
+      defer { group.cancelAll() }
+      guard let node = try await group.next() ?? nil else {
+        throw APIStatus(
+          code: 503, reason: "ServiceUnavailable", message: "the API has not responded in \(limit)")
+      }
+      return node
     }
   }
 
