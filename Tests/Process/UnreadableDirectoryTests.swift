@@ -5,7 +5,8 @@ import Testing
 @testable import ClusterHarness
 
 /// Commands report a directory that the user may not read, instead of taking it for an empty one.
-@Suite(.enabled(if: geteuid() != 0 || Command.exists("setpriv"), "root needs setpriv"))
+@Suite(
+  .needsRunner, .enabled(if: geteuid() != 0 || Command.exists("setpriv"), "root needs setpriv"))
 struct UnreadableDirectoryTests {
   private static let clusterCommands: [String] = [
     "up", "down", "down --wipe", "status", "log list", "log verify", "why pods/a/b", "check",
