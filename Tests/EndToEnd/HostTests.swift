@@ -18,7 +18,8 @@ extension Trait where Self == ConditionTrait {
   /// Enables a test if containers can run and `programs` are in PATH.
   static func needsRuntime(and programs: String...) -> Self {
     let names = ["kubectl"] + programs
-    return .enabled("needs a machine that can run containers, and \(names.joined(separator: ", "))") {
+    return .enabled("needs a machine that can run containers, and \(names.joined(separator: ", "))")
+    {
       try await ClusterTests.hasRuntime.value && Shell().run(["which"] + names).status == 0
     }
   }
