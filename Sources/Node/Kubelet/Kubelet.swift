@@ -84,6 +84,7 @@ public final class Kubelet: Sendable {
       group.addTask { await node.devices.serve(pods: node.allocations) }
       group.addTask {
         await reporter.register()
+        guard !Task.isCancelled else { return }
         self.logger.info("registered node \(self.configuration.nodeName)")
         await reporter.run()
       }
