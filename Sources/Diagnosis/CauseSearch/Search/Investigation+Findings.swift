@@ -64,7 +64,7 @@ extension Investigation {
 
   private func search(_ finding: Finding) async throws -> Candidate {
     guard !finding.kind.has(.causedByTime) else {
-      return Candidate(unexplained: finding, "it follows from a clock, and no undo ends it")
+      return Candidate(unexplained: finding, "a clock causes it, not a write")
     }
     guard let first = try await checks.firstWrite(of: finding) else {
       let oldest = PastChecks.State(revision: checks.oldest)
