@@ -84,6 +84,7 @@ struct ForkReconcilers: Sendable {
       podRanges: seed.cluster?.podRanges)
     if let settings = seed.cluster?.settings { options.applyNetwork(settings) }
     options.isFork = true
+    options.imitatesUpstream = seed.foreign != nil
     return ControllerManager(clients: { client($0) }, options: options)
   }
 

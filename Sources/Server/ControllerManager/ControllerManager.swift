@@ -35,6 +35,8 @@ public struct ControllerManager: Sendable {
     public var usesServiceProxy: Bool = true
     /// Whether the cluster is a fork: it has one API server and no aggregated APIs.
     public var isFork: Bool = false
+    /// Whether to act as upstream's controllers do where Taffrail's differ, in a fork of their cluster.
+    public var imitatesUpstream: Bool = false
 
     public init(
       rootCertificate: String = "", clientAuthority: CertificateAuthority? = nil,

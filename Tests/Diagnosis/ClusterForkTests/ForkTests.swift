@@ -1,7 +1,9 @@
+import ClusterReader
 import JSONDocument
 import Keyspace
 import KubernetesClient
 import KubernetesCore
+import PastCluster
 import Testing
 
 @testable import ClusterFork
@@ -20,6 +22,21 @@ import Testing
     }
     let outcome = try await TestFork.run(state) { _ in }
     #expect(outcome.writes.map(\.key) == [])
+  }
+
+  @Test(arguments: [false, true])
+  func aServiceWithoutASelectorKeepsItsEndpointsOnlyUpstream(isUpstream: Bool) async throws {
+    var state = try await shop().state()
+    if isUpstream {
+      state.foreign = ForeignCluster(
+        version: ServerVersion(gitVersion: "v1.36.0", minor: 36), served: [], unavailable: [])
+    }
+    let outcome = try await TestFork.run(state) {
+      try await $0.patch(.services, "web", ["spec": ["selector": .null]])
+    }
+    let endpoints = outcome.after.object(.endpoints, namespace: "shop", name: "web")
+    #expect((endpoints?["subsets"] != nil) == isUpstream)
+    #expect(outcome.after.objects(.endpointSlices, namespace: "shop").isEmpty == !isUpstream)
   }
 
   @Test func aWriteStartsOnlyItsOwnConsequences() async throws {

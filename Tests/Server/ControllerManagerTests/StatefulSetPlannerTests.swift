@@ -65,6 +65,20 @@ import Testing
     #expect(planner(set, Self.pods(" ++")).revision(of: 0) == "db-new")
   }
 
+  @Test(arguments: [("OrderedReady", "-", "o", [] as [String]), ("Parallel", "-+", "oo", ["1"])])
+  func aForkOfUpstreamUpdatesAsUpstreamDoes(
+    policy: String, states: String, revisions: String, deleted: [String]
+  ) {
+    var pods = Self.pods(states, revisions: revisions)
+    pods[0].set("Pending", at: "status", "phase")
+    var planner = planner(Self.set(pods.count, ["podManagementPolicy": .string(policy)]), pods)
+    #expect(planner.steps() == [.delete(pods[0], isScaledAway: false)])
+    planner.imitatesUpstream = true
+    #expect(
+      planner.steps()
+        == pods.filter { deleted.contains($0.meta.uid) }.map { .delete($0, isScaledAway: false) })
+  }
+
   @Test func eventsBeginWithACapital() {
     #expect(
       PodOwnerKind.statefulSet.message(.delete, "db-0", of: Self.set(1))

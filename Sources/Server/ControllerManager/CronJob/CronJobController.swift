@@ -54,7 +54,9 @@ struct CronJobController: Sendable {
       .filter { $0.isControlled(by: cronJob) }
     known += try await unseen(cronJob, known: Set(known.map(\.meta.uid)))
     let editedAt = edits.withLockedValue { $0.observe(BatchV1.CronJob(cronJob), now: .now) }
-    let planner = CronJobPlanner(cronJob: cronJob, jobs: known, now: .now, editedAt: editedAt)
+    let planner = CronJobPlanner(
+      cronJob: cronJob, jobs: known, now: .now,
+      editedAt: context.options.imitatesUpstream ? nil : editedAt)
     let zone =
       cronJob.at("spec", "timeZone")?.stringValue
       .map { ZoneClock(named: $0) } ?? ZoneClock.utc

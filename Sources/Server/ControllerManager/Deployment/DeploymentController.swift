@@ -68,8 +68,9 @@ struct DeploymentController: Sendable {
         }
       }
     }
-    let planner = DeploymentPlanner(
+    var planner = DeploymentPlanner(
       deployment: deployment, replicaSets: owned, runningOwners: running, now: .now)
+    planner.imitatesUpstream = context.options.imitatesUpstream
     var current = deployment
     var versions = Dictionary(
       owned.map { ($0.meta.name, $0.meta.resourceVersion) }, uniquingKeysWith: { $1 })

@@ -31,6 +31,8 @@ struct DeploymentPlanner {
   /// The uids of ReplicaSets that have pods which still run.
   let runningOwners: Set<String>
   let now: Timestamp
+  /// Upstream stalls if a rolling update is scaled and changed to `Recreate`.
+  var imitatesUpstream: Bool = false
 
   init(
     deployment: JSONValue, replicaSets: [JSONValue], runningOwners: Set<String> = [],
@@ -98,7 +100,7 @@ struct DeploymentPlanner {
   /// Whether old pods are to go before new ones are made, and pods of several templates run. So it is where the
   /// strategy became Recreate in the middle of a rolling update: no size could be told to all of them.
   private var isReplacing: Bool {
-    guard deployment.isRecreate else { return false }
+    guard deployment.isRecreate, !imitatesUpstream else { return false }
     let old = oldReplicaSets.count(where: { $0.replicas > 0 || runningOwners.contains($0.uid) })
     return old > 1 || old == 1 && newReplicaSet?.replicas ?? 0 > 0
   }

@@ -33,6 +33,7 @@ enum EndpointsController {
       }
       guard !service.meta.isBeingDeleted else { return nil }
       guard ServiceEndpoints.isManaged(service) else {
+        if context.options.imitatesUpstream { return nil }
         if let found, EndpointsPlanner.isOwn(found), found["subsets"] != nil {
           try await removeStaleAddresses(key, context.client)
         }
@@ -117,6 +118,7 @@ enum EndpointSliceController {
       if services.services[key] == nil { times.withLockedValue { $0.forget(key) } }
       if let service = services.services[key], !service.meta.isBeingDeleted {
         guard ServiceEndpoints.isManaged(service) else {
+          if context.options.imitatesUpstream { return nil }
           // Slices from the time when it had a selector would keep attracting traffic.
           plan.delete = found.filter { $0.isControlled(by: service) }
           try await carryOut(plan, key: key, found: found, client: context.client)

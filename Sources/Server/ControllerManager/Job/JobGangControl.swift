@@ -12,7 +12,9 @@ struct JobGangControl: Sendable {
   ///
   /// Call it before the Job's first status update, which ends `JobGangPlanner.isNew`.
   func podGroupName(for planner: JobPlanner, createsPods: Bool) async throws -> String? {
-    guard let gang = JobGangPlanner(planner), gang.isNew || createsPods else { return nil }
+    guard !context.options.imitatesUpstream, let gang = JobGangPlanner(planner),
+      gang.isNew || createsPods
+    else { return nil }
     let job = planner.job
     if let obstacle = gang.obstacle {
       recordIgnored(job, obstacle)

@@ -55,9 +55,10 @@ struct StatefulSetController: Sendable {
     }
     let name = statefulSet.at("status", "currentRevision")?.stringValue
     let current = history.old.first { $0.meta.name == name } ?? update
-    let planner = StatefulSetPlanner(
+    var planner = StatefulSetPlanner(
       statefulSet: statefulSet, pods: pods, current: current.meta.name,
       update: update.meta.name, now: .now)
+    planner.imitatesUpstream = context.options.imitatesUpstream
     var failure: (any Error)?
     var pause: Int64?
     if isSettled {

@@ -22,6 +22,8 @@ struct StatefulSetPlanner {
   let now: Timestamp
   /// By number.
   private let pods: [Int: JSONValue]
+  /// Upstream replaces no stuck pod, and updates a parallel set while other pods are unavailable.
+  var imitatesUpstream: Bool = false
 
   init(statefulSet: JSONValue, pods: [JSONValue], current: String, update: String, now: Timestamp) {
     self.statefulSet = statefulSet
@@ -72,7 +74,7 @@ struct StatefulSetPlanner {
   /// count: the update waits for it, as in Kubernetes.
   private func isStuck(_ object: JSONValue, _ ordinal: Int) -> Bool {
     let pod = CoreV1.Pod(object)
-    guard isRolling, pod.isActive, !pod.isReady,
+    guard !imitatesUpstream, isRolling, pod.isActive, !pod.isReady,
       ![update, revision(of: ordinal)].contains(revision(object))
     else { return false }
     if revision(object) != current || pod.status.phase != "Running" { return true }
@@ -125,6 +127,7 @@ struct StatefulSetPlanner {
     for ordinal in wanted.reversed() {
       guard let pod = pods[ordinal], !pod.meta.isBeingDeleted else { return [] }
       let isOutdated = ordinal >= partition && revision(pod) != update
+      if isOutdated, imitatesUpstream { return [.delete(pod, isScaledAway: false)] }
       guard serves(pod) else {
         return isOutdated || isStuck(pod, ordinal) ? [.delete(pod, isScaledAway: false)] : []
       }

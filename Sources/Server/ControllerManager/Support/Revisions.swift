@@ -13,6 +13,7 @@ struct Revisions: Sendable {
     self.kind = kind
     self.context = context
     revisions = OwnedObjects(.controllerRevisions, of: kind, context)
+    if context.options.imitatesUpstream, kind.resource == .statefulSets { return }
     revisions.informer.addHandler { delta in
       guard delta.new == nil, let owner = kind.owner(of: delta.old) else { return }
       queue.add(owner, cause: delta.revision)
