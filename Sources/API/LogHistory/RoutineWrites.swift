@@ -7,6 +7,10 @@ import KubernetesCore
 enum RoutineWrites {
   /// Words in the names of programs that scale pods or nodes.
   private static let autoscalers: Set<Substring> = ["autoscaler", "karpenter", "keda", "vpa"]
+  /// The Vertical Pod Autoscaler's programs, whose names say little, with the resources that they write.
+  private static let genericAutoscalers: [String: String] = [
+    "recommender": "verticalpodautoscaler", "updater": "pods",
+  ]
   /// The last part of annotations that request a reconciliation or report its result.
   private static let signals: [String] = [
     "/refresh]", "/hydrate]", "/requestedAt]", "/leader]", "[notified.notifications.argoproj.io]",
@@ -36,6 +40,10 @@ enum RoutineWrites {
   }
 
   private static func isAutoscaler(_ event: LoggedEvent) -> Bool {
+    if let resource = genericAutoscalers[event.program], event.key.resourceName.hasPrefix(resource)
+    {
+      return true
+    }
     let account = event.isByServiceAccount ? event.provenance.user.split(separator: ":").last : nil
     return "\(event.program)-\(account ?? "")".split(separator: "-").contains(
       where: autoscalers.contains)
