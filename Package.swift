@@ -60,8 +60,9 @@ func name(of path: String) -> String { String(path.split(separator: "/").last ??
 /// about a third of the time. `tools/build/swift-frontend` has the same list for dependencies.
 let unoptimizedModules: Set<String> = [
   "ClusterConfiguration", "ClusterMessages", "ClusterTools", "CommandSandbox", "Commands",
-  "ComponentHealth", "ContainerRuntime", "FindingAlerts", "HostAgent", "HostEnrollment",
-  "LocalCluster", "NodeSettings", "PluginProtocols", "TestAssets", "TimelineUI", "taffrail",
+  "ComponentHealth", "ContainerRuntime", "FindingAlerts", "GitHistory", "HostAgent",
+  "HostEnrollment", "LocalCluster", "NodeSettings", "PluginProtocols", "TestAssets", "TimelineUI",
+  "taffrail",
 ]
 
 /// `tools/test --only` compiles a large module file by file, so that an edit recompiles only what it
@@ -411,6 +412,12 @@ let modules: [Target] = [
     "Diagnosis/ChangeOwners",
     ["JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "UserText"]),
   module(
+    "Diagnosis/GitHistory",
+    [
+      "ChangeOwners", "ChildProcesses", "JSONDocument", "KubernetesCore", "UserText",
+      "YAMLDocument",
+    ]),
+  module(
     "Diagnosis/CauseSearch",
     [
       "ChangeOwners", "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory",
@@ -420,8 +427,8 @@ let modules: [Target] = [
     "Diagnosis/LogRevert",
     [
       "CauseSearch", "ChangeOwners", "ChangePlan", "ClusterChecks", "ClusterFork", "ClusterReader",
-      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory", "LogTools",
-      "PastCluster", "RecordedLog", "UserText", logging,
+      "GitHistory", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory",
+      "LogTools", "PastCluster", "RecordedLog", "UserText", logging,
     ]),
   module(
     "Diagnosis/LogTools",
@@ -442,8 +449,8 @@ let modules: [Target] = [
     "Diagnosis/FindingAlerts",
     [
       "APIServer", "CauseSearch", "ChangeOwners", "ChildProcesses", "ClusterChecks", "JSONDocument",
-      "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "MetricFamilies", "PastCluster",
-      "RecordedLog", "UserText",
+      "Keyspace", "KubernetesCore", "LogHistory", "LogRevert", "LogTools", "MetricFamilies",
+      "PastCluster", "RecordedLog", "UserText",
     ]),
   module(
     "Diagnosis/TimelineUI",
@@ -451,7 +458,7 @@ let modules: [Target] = [
       "CTimelinePage", "CauseSearch", "ChangeOwners", "ClusterChecks", "ClusterConfiguration",
       "ClusterMessages", "ClusterTools", "FindingAlerts", "HTTPServing", "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
-      "LogTools", "PastCluster", "RecordedLog", nio, nioHTTP1, nioPosix,
+      "LogRevert", "LogTools", "PastCluster", "RecordedLog", nio, nioHTTP1, nioPosix,
     ]),
 
   module(
@@ -484,14 +491,15 @@ let modules: [Target] = [
   module(
     "Tools/Commands",
     [
-      "CauseSearch", "ChangePlan", "ChildProcesses", "ClusterBackups", "ClusterChecks",
-      "ClusterConfiguration", "ClusterFork", "ClusterImport", "ClusterMessages", "ClusterReader",
-      "ClusterRecorder", "ClusterTools", "ConnectionSupport", "ContainerRuntime", "ControlPlane",
-      "DevelopmentTools", "EtcdStore", "EventStore", "FindingAlerts", "HostAgent", "HostEnrollment",
-      "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore", "LocalCluster",
-      "LogRevert", "LogTools", "NodeSettings", "PastCluster", "Raft", "RecordedLog", "S3Client",
-      "SecretEncryption", "StoreHistory", "StoreSimulation", "Supervision", "TestAssets",
-      "TimelineUI", "UserText", "YAMLDocument", argumentParser, logging,
+      "CauseSearch", "ChangeOwners", "ChangePlan", "ChildProcesses", "ClusterBackups",
+      "ClusterChecks", "ClusterConfiguration", "ClusterFork", "ClusterImport", "ClusterMessages",
+      "ClusterReader", "ClusterRecorder", "ClusterTools", "ConnectionSupport", "ContainerRuntime",
+      "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore", "FindingAlerts", "GitHistory",
+      "HostAgent", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient",
+      "KubernetesCore", "LocalCluster", "LogRevert", "LogTools", "NodeSettings", "PastCluster",
+      "Raft", "RecordedLog", "S3Client", "SecretEncryption", "StoreHistory", "StoreSimulation",
+      "Supervision", "TestAssets", "TimelineUI", "UserText", "YAMLDocument", argumentParser,
+      logging,
     ]),
 
   executable(
@@ -686,8 +694,8 @@ let testTargets: [Target] = [
   tests(
     "Diagnosis/ClusterForkTests",
     [
-      "ClusterFork", "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory",
-      "LogTools", "PastCluster", logging,
+      "ClusterFork", "ClusterReader", "JSONDocument", "Keyspace", "KubernetesClient",
+      "KubernetesCore", "LogHistory", "LogTools", "PastCluster", logging,
     ]),
   tests(
     "Diagnosis/ClusterRecorderTests",
@@ -696,7 +704,12 @@ let testTargets: [Target] = [
       "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "RecordedLog",
     ]),
   tests("Diagnosis/CommandSandboxTests", ["ChildProcesses", "CommandSandbox", "TestSupport"]),
-  tests("Diagnosis/LogRevertTests", ["JSONDocument", "KubernetesCore", "LogHistory", "LogRevert"]),
+  tests(
+    "Diagnosis/LogRevertTests",
+    [
+      "ChangeOwners", "GitHistory", "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory",
+      "LogRevert",
+    ]),
   tests(
     "Diagnosis/LogToolsTests",
     [

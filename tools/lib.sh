@@ -323,6 +323,7 @@ package_of() {
     kube-apiserver.1.30) echo kubernetes-server=1.30.3 ;;
     kube-apiserver.1.33) echo kubernetes-server=1.33.4 ;;
     kube-proxy | kubeadm | kubelet) echo kubernetes-node=1.34.3 ;;
+    kustomize) echo kustomize=5.8.1 ;;
     node) echo nodejs=22.22.3 ;;
     prometheus) echo prometheus=2.34.0 ;;
     redis-server) echo redis-server=8.8.0 ;;
@@ -369,7 +370,7 @@ long_tests=(
 sampled_tests=(
   certificatesResponsesAndProxiesGetUpstreamsVerdicts
   planReportsOutagesAndPassesSafeChangesAtThePublishedRates
-  noWriteDisappearsWithoutConsent
+  noWriteDisappearsWithoutConsent everyPrintedUndoHealsItsHistoryAndLosesNothing
   aRecordingOfUpstreamEqualsItsSourceAndServesEveryView inferenceAgreesWithTheLogOfTheSource
 )
 

@@ -9,12 +9,18 @@ import Testing
   .serialized,
   .enabled(
     if: PrivateNetwork.isAvailable
-      && ["kubectl", "python3", "git", "helm", "argocd", "redis-server"].allSatisfy(Command.exists),
-    "needs a network namespace, Git, Helm, Argo CD and Redis"))
+      && ["kubectl", "python3", "git", "helm", "argocd", "redis-server", "kustomize"]
+        .allSatisfy(Command.exists),
+    "needs a network namespace, Git, Helm, Argo CD, Redis and Kustomize"))
 struct OwnersTests {
   @Test func theAdvisedUndoLastsOnTaffrail() async throws {
     try await runScript("Process/Owners/test_owners.py", ["OnTaffrail"])
       .expect("test_argo_", "\nOK", status: 0)
+  }
+
+  @Test func everyPrintedUndoHealsItsHistoryAndLosesNothing() async throws {
+    try await runScript("Process/Owners/test_histories.py", [])
+      .expect("Argo CD: a command was offered", "\nOK", status: 0)
   }
 
   @Test(

@@ -9,13 +9,14 @@ extension Answer {
   }
 
   /// Adds the owner of the cause, and moves the undo to the place where it lasts.
-  mutating func askOwners(in source: any LogSource) async throws {
+  mutating func askOwners(in source: any LogSource, cluster: CommandTarget) async throws {
     guard let change = change ?? lastEdit else { return }
-    let ownership = Ownership(in: source)
+    let ownership = Ownership(in: source, cluster: cluster)
     origin = try await ownership.origin(of: change)
     guard origin?.author == .owner, undo != nil else { return }
     let lasting = try await ownership.lastingUndo(of: change, field: field)
-    (ownerUndo, undoNotes) = (lasting.byOwner, lasting.byOwner?.notes ?? lasting.notes)
+    ownerUndo = lasting.byOwner.map { OwnerUndo(notes: $0.notes) }
+    undoNotes = ownerUndo?.notes ?? lasting.notes
     if lasting.write.event.key != change.event.key {
       ownerEdit = lasting.write
       // Without its custom resource, everything that an owner has made is deleted.
@@ -26,7 +27,6 @@ extension Answer {
         )
         : try await UndoAdvice(undoing: lasting.write, isSuspect: verdict == .likely, in: source)
     }
-    guard lastingCommand != nil, ownerUndo != nil || ownerEdit != nil else { return }
-    undoNotes += try await UndoAdvice.warnings(undoingRunsOf: lasting.undone, in: source, ownership)
+    if ownerUndo != nil || ownerEdit != nil && lastingCommand != nil { proposedUndo = lasting }
   }
 }

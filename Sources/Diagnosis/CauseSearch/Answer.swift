@@ -46,21 +46,25 @@ public struct Answer: Sendable {
   public internal(set) var subject: Subject
   /// The way in which it fails. May quote objects.
   public internal(set) var failure: String?
-  public internal(set) var undo: UndoAdvice?
+  public package(set) var undo: UndoAdvice?
   /// The application or release that made the cause, or from which it drifted.
   public internal(set) var origin: Origin?
   /// The edit of a custom resource that led its owner to the cause.
   var ownerEdit: Change?
   /// Takes the place of `undo`, which the owner would overwrite.
-  var ownerUndo: OwnerUndo?
+  package var ownerUndo: OwnerUndo?
+  /// An undo that passes through an owner, and has yet to be rehearsed.
+  package var proposedUndo: LastingUndo?
+  /// The failing check that the cause began.
+  package var proof: Finding?
   /// The sentences that belong to `lastingCommand`, or stand in for it.
-  public internal(set) var undoNotes: [String] = []
+  public package(set) var undoNotes: [String] = []
   /// The limits that cut the search short, as sentences.
   public internal(set) var limits: [String] = []
   /// The examined object, if it needs `subject`.
   var dependent: Subject?
   var trace: CausalTrace?
-  var field: String?
+  package var field: String?
   var evidence: String?
   var remedy: String?
   /// The restart, scale-up, eviction or release that revealed the fault.

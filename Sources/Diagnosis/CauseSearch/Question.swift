@@ -1,3 +1,4 @@
+import ChangeOwners
 import ClusterChecks
 import LogHistory
 
@@ -17,6 +18,8 @@ public struct Question: Sendable {
   /// Whether a routine write, such as an autoscaler's, can be the answer.
   public var includesRoutine: Bool = false
   public var log: LogReader?
+  /// The cluster that the commands of the answer name.
+  public var cluster: CommandTarget = .unknown
 
   public init(finding: Finding? = nil) { self.finding = finding }
 }

@@ -52,6 +52,15 @@ public enum UndoAdvice: Sendable, Hashable {
     }
   }
 
+  /// Returns the advice with flags after its command.
+  package func adding(flags: String) -> UndoAdvice {
+    switch self {
+    case .command(let command, let isWhole): .command(command + flags, isWholeChange: isWhole)
+    case .restoration(let command): .restoration(command + flags)
+    case .harmful: self
+    }
+  }
+
   /// Returns the last revision of an object that one run deleted and another soon created again.
   /// Undoing the creation alone would leave neither.
   private static func predecessor(of write: LoggedEvent, in source: any LogSource) async throws
@@ -70,40 +79,6 @@ public enum UndoAdvice: Sendable, Hashable {
       write.session == nil || request.session != write.session
     else { return nil }
     return request.revision - 1
-  }
-
-  /// Returns a sentence for each loss that an owner's undo of some runs may cause.
-  package static func warnings(
-    undoingRunsOf writes: [Change], in source: any LogSource, _ ownership: Ownership
-  ) async throws -> [String] {
-    var found: [String] = []
-    for write in writes { found += try await harms(ofRunOf: write, in: source, ownership) }
-    return found.map { "Check first: the undo may \($0)." }
-  }
-
-  /// Returns the harm of undoing each object that a write's run has created.
-  private static func harms(
-    ofRunOf change: Change, in source: any LogSource, _ ownership: Ownership
-  )
-    async throws -> [String]
-  {
-    guard let run = try await source.run(containing: change, ownership) else {
-      return ["delete objects that this long run has created"]
-    }
-    var (seen, harms): (Set<Key>, [String]) = ([], [])
-    let created = run.map(\.event)
-      .filter {
-        seen.insert($0.key).inserted && $0.previousRevision == 0
-          && !$0.subject.isOne(of: .jobs, .pods)
-      }
-    for write in created.prefix(maximumObjects) {
-      if let harm = try await harm(undoing: write, isSuspect: false, in: source) {
-        harms.append(harm)
-      }
-    }
-    return harms
-      + (created.count > maximumObjects
-        ? ["delete \(created.count - maximumObjects) further objects"] : [])
   }
 
   private static func isHarmless(

@@ -20,9 +20,9 @@ public struct OwnerName: Sendable, Hashable, CustomStringConvertible {
   }
 
   /// Returns a command with the owner's object as its target.
-  func kubectl(_ verb: String, _ arguments: String...) -> String {
+  func kubectl(on cluster: CommandTarget, _ verb: String, _ arguments: String...) -> String {
     (["kubectl", verb, "\(resource)/\(name)", "--namespace", namespace] + arguments)
-      .map(ShellWord.quoted).joined(separator: " ")
+      .map(ShellWord.quoted).joined(separator: " ") + cluster.flags
   }
 }
 
@@ -49,8 +49,8 @@ struct OwnerRevision: Sendable, Hashable {
   fileprivate var text: String {
     func step(_ noun: String, _ from: String?, _ to: String?) -> String? {
       to.map { to in
-        let ends = (from == to ? [to] : [from, to].compactMap(\.self)).map(GitRange.abbreviated)
-        return "\(GitRange.isCommit(to) ? "commit" : noun) \(ends.joined(separator: "→"))"
+        let ends = (from == to ? [to] : [from, to].compactMap(\.self)).map(GitSource.abbreviated)
+        return "\(GitSource.isCommit(to) ? "commit" : noun) \(ends.joined(separator: "→"))"
           + (from == to ? " (unchanged)" : "")
       }
     }

@@ -23,7 +23,7 @@ protocol Owner: Sendable {
 
   /// Returns the owner's own way to undo a revision; nil if a revert is the way.
   func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
-    -> OwnerUndo?
+    -> UndoProposal?
 
   /// Returns the runs that the owner's own writes delimit. Pure.
   ///
@@ -54,14 +54,6 @@ struct OwnerRun: Sendable {
   var revisions: [Revision] = []
 }
 
-/// An owner's way to undo one of its revisions.
-public struct OwnerUndo: Sendable, Hashable {
-  /// For a POSIX shell; nil if the log has too little for a command.
-  public var command: String?
-  /// Sentences that complete the command, or stand in for it.
-  public var notes: [String] = []
-}
-
 /// The time at which an owner repeats a reverted write, and the commands that hold it off.
 public struct Healing: Sendable, Hashable {
   public var owner: OwnerName
@@ -70,6 +62,6 @@ public struct Healing: Sendable, Hashable {
   public var pause: String?
   public var resume: String?
   public var undo: OwnerUndo?
-  /// One write of each run that `undo` takes back.
-  public var undone: [Change] = []
+  /// The undo to rehearse, whose result is `undo`.
+  package var lasting: LastingUndo?
 }

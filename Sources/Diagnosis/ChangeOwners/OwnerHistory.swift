@@ -17,13 +17,17 @@ final class OwnerHistory {
   /// The writes of an object among which an edit or an earlier state is sought.
   private static let depth: Int = 64
 
-  private let source: any LogSource
+  let source: any LogSource
+  /// The cluster that the owners' commands name.
+  let cluster: CommandTarget
   private var versions: [Key: Cached<Version?>] = [:]
   private var lists: [Key: Cached<[Version]>] = [:]
   private var edits: [Key: Cached<[Change]>] = [:]
   private var definitions: [DefinitionView]?
 
-  init(_ source: any LogSource) { self.source = source }
+  init(_ source: any LogSource, cluster: CommandTarget) {
+    (self.source, self.cluster) = (source, cluster)
+  }
 
   /// Returns nil unless the object exists at the revision.
   func object(_ key: Key, at revision: Revision) async throws -> JSONValue? {
@@ -54,13 +58,10 @@ final class OwnerHistory {
     return found
   }
 
-  /// - Parameter namespace: Nil for all namespaces.
-  func canList(_ resource: String, in namespace: String?) async throws -> Bool {
-    guard namespace != nil || source.restrictedNamespace == nil else { return false }
-    var query = ObjectQuery(revision: .max, resource: resource, namespace: namespace)
-    (query.limit, query.fields) = (1, ["kind"])
-    return try await visible { try await source.objects(query) }?.withheldResources
-      .contains(resource) == false
+  /// Returns the first writes to an object from a revision on, with their values.
+  func firstWrites(to key: Key, from revision: Revision) async throws -> [LoggedEvent] {
+    try await writes(to: key, ChangeQuery(after: max(revision, 1) - 1, limit: Self.depth))
+      .map(\.event)
   }
 
   /// Returns the versions next to a revision, the nearest first.

@@ -3,20 +3,21 @@ import Keyspace
 import LogHistory
 
 /// The place at which a change must be undone for the undo to last.
-public struct LastingUndo: Sendable {
+package struct LastingUndo: Sendable, Hashable {
   /// The write to revert: the change itself, or the edit of a custom resource that led to it.
-  public var write: Change
+  package var write: Change
   /// Takes the place of that revert if an owner would repeat the write.
-  public var byOwner: OwnerUndo?
+  package var byOwner: UndoProposal?
   /// Sentences that belong to the revert; those of `byOwner` are its own.
-  public var notes: [String] = []
-  /// One write of each run that the undo takes back; none if that is only the run of `write`.
-  public var undone: [Change] = []
+  package var notes: [String] = []
+  /// The write that first brought the value, and then each edit of an owner that led to the one
+  /// before. The undo applies to the last, and the owners then take back the others.
+  package var chain: [Change] = []
 }
 
 extension Ownership {
   /// - Parameter field: Text that names the faulty fields; nil for all that the write changed.
-  public func lastingUndo(of change: Change, field: String? = nil) async throws -> LastingUndo {
+  package func lastingUndo(of change: Change, field: String? = nil) async throws -> LastingUndo {
     guard var origin = try await origin(of: change), origin.author == .owner else {
       return LastingUndo(write: change)
     }
@@ -28,21 +29,21 @@ extension Ownership {
       else {
         return LastingUndo(
           write: change,
-          byOwner: OwnerUndo(notes: [note, "To keep that edit, make it in the owner's source."]))
+          byOwner: UndoProposal(advice: note, "To keep that edit, make it in the owner's source."))
       }
       (write, origin) = (first, earlier)
       notes = [note, "The value comes from \(earlier.text)."]
     }
     notes += origin.chain.compactMap(\.rival)
     let last = origin.further.last ?? origin.nearest
-    let undone = [write] + origin.chain.compactMap(\.edit)
-    write = undone.last ?? write
+    let chain = [write] + origin.chain.compactMap(\.edit)
+    write = chain.last ?? write
     guard last.edit == nil,
       var undo = try await write.claim?.owner.undo(last, at: write, in: history)
-    else { return LastingUndo(write: write, notes: notes, undone: undone) }
+    else { return LastingUndo(write: write, notes: notes, chain: chain) }
     undo.notes += notes
     return LastingUndo(
-      write: origin.further.isEmpty ? change : write, byOwner: undo, undone: undone)
+      write: origin.further.isEmpty ? change : write, byOwner: undo, chain: chain)
   }
 
   /// Returns the owners that would repeat some of the writes that a revert undoes.
@@ -67,8 +68,9 @@ extension Ownership {
         if steps.count == 1 {
           let undo = try await lastingUndo(of: write)
           let edit = undo.write.event
-          (healing.undo, healing.undone) = (undo.byOwner, undo.undone)
-          if undo.byOwner == nil, edit.key != write.event.key {
+          if undo.byOwner != nil {
+            healing.lasting = undo
+          } else if edit.key != write.event.key {
             healing.undo = OwnerUndo(notes: [
               "Revert change \(edit.revision), the edit of \(edit.objectName), instead."
             ])

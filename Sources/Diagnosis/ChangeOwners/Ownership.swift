@@ -17,9 +17,10 @@ public final class Ownership {
   /// - Parameter deadline: After it, an origin has only what the write itself shows.
   public init(
     in source: any LogSource, known: [KeyVersion: Origin] = [:],
-    deadline: ContinuousClock.Instant? = nil
+    deadline: ContinuousClock.Instant? = nil, cluster: CommandTarget = .unknown
   ) {
-    (history, self.known, self.deadline) = (OwnerHistory(source), known, deadline)
+    history = OwnerHistory(source, cluster: cluster)
+    (self.known, self.deadline) = (known, deadline)
   }
 
   /// Returns nil unless the write is a change of a managed object.

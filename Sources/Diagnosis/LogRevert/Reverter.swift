@@ -1,3 +1,4 @@
+import ChangeOwners
 import KubernetesClient
 import LogTools
 import Logging
@@ -9,8 +10,10 @@ public struct Reverter: Sendable {
   private let logger: Logger
 
   /// - Parameter source: Should be opened with Secret values. Secrets that stay redacted are skipped.
-  public init(source: any LogSource, client: any KubernetesClient, logger: Logger) {
-    reader = RevertReader(source: source, client: source.converting(client))
+  public init(
+    source: any LogSource, client: any KubernetesClient, cluster: CommandTarget, logger: Logger
+  ) {
+    reader = RevertReader(source: source, client: source.converting(client), cluster: cluster)
     self.logger = logger
   }
 

@@ -1,3 +1,4 @@
+import ChangeOwners
 import Foundation
 import HTTPServing
 import KubernetesClient
@@ -20,14 +21,14 @@ public struct TimelineServer: Sendable {
   ///
   /// - Parameter port: 0 picks a free port.
   /// - Throws: `LogToolError` if the cluster is unreachable or denies access, or the port is taken.
-  public static func start(kubeconfig: KubeConfiguration, port: UInt16, token: String)
-    async throws -> TimelineServer
-  {
+  public static func start(
+    kubeconfig: KubeConfiguration, target: CommandTarget, port: UInt16, token: String
+  ) async throws -> TimelineServer {
     let cluster = ClusterConnection(kubeconfig)
     try await cluster.withHistory { _ in }
     // Learns the other servers now, in case this one fails before the page is opened.
     _ = try? await cluster.replicas()
-    return try await start(.cluster(cluster), port: port, token: token)
+    return try await start(.cluster(cluster), target, port: port, token: token)
   }
 
   /// Serves the page of a recording. It reports a first list that is still in progress.
@@ -36,10 +37,13 @@ public struct TimelineServer: Sendable {
   {
     try recording.checkFormat()
     return try await start(
-      .recording(RecordingReader(recording, showsSecrets: false)), port: port, token: token)
+      .recording(RecordingReader(recording, showsSecrets: false)), .unknown, port: port,
+      token: token)
   }
 
-  private static func start(_ source: PageSource, port: UInt16, token: String) async throws
+  private static func start(
+    _ source: PageSource, _ target: CommandTarget, port: UInt16, token: String
+  ) async throws
     -> TimelineServer
   {
     var limits = HTTPLimits()
@@ -48,7 +52,8 @@ public struct TimelineServer: Sendable {
       let listener = try await HTTPListener.start(
         name: "the timeline page", addresses: [("127.0.0.1", Int(port))], tls: nil,
         group: MultiThreadedEventLoopGroup.singleton, limits: limits,
-        application: PageApplication(token: token, queries: PageQueries(cluster: source)))
+        application: PageApplication(
+          token: token, queries: PageQueries(cluster: source, commandTarget: target)))
       let bound = listener.boundAddresses.first?.port ?? Int(port)
       return TimelineServer(
         url: "http://127.0.0.1:\(bound)/\(token)/", listener: listener, source: source)

@@ -25,7 +25,7 @@ extension LogBench {
         let source = ["--kubeconfig", "\(directory)/outage-\(count)/kubeconfig"]
         times[index].append(
           try time(
-            ["why", "deployments/shop/web"] + source, printing: "revert --change \(guilty)\n"))
+            ["why", "deployments/shop/web"] + source, printing: "revert --change \(guilty) "))
       }
     }
     let medians = times.map { $0.sorted()[runs / 2] }

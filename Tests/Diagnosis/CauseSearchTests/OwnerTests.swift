@@ -1,4 +1,3 @@
-import CauseSearch
 import JSONDocument
 import Keyspace
 import KubernetesCore
@@ -108,10 +107,6 @@ struct OwnerTests {
         try await log.begin("cart", from: from, to: to)
         try await log.set("one", of: "cart", value)
       }
-      var claim: JSONValue = ["status": ["phase": "Bound"]]
-      claim.meta.annotations["argocd.argoproj.io/tracking-id"] =
-        "cart:/PersistentVolumeClaim:a/data"
-      try await log.write("persistentvolumeclaims/a/data", claim, by: "argocd-controller")
       for (from, to) in [("2", "2"), ("2", "3")] {
         let drift = try await log.set("one", of: "cart", repair, by: "kubectl")
         #expect(try await log.ownership.origin(of: drift)?.author == .drift)
@@ -119,18 +114,9 @@ struct OwnerTests {
         try await log.begin("cart", from: from, to: to)
         let again = try await log.set("one", of: "cart", "bad")
         let undo = try #require(try await log.ownership.lastingUndo(of: again).byOwner)
-        let revert =
-          "git revert --no-edit $(git rev-list --no-merges 111111111111..222222222222 -- cart)"
-        #expect(undo.command == (repair == "good" ? revert : nil))
-        guard repair == "good" else { continue }
-        let healing = try #require(
-          try await log.ownership.healings(of: [again], restored: []).first)
-        #expect(
-          try await UndoAdvice.warnings(
-            undoingRunsOf: healing.undone, in: history.source(), log.ownership)
-            == [
-              "Check first: the undo may delete persistentvolumeclaims/a/data, which has been healthy."
-            ])
+        #expect(undo.git?.range == (repair == "good" ? "111111111111..222222222222" : nil))
+        let healing = try await log.ownership.healings(of: [again], restored: []).first
+        #expect(healing?.lasting?.byOwner == undo)
       }
     }
   }
@@ -138,7 +124,11 @@ struct OwnerTests {
   @Test func aRollbackSkipsAFailedReleaseAndNamesLaterOnes() async throws {
     try await TestHistory.run { history in
       let log = Log(history)
-      for (version, status) in [(1, "deployed"), (2, "failed"), (3, "pending-upgrade")] {
+      try await log.write("namespaces//a", [:], by: "kubectl")
+      try await log.record(1, "pending-install")
+      let deployed = try await log.record(1, "deployed").event.revision
+      try await log.write("configmaps/a/other", [:], by: "kubectl")
+      for (version, status) in [(2, "failed"), (3, "pending-upgrade")] {
         try await log.record(version, status)
       }
       let marks: JSONValue = [
@@ -148,23 +138,24 @@ struct OwnerTests {
         "configmaps/a/web", ["metadata": ["annotations": marks]], by: "Helm")
       let record = try await log.record(3, "deployed").event.key
       #expect(
-        try await log.ownership.lastingUndo(of: write).byOwner
-          == OwnerUndo(command: "helm rollback web 1 --namespace a"))
+        try await log.ownership.lastingUndo(of: write).byOwner?.method
+          == .rollback(
+            command: "helm rollback web 1 --namespace a --kube-context CONTEXT", to: deployed))
       #expect(try await log.ownership.healings(of: [write], restored: []).count == 1)
       #expect(try await log.ownership.healings(of: [write], restored: [record]).isEmpty)
       try await log.record(4, "deployed")
       #expect(
-        try await log.ownership.healings(of: [write], restored: [record]).first?.undo?.notes.first?
+        try await log.ownership.healings(of: [write], restored: [record]).first?.lasting?.byOwner?
+          .commandNotes.first?
           .contains("up to 4") == true)
       try await log.write(
         "persistentvolumeclaims/b/data", ["metadata": ["annotations": marks]], by: "Helm")
-      let undo = try await log.ownership.lastingUndo(of: write).byOwner
+      let objects = try await log.ownership.objects(ofOwnerOf: write, at: deployed)
       #expect(
-        undo?.command == nil
-          && undo?.notes.first?.contains("delete persistentvolumeclaims/b/data") == true)
-      try await log.write("persistentvolumeclaims/b/data", nil, by: "Helm")
+        objects.map(\.key) == [Key("configmaps/a/web"), Key("persistentvolumeclaims/b/data")])
+      #expect(objects.allSatisfy { $0.present != nil && $0.target == nil })
       try await log.write("secrets/a/sh.helm.release.v1.web.v1", nil, by: "Helm")
-      #expect(try await log.ownership.lastingUndo(of: write).byOwner?.command == nil)
+      #expect(try await log.ownership.lastingUndo(of: write).byOwner?.method == nil)
     }
   }
 
@@ -200,7 +191,8 @@ struct OwnerTests {
       try await log.begin("cart", from: "3", to: "4")
       let write = try await log.set("one", of: "cart", "bad")
       #expect(
-        try await log.ownership.lastingUndo(of: write).byOwner?.command?.contains("33..44") == true)
+        try await log.ownership.lastingUndo(of: write).byOwner?.git?.range.contains("33..44")
+          == true)
     }
   }
 
@@ -224,14 +216,14 @@ struct OwnerTests {
   }
 
   @Test func usersTextStaysTextInCommandsAndURLsLoseTheirCredentials() {
-    #expect(GitRange(from: "$(id)", to: Self.commit("2")) == nil)
-    let undo = GitRange(from: Self.commit("1"), to: Self.commit("2"))?.undo(
-      in: nil, paths: ["a b);id"])
-    #expect(undo?.command?.hasSuffix(" -- 'a b);id')") == true)
-    #expect(GitRange.disclosed(url: "https://u:p@ss@git.test/a?token=x") == "https://git.test/a")
+    #expect(GitSource(from: "$(id)", to: Self.commit("2"), paths: []) == nil)
+    #expect(
+      CommandTarget(kubeconfig: "/a b", context: "-x;id").helmFlags
+        == " --kubeconfig '/a b' --kube-context='-x;id'")
+    #expect(GitSource.disclosed(url: "https://u:p@ss@git.test/a?token=x") == "https://git.test/a")
     let token = "ghp_" + String(repeating: "aB3", count: 12)
-    #expect(GitRange.disclosed(url: "https://git.test/\(token)/a")?.contains(token) == false)
-    #expect(GitRange.disclosed(url: "git@git.test:a/b.git") == "git@git.test:a/b.git")
+    #expect(GitSource.disclosed(url: "https://git.test/\(token)/a")?.contains(token) == false)
+    #expect(GitSource.disclosed(url: "git@git.test:a/b.git") == "git@git.test:a/b.git")
   }
 
   @Test func routineWritesAreThoseThatChangeNoIntent() {
@@ -261,6 +253,8 @@ struct OwnerTests {
         ),
         ("keda", "deployments.apps", ["spec": ["replicas": 1]], ["spec": ["replicas": 0]], true),
         ("script", "deployments.apps", ["spec": ["replicas": 1]], ["spec": ["replicas": 0]], false),
+        ("updater", "pods", ["spec": 1], ["spec": 2], true),
+        ("updater", "deployments.apps", ["spec": 1], ["spec": 2], false),
         ("cloud", "nodes", [:], nil, true), ("cloud", "nodes", nil, [:], true),
         ("kubectl", "nodes", [:], nil, false),
         ("script", "nodes", [:], ["spec": ["unschedulable": true]], false),
@@ -278,4 +272,8 @@ struct OwnerTests {
       #expect(Change(json: change.withoutValues.json).isRoutine == row.isRoutine, "\(row)")
     }
   }
+}
+
+extension UndoProposal {
+  fileprivate var git: GitSource? { if case .commit(let source) = method { source } else { nil } }
 }

@@ -52,6 +52,24 @@ struct StaleWorkloadTests {
     #expect(input(end: nil).reason(for: first) == nil)
   }
 
+  @Test func aCrashingPodKeepsTheSubPathThatItStartedWith() {
+    var pod = pod("'volumeMounts':[{'name':'v','subPath':'bad'}]")
+    pod.status.containerStatuses = []
+    #expect(input(end: pod).reason(for: pod)?.hasPrefix("a subPath mount") == true)
+    #expect(input(start: pod, end: pod).reason(for: pod) == nil)
+  }
+
+  @Test(arguments: [(true, "OrderedReady", 1), (true, "Parallel", 0), (false, "OrderedReady", 0)])
+  func onlyUpstreamsOrderedSetNeedsItsOutdatedPodDeleted(
+    isUpstream: Bool, policy: String, count: Int
+  ) {
+    let set = json(
+      "{'kind':'StatefulSet','metadata':{'name':'s'},'spec':{'podManagementPolicy':'\(policy)'}}")
+    let found = StaleWorkload.find(
+      among: [pod()], inputs: [], owners: ["r": set], outdated: ["p"], isUpstream: isUpstream)
+    #expect(found.count(where: \.canRestart) == count)
+  }
+
   @Test func aPodThatPredatesItsServiceAccountHoldsADeadToken() {
     #expect(
       input("serviceaccounts", end: pod()).reason(for: pod(restarts: 1))

@@ -83,7 +83,7 @@ class DiagnosisTests(unittest.TestCase):
             )
             why = ns.taffrail("log why services/demo/web")
             command = re.search("To undo .*?: (.*)", why)[1]
-            self.assertEqual(command, f"taffrail revert --change {bad}", why)
+            self.assertRegex(command, rf"^taffrail revert --change {bad} --kubeconfig \S+ --context \S+$")
             until("the fault on the page", lambda: self.counts(ns) == {"down": 1, "healthy": 1})
             self.assertEqual(self.incident(ns)["revert"], command)
             self.assertEqual(self.cluster.run(command + " --yes").returncode, 0)

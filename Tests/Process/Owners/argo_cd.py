@@ -55,13 +55,14 @@ class ArgoCD:
         for process in reversed(self.processes):
             process.stop()
 
-    def create(self, name, repository):
-        """Creates an Application that syncs the directory `name` to the namespace `name`."""
+    def create(self, name, repository, path=None):
+        """Creates an Application that syncs a directory, by default `name`, to the namespace `name`."""
+        revision = "HEAD" if repository.branch == "main" else repository.branch
         spec = {
             "project": "default",
-            "source": {"repoURL": repository.url, "path": name, "targetRevision": "HEAD"},
+            "source": {"repoURL": repository.url, "path": path or name, "targetRevision": revision},
             "destination": {"server": "https://kubernetes.default.svc", "namespace": name},
-            "syncPolicy": {"automated": {"prune": True, "selfHeal": True}},
+            "syncPolicy": {"automated": {"prune": True, "selfHeal": True}, "retry": {"limit": 0}},
         }
         self.namespace.do(make("Application", name, spec, apiVersion=API))
 
@@ -83,6 +84,18 @@ class ArgoCD:
         self.refresh(*names)
         for name in names:
             self.await_status(name, "Synced", commit)
+
+    def attempt(self, commit, name):
+        """Waits until the application is synced to a pushed commit, or that sync has failed."""
+
+        def has_ended(app):
+            state, comparison = app["status"].get("operationState", {}), app["status"]["sync"]
+            if state.get("phase") == "Failed" and state.get("syncResult", {}).get("revision") == commit:
+                return True
+            return (comparison["status"], comparison.get("revision")) == ("Synced", commit)
+
+        self.refresh(name)
+        self._await(name, f"attempt {commit}", has_ended)
 
     def await_status(self, name, status, commit):
         wanted = {"status": status, "revision": commit}.items()

@@ -43,14 +43,15 @@ class ArgoScenario(Scenario):
             self._check_syncs(answer)
         with self.subTest("drift"):
             self._edit_billing_by_hand()
+        undo = self.why(self.cart, self.git)["undo"]
         with self.subTest("a manual sync"):
             self.argo.sync("cart")
-            self.assertEqual(self.why(self.cart)["undo"], answer["undo"])
+            self.assertEqual(self.why(self.cart, self.git)["undo"], undo)
         with self.subTest("time stamps"):
             self._check_reports()
-        self._revert_without_a_pause(answer)
+        self._revert_without_a_pause(answer, undo)
         self._revert_with_a_pause()
-        self._revert_in_git(self.why(self.cart)["undo"])
+        self._revert_in_git(self.why(self.cart, self.git))
 
     def _deploy_good_commits(self):
         self.first = self.git.commit("Add the applications", cart=cart_manifests(), billing=web())
@@ -103,7 +104,7 @@ class ArgoScenario(Scenario):
         self.assertEqual(reports(""), [])
         self.assertTrue(reports("--routine"))
 
-    def _revert_without_a_pause(self, answer):
+    def _revert_without_a_pause(self, answer, undo):
         self.warning(self.shell(answer["revert"] + " --dry-run"))
         self.assertEqual(self.selector(self.cart), "www")
         # Otherwise self-healing races with the comparison at the end of `revert`.
@@ -116,7 +117,7 @@ class ArgoScenario(Scenario):
             self.assertRegex(output.splitlines()[-1], "^The objects are restored, but")
         self._await_the_fault()
         with self.subTest("the advice after self-healing"):
-            self.assertEqual(self.why(self.cart)["undo"], answer["undo"])
+            self.assertEqual(self.why(self.cart, self.git)["undo"], undo)
 
     def _revert_with_a_pause(self):
         # A pause does not cancel the timer that the last self-healing may have set.
@@ -136,8 +137,8 @@ class ArgoScenario(Scenario):
         until("self-healing", lambda: self.selector(self.cart) == "www")
         self.argo.deploy(self.head, "cart")
 
-    def _revert_in_git(self, advice):
-        self.argo.deploy(self.git.follow(advice), "cart", "billing")
+    def _revert_in_git(self, answer):
+        self.argo.deploy(self.git.follow(answer), "cart", "billing")
         self.assertEqual(self.git.git("diff", self.first, "HEAD", "--", "cart"), "")
         self.assertIn(self.bad, self.git.git("log", "-1"))
         self.assert_healthy(self.cart)

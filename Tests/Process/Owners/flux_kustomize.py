@@ -7,7 +7,11 @@ import hashlib
 import json
 
 from controller import Controller, condition, now, path_of, reconciling
+from Harness.client import APIError
 from manifests import with_metadata
+
+# An invalid object in the last stage fails a reconciliation that has applied the others.
+STAGES = {"ConfigMap": 0, "Service": 0, "PodTemplate": 2}
 
 
 def digest(value):
@@ -27,7 +31,8 @@ class SourceController(Controller):
 
     def reconcile(self, source, commit):
         """Reports the artifact of a commit, and returns its revision."""
-        source, revision = self.get(source), f"main@sha1:{commit}"
+        source = self.get(source)
+        revision = f"{source['spec']['ref']['branch']}@sha1:{commit}"
         self.report(
             source,
             condition("Ready", "True", "Succeeded", f"stored artifact for revision '{revision}'"),
@@ -57,7 +62,12 @@ class KustomizeController(Controller):
         progress("Detecting drift")
         labels = {f"kustomize.toolkit.fluxcd.io/{key}": owner["metadata"][key] for key in ("name", "namespace")}
         objects = [with_metadata(each, namespace=owner["spec"]["targetNamespace"], labels=labels) for each in objects]
-        self._apply_and_prune(objects)
+        try:
+            self._apply_and_prune(objects)
+        except APIError as error:
+            retry = condition("Reconciling", "True", "ProgressingWithRetry", "Detecting drift")
+            self.report(owner, retry, condition("Ready", "False", "ReconciliationFailed", str(error)))
+            return
         self.report(
             owner,
             condition("Ready", "True", "ReconciliationSucceeded", f"Applied revision: {revision}"),
@@ -68,7 +78,7 @@ class KustomizeController(Controller):
         )
 
     def _apply_and_prune(self, objects):
-        for each in sorted(objects, key=lambda each: each["kind"] not in ("ConfigMap", "Service")):
+        for each in sorted(objects, key=lambda each: STAGES.get(each["kind"], 1)):
             self.apply(each)
         previous, self._inventory = self._inventory, {path_of(each) for each in objects}
         for path in previous - self._inventory:

@@ -19,17 +19,17 @@ def helm_release(version, **values):
 class Flux:
     """A GitRepository and a Kustomization in the namespace flux-NAME, which sync the directory `app` to NAME."""
 
-    def __init__(self, scenario, name):
+    def __init__(self, scenario, name, branch="main"):
         cluster, self.name, self.system = scenario.cluster, name, f"flux-{name}"
         install_crd(cluster, "gitrepositories", "GitRepository", SOURCE)
         install_crd(cluster, "kustomizations", "Kustomization", KUSTOMIZE)
         install_crd(cluster, "helmreleases", "HelmRelease", HELM)
-        self.git = Repository(cluster, f"{name}-fleet")
+        self.git = Repository(cluster, f"{name}-fleet", branch)
         self._sources, self._kustomize, self._helm = (
             each(scenario.client(each.manager, self.system))
             for each in (SourceController, KustomizeController, HelmController)
         )
-        source = make("GitRepository", "fleet", {"url": self.git.url, "ref": {"branch": "main"}}, apiVersion=SOURCE)
+        source = make("GitRepository", "fleet", {"url": self.git.url, "ref": {"branch": branch}}, apiVersion=SOURCE)
         spec = {
             "interval": "10m",
             "path": "./app",
@@ -41,9 +41,9 @@ class Flux:
         self._owner = with_metadata(make("Kustomization", name, spec, apiVersion=KUSTOMIZE), namespace=self.system)
         Namespace(cluster, self.system).do([self._source, self._owner])
 
-    def sync(self):
-        """Pushes, runs each controller once, and returns the commit ID."""
-        commit, objects = self.git.push(), self.git.objects("app")
+    def sync(self, objects=None):
+        """Pushes, runs each controller once, and returns the commit ID. `objects` are those of a build."""
+        commit, objects = self.git.push(), objects or self.git.objects("app")
         self._kustomize.reconcile(self._owner, self._sources.reconcile(self._source, commit), objects)
         for each in objects:
             if each["kind"] == "HelmRelease":
@@ -82,7 +82,7 @@ class FluxScenarios(Scenario):
         self.shell(resume)
         flux.sync()
         self.assertEqual(self.selector(ns), "www")
-        flux.git.follow(self.why(ns)["undo"])
+        flux.git.follow(self.why(ns, flux.git))
         flux.sync()
         self.assert_healthy(ns)
         self.assertEqual(flux.git.git("diff", bad, "HEAD", "--", "other"), "")
@@ -95,8 +95,8 @@ class FluxScenarios(Scenario):
         flux.git.commit("Upgrade the blog", app=[helm_release("1.1.0", selector="www")])
         bad = flux.sync()
         release = {"tool": "Flux", "kind": "HelmRelease", "name": "site", "from": "1.0.0", "to": "1.1.0"}
-        answer = self.diagnose(ns, follower, release, flux.owner(good, bad), words=["HelmRelease", bad[:7]])
-        flux.git.follow(answer["undo"])
+        self.diagnose(ns, follower, release, flux.owner(good, bad), words=["HelmRelease", bad[:7]])
+        flux.git.follow(self.why(ns, flux.git))
         for _ in range(2):
             flux.sync()
             self.assert_healthy(ns)

@@ -24,7 +24,8 @@ class HelmScenario(Scenario):
         with self.subTest("the chart versions"):
             self.assertIn("1.1.0", answer["owner"]["chain"][0]["fromChart"])
             self.assertIn("1.2.0", answer["owner"]["chain"][0]["toChart"])
-        self.assertEqual(answer["undo"], "helm rollback store 2 --namespace shop")
+        self.assertRegex(answer["undo"], r"^helm rollback store 2 --namespace shop --kubeconfig \S+ --kube-context ")
+        self.assertRegex(answer["undoNotes"][0], "^Rehearsed")
         if not self.recording:
             self._check_the_advice_without_access_to_claims(ns)
         self.shell(answer["undo"])

@@ -2,17 +2,20 @@
 
 import json
 import pathlib
+import re
 import shutil
 
 
 class Repository:
-    def __init__(self, sandbox, name):
+    def __init__(self, sandbox, name, branch="main"):
+        self.branch = branch
         self.sandbox, self.clone = sandbox, pathlib.Path(sandbox.directory, name)
         self.url = f"file://{self.clone}.git"
         sandbox.output("git", "init", "--bare", "--initial-branch", "main", f"{self.clone}.git")
         sandbox.output("git", "clone", self.url, str(self.clone))
-        self.git("config", "user.name", "Developer")
-        self.git("config", "user.email", "developer@example.com")
+        sandbox.output("git", "config", "--global", "user.name", "Developer")
+        sandbox.output("git", "config", "--global", "user.email", "developer@example.com")
+        self.git("symbolic-ref", "HEAD", f"refs/heads/{branch}")
 
     def git(self, *arguments):
         return self.sandbox.output("git", "-C", str(self.clone), *arguments).strip()
@@ -34,11 +37,12 @@ class Repository:
 
     def push(self):
         """Returns the ID of the pushed commit."""
-        self.git("push", "origin", "HEAD:main")
+        self.git("push", "origin", f"HEAD:{self.branch}")
         return self.git("rev-parse", "HEAD")
 
-    def follow(self, advice):
-        """Runs a printed `git revert` at the top of the clone, pushes, and returns the new commit ID."""
-        assert advice.startswith("git revert "), advice
-        self.sandbox.output("env", "-C", str(self.clone), "sh", "-ec", advice)
-        return self.push()
+    def follow(self, answer):
+        """Runs the revert and the push that `why --repo` has printed, and returns the pushed commit ID."""
+        (push,) = re.findall("Then push: `(.*)`", "\n".join(answer["undoNotes"]))
+        self.sandbox.output("sh", "-ec", f"{answer['undo']}\n{push}")
+        self.git("pull", "--ff-only", "origin", self.branch)
+        return self.git("rev-parse", "HEAD")

@@ -70,12 +70,13 @@ class Scenario:
         with follower:
             return json.loads(follower.printed(r"(?m)^\{.*no pod matches its selector.*\n"))
 
-    def why(self, ns):
+    def why(self, ns, repository=None):
         """Waits until the Service is broken, and returns the answer of `why`."""
         until("no endpoints", lambda: self.selector(ns) != "web" and not ns.endpoints())
+        flags = f" --repo {repository.clone}" if repository else ""
         return until(
             "the failure in the log",
-            lambda: self.lines(f"why services/{ns.name}/web")[0]["answer"],
+            lambda: self.lines(f"why services/{ns.name}/web{flags}")[0]["answer"],
             lambda answer: "failure" in answer,
         )
 
@@ -107,9 +108,7 @@ class Scenario:
                 self.assert_owner(view, *chain)
         text = self.taffrail(f"why services/{ns.name}/web")
         with self.subTest("the texts"):
-            self.assertEqual(alert["undo"], answer["undo"])
-            self.assertRegex(text, rf"(?m)^ *To undo.*: {re.escape(answer['undo'])}$")
-            self.assertRegex(html.unescape(alert["text"]), rf"(?m)^ *Undo.*: {re.escape(alert['undo'])}$")
+            self._check_the_undo(answer, text, alert)
             for word in words:
                 self.assertIn(word, text)
                 self.assertIn(word, alert["text"])
@@ -117,8 +116,22 @@ class Scenario:
         for view in f"show {revision}", f"blame services/{ns.name}/web", f"list services/{ns.name}/web":
             self.assertIn(owner, self.taffrail(f"log {view}"))
         incident = self.incident(ns)
-        self.assertEqual((incident["owner"], incident["revert"]), (owner, answer["undo"]))
+        page = alert if self.recording else answer
+        self.assertEqual((incident["owner"], incident["revert"]), (owner, page.get("undo", "")))
         return answer
+
+    def _check_the_undo(self, answer, text, alert):
+        """Without a clone, a Git owner gets only a search. An alert cannot know its reader's context."""
+        if "undo" not in answer:
+            self.assertNotIn("undo", alert)
+            for view in answer, alert:
+                self.assertIn("`git log --oneline", " ".join(view["undoNotes"]))
+            return
+        self.assertRegex(text, rf"(?m)^ *To undo.*: {re.escape(answer['undo'])}$")
+        self.assertRegex(html.unescape(alert["text"]), rf"(?m)^ *Undo.*: {re.escape(alert['undo'])}$")
+        self.assertEqual(alert["undo"], re.sub(r"--kubeconfig \S+ (--\S+) \S+", r"\1 CONTEXT", answer["undo"]))
+        if "CONTEXT" in alert["undo"]:
+            self.assertNotEqual(self.cluster.run(alert["undo"]).returncode, 0)
 
     def incident(self, ns):
         """Returns the incident of the Service as the timeline page gets it."""

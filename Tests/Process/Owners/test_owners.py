@@ -1,11 +1,8 @@
 """Incidents under Argo CD, Helm, Flux and an operator, from the alert to the undo that lasts.
 
 test_owners.py [OnTaffrail | OnRecording] [-k argo | helm | flux | operator]
-
-Runs in a new network namespace, because Argo CD serves its metrics on all addresses.
 """
 
-import os
 import pathlib
 import sys
 import unittest
@@ -18,6 +15,7 @@ from argo_scenario import ArgoScenario
 from flux_scenarios import FluxScenarios
 from helm_scenario import HelmScenario
 from operator_scenario import OperatorScenario
+from own_network import enter_own_network
 
 
 class OnTaffrail(ArgoScenario, FluxScenarios, HelmScenario, OperatorScenario, unittest.TestCase):
@@ -29,9 +27,5 @@ class OnRecording(OnTaffrail):
 
 
 if __name__ == "__main__":
-    if "TAFFRAIL_TEST_OWN_NETWORK" not in os.environ:
-        os.environ["TAFFRAIL_TEST_OWN_NETWORK"] = "1"
-        script = 'PATH=$PATH:/usr/sbin ip link set lo up && exec "$@"'
-        user = ["--map-root-user"] if os.geteuid() else []
-        os.execvp("unshare", ["unshare", "--net", *user, "sh", "-c", script, "sh", *sys.orig_argv])
+    enter_own_network()
     unittest.main(verbosity=2)

@@ -21,7 +21,7 @@ extension LogSource {
       source: self, checks: checks, question: question, namespace: object.namespace,
       diagnosis: Diagnosis(answer: Answer(verdict: .deleted, subject: last.event.subject)))
     try await diagnoser.examine(last)
-    try await diagnoser.diagnosis.answer.askOwners(in: self)
+    try await diagnoser.diagnosis.answer.askOwners(in: self, cluster: question.cluster)
     return diagnoser.diagnosis
   }
 }

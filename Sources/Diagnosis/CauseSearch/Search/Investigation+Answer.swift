@@ -41,7 +41,7 @@ extension Investigation {
         return answer
       }
       answer.verdict = best.proof == nil ? .likely : .proven
-      (answer.trace, answer.field) = (trace, best.field)
+      (answer.trace, answer.field, answer.proof) = (trace, best.field, best.proof)
       if best.isTolerated {
         answer.remedy =
           "Pods of \(graph.root) have started well since. If it does need \(best.subject), ask why about that."

@@ -2,7 +2,6 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import LogHistory
-import UserText
 
 /// An Application's operation is one sync, and its history has the revision before it.
 struct ArgoCD: Owner {
@@ -55,7 +54,7 @@ struct ArgoCD: Owner {
     }
     let step = try await step(of: application, owner, at: write, in: history)
     (revision.from, revision.to) = (step.from, step.to)
-    revision.repository = GitRange.disclosed(url: step.source.url)
+    revision.repository = GitSource.disclosed(url: step.source.url)
     revision.run =
       "\(application.startedAt) \(application.request.revisions) \(application.healAttempts)"
     if let before = application.history.last?.sources, !before.isEmpty,
@@ -108,7 +107,8 @@ struct ArgoCD: Owner {
     guard application.isAutomated || isPaused else { return healing }
     // The controller has dropped the events of the pause.
     healing.resume = owner.kubectl(
-      "annotate", "--overwrite", Self.pauseAnnotation + "-", "argocd.argoproj.io/refresh=normal")
+      on: history.cluster, "annotate", "--overwrite", Self.pauseAnnotation + "-",
+      "argocd.argoproj.io/refresh=normal")
     guard !isPaused else {
       // The controller reads the annotation when it queues work, and not when it does that work.
       healing.effect =
@@ -118,7 +118,8 @@ struct ArgoCD: Owner {
     healing.effect =
       application.selfHeals
       ? "self-heals, and puts it back at once" : "puts it back with the next commit"
-    healing.pause = owner.kubectl("annotate", "--overwrite", Self.pauseAnnotation + "=true")
+    healing.pause = owner.kubectl(
+      on: history.cluster, "annotate", "--overwrite", Self.pauseAnnotation + "=true")
     // An ApplicationSet removes the annotations that it does not preserve.
     guard let controller = application.json.meta.controller, controller.kind == "ApplicationSet"
     else { return healing }
@@ -138,22 +139,30 @@ struct ArgoCD: Owner {
         "spec": ["preservedFields": ["annotations": .array(kept + [.string(Self.pauseAnnotation)])]]
       ]
       healing.pause = healing.pause.map {
-        set.kubectl("patch", "--type=merge", "--patch=" + patch.text) + " && " + $0
+        set.kubectl(on: history.cluster, "patch", "--type=merge", "--patch=" + patch.text) + " && "
+          + $0
       }
     }
     return healing
   }
 
   func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
-    -> OwnerUndo?
+    -> UndoProposal?
   {
     let (owner, moment) = (revision.owner, write.event.revision)
-    guard let from = revision.from, from != revision.to,
+    guard revision.from != revision.to,
       let application = try await history.object(owner.key, at: moment).map(Application.init)
-    else { return OwnerUndo(withoutCommits: revision) }
+    else { return UndoProposal(withoutCommits: revision) }
+    if let dry = application.drySource {
+      return UndoProposal(notes: [
+        "Correct the manifests in \(GitSource.disclosed(url: dry.url) ?? "its dry source"). The source hydrator writes the commits that \(owner) syncs, and would overwrite a revert of them."
+      ])
+    }
     let step = try await step(of: application, owner, at: write, in: history)
-    if application.history.contains(where: { $0.revision(step.index) == step.to }) {
-      return OwnerUndo(notes: [
+    if let from = revision.from,
+      application.history.contains(where: { $0.revision(step.index) == step.to })
+    {
+      return UndoProposal(notes: [
         application.isAutomatic
           ? "The source went back to an earlier revision, as after a force push. Return it to \(from)."
           : "This sync went back to an earlier revision. Sync \(owner) to \(from) again."
@@ -168,23 +177,23 @@ struct ArgoCD: Owner {
     let paths = application.sources.flatMap {
       $0.paths(in: step.source, among: application.sources)
     }
-    var undo =
-      GitRange(from: synced ?? from, to: step.to)?.undo(in: revision.repository, paths: paths)
-      ?? OwnerUndo(withoutCommits: revision)
-    guard let present = try await history.object(owner.key, at: .max).map(Application.init) else {
-      return undo
-    }
-    let name = ShellWord.quoted("\(owner.namespace)/\(owner.name)")
+    guard !step.source.isPinned,
+      var source = GitSource(from: synced ?? revision.from, to: step.to, paths: paths)
+    else { return UndoProposal(withoutCommits: revision) }
+    (source.repository, source.branch) = (revision.repository, step.source.branch)
+    let present = try await history.object(owner.key, at: .max).map(Application.init) ?? application
+    var undo = UndoProposal(
+      method: .commit(source), prunes: present.prunes || !present.isAutomated,
+      retentionMarks: ["argocd.argoproj.io/sync-options": "Prune=false"])
     if present.isSyncing {
       undo.notes.append(
-        "A sync is running, and blocks the next one. If it waits for the broken objects, end it with `argocd app terminate-op \(name)`."
+        "A sync of \(owner) is running, and blocks the next one. If it waits for the broken objects, terminate it."
       )
     }
     if present.isPaused { undo.notes.append("Then resume \(owner), which is paused.") }
     if !present.isAutomated {
-      undo.notes.append("Automated sync is off, so then run `argocd app sync \(name)`.")
+      undo.notes.append("Automated sync is off, so then sync \(owner), with pruning.")
     }
-    undo.notePruning(present.prunes)
     return undo
   }
 
@@ -206,7 +215,7 @@ struct ArgoCD: Owner {
     var target = application.request
     // A manual request may name a branch, which only its result resolves.
     if !application.isAutomatic,
-      target.revisions.isEmpty || !target.revisions.allSatisfy(GitRange.isCommit)
+      target.revisions.isEmpty || !target.revisions.allSatisfy(GitSource.isCommit)
     {
       var states = [application]
       if !application.result.isPresent {
@@ -261,6 +270,7 @@ private struct Application: JSONView {
   var prunes: Bool { policy?["prune"] == true }
   /// Of an ApplicationSet.
   var preservedAnnotations: [JSONValue] { list("spec", "preservedFields", "annotations") }
+  var drySource: Source? { json.at("spec", "sourceHydrator", "drySource").map(Source.init) }
   var selfHeals: Bool { policy?["selfHeal"] == true }
   var isSynced: Bool { text("status", "sync", "status") == "Synced" }
   var isSyncing: Bool {
@@ -307,6 +317,17 @@ private struct Source: JSONView {
   init(_ json: JSONValue) { self.json = json }
 
   var url: String { text("repoURL") }
+  /// Nil for the default branch. It may also name a tag.
+  var branch: String? {
+    let name = text("targetRevision")
+    return ["", "HEAD"].contains(name) ? nil : String(name.trimmingPrefix("refs/heads/"))
+  }
+  /// Whether it follows a commit, a tag or a range of tags, which a new commit does not move.
+  var isPinned: Bool {
+    let name = text("targetRevision")
+    return GitSource.isCommit(name) || name.hasPrefix("refs/tags/") || name.hasSuffix(".x")
+      || name.contains(where: "*^~<>|".contains)
+  }
   /// The members that select its files, as opposed to its parameters.
   var location: [String] { [url, text("path"), text("chart"), text("targetRevision")] }
 

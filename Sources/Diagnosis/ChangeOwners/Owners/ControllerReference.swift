@@ -65,9 +65,9 @@ struct ControllerReference: Owner {
   }
 
   func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
-    -> OwnerUndo?
+    -> UndoProposal?
   {
-    OwnerUndo(notes: [
+    UndoProposal(notes: [
       "No recent edit that you may read led the operator of \(revision.owner) to this write. Look at that object and at the operator's own changes."
     ])
   }

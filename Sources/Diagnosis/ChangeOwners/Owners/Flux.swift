@@ -40,7 +40,7 @@ struct Flux: Owner {
     (revision.from, revision.to) = (from.id, to.id)
     revision.isActive = object.isApplying || object.json.meta.isBeingDeleted
     revision.repository = try await history.object(object.source, at: moment).flatMap {
-      GitRange.disclosed(url: Reconciled($0).url)
+      GitSource.disclosed(url: Reconciled($0).url)
     }
     // A Kustomization's first sync and its new commits need no edit to explain them.
     if object.json.meta.isBeingDeleted || object.isEdited && (object.isRelease || from.id == to.id)
@@ -50,8 +50,19 @@ struct Flux: Owner {
       revision.edit = try await history.lastEdit(
         of: object.settings, before: write, withinMinutes: Self.settingMinutes)
     } else if from.id != nil {
-      revision.edit = try await history.lastEdit(
-        of: [object.source], field: "spec.ref", before: write, withinMinutes: Self.settingMinutes)
+      for field in ["spec.ref", "spec.url"] where revision.edit == nil {
+        revision.edit = try await history.lastEdit(
+          of: [object.source], field: field, before: write, withinMinutes: Self.settingMinutes)
+      }
+      if revision.edit == nil,
+        let edit = try await history.lastEdit(
+          of: object.settings, before: write, withinMinutes: Self.settingMinutes)?.event,
+        try await history.object(owner.key, at: edit.revision).map(Reconciled.init)?.progress
+          == object.progress
+      {
+        revision.rival =
+          "The same sync applied edit \(edit.revision) of \(edit.objectName), which may be the cause instead."
+      }
     }
     // An edit that an earlier reconciliation has applied explains nothing.
     if let edit = revision.edit?.event, !edit.isDeletion,
@@ -81,7 +92,8 @@ struct Flux: Owner {
     // A Kustomization above it removes the fields of kubectl's own field managers.
     func suspend(_ value: String) -> String {
       owner.kubectl(
-        "patch", "--field-manager=flux", "--type=merge", #"--patch={"spec":{"suspend":\#(value)}}"#)
+        on: history.cluster, "patch", "--field-manager=flux", "--type=merge",
+        #"--patch={"spec":{"suspend":\#(value)}}"#)
     }
     var healing = Healing(
       owner: owner, effect: "puts it back at its next reconciliation", pause: suspend("true"),
@@ -95,27 +107,42 @@ struct Flux: Owner {
   }
 
   func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
-    -> OwnerUndo?
+    -> UndoProposal?
   {
-    guard
-      let object = try await history.object(revision.owner.key, at: write.event.revision).map(
-        Reconciled.init),
-      !object.isRelease, object.sourceKind == "GitRepository",
-      let range = GitRange(from: revision.from, to: revision.to),
-      Self.parse(object.applied).reference == Self.parse(object.attempted).reference
-    else { return OwnerUndo(withoutCommits: revision) }
-    var undo = range.undo(in: revision.repository, paths: [object.path])
-    let present =
-      try await history.object(revision.owner.key, at: .max).map(Reconciled.init) ?? object
-    undo.notePruning(present.prunes)
-    if present.isSuspended { undo.notes.append("Then resume \(revision.owner).") }
-    return undo
+    let (owner, moment) = (revision.owner, write.event.revision)
+    guard let object = try await history.object(owner.key, at: moment).map(Reconciled.init),
+      object.sourceKind == "GitRepository"
+    else { return UndoProposal(withoutCommits: revision) }
+    let repository = revision.repository ?? "the source of \(owner)"
+    guard !object.isRelease else {
+      return UndoProposal(notes: [
+        "Correct the chart in \(repository). Flux builds it from Git, so no version can be pinned."
+      ])
+    }
+    let (applied, attempted) = (Self.parse(object.applied), Self.parse(object.attempted))
+    guard var source = GitSource(from: revision.from, to: revision.to, paths: [object.path]),
+      applied.id == nil || applied.reference == attempted.reference,
+      try await history.object(object.source, at: moment).map(Reconciled.init)?.isPinned != true
+    else { return UndoProposal(withoutCommits: revision) }
+    if let from = source.from, object.hasSucceeded(with: object.attempted) {
+      return UndoProposal(notes: [
+        "The source went back to an earlier revision, as after a force push. Return it to \(from)."
+      ])
+    }
+    let branch = attempted.reference.prefix { $0 != "@" }.trimmingPrefix("refs/heads/")
+    source.repository = revision.repository
+    source.branch = String(branch.hasSuffix("/") ? branch.dropLast() : branch)
+    let present = try await history.object(owner.key, at: .max).map(Reconciled.init) ?? object
+    return UndoProposal(
+      method: .commit(source), notes: present.isSuspended ? ["Then resume \(owner)."] : [],
+      prunes: present.prunes, retentionMarks: ["kustomize.toolkit.fluxcd.io/prune": "disabled"])
   }
 
   /// Reads `[REFERENCE@]sha1:COMMIT`, or the earlier `REFERENCE/COMMIT`. Other text is its own ID.
   private static func parse(_ revision: String) -> (reference: Substring, id: String?) {
     let (commit, reference) = (String(revision.suffix(40)), revision.dropLast(40))
-    guard GitRange.isCommit(commit), reference.hasSuffix("sha1:") || reference.hasSuffix("/") else {
+    guard GitSource.isCommit(commit), reference.hasSuffix("sha1:") || reference.hasSuffix("/")
+    else {
       return ("", revision.isEmpty ? nil : revision)
     }
     return (reference, commit)
@@ -146,6 +173,11 @@ private struct Reconciled: JSONView {
     return condition.status == "True" && condition.reason == "Progressing"
       && !condition.message.hasPrefix("Running health checks")
   }
+  /// Whether a source follows a tag or a commit, which a new commit does not move.
+  var isPinned: Bool {
+    ["commit", "semver", "tag"].contains { !text("spec", "ref", $0).isEmpty }
+      || text("spec", "ref", "name").hasPrefix("refs/tags/")
+  }
   var sourceKind: String { sourceReference.kind }
   var source: Key {
     let (kind, namespace) = (sourceKind.lowercased(), sourceReference.namespace)
@@ -160,6 +192,13 @@ private struct Reconciled: JSONView {
       CoreV1.ObjectReference.init
     )
     .map { Key("\($0.kind.lowercased())s/\(json.meta.namespace)/\($0.name)") }
+  }
+
+  func hasSucceeded(with revision: String) -> Bool {
+    list("status", "history").map(Reconciled.init).contains {
+      $0.text("metadata", "revision") == revision
+        && $0.text("lastReconciledStatus") == "ReconciliationSucceeded"
+    }
   }
 
   private var lastRelease: JSONValue? { isRelease ? list("status", "history").first : nil }

@@ -1,4 +1,5 @@
 import Keyspace
+import KubernetesCore
 import LogHistory
 import UserText
 
@@ -77,49 +78,45 @@ struct Helm: Owner {
   }
 
   func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
-    -> OwnerUndo?
+    -> UndoProposal?
   {
     let owner = revision.owner
     guard let version = revision.to.flatMap({ Int($0) }) else {
-      return OwnerUndo(notes: [
-        "Roll \(owner) back with `helm rollback`. Its revision is not in the history that you may read; `helm history` lists it."
+      return UndoProposal(notes: [
+        "Upgrade \(owner) with the old value. Its revisions are not in the history that you may read."
       ])
     }
     // An installation or an uninstall has no revision to return to.
     guard let target = revision.from.flatMap({ Int($0) }) else { return nil }
     let records = try await records(of: owner, at: .max, in: history)
-    guard let last = records.last, records.contains(where: { $0.version == target }) else {
-      return OwnerUndo(notes: [
+    guard let last = records.last, let record = records.first(where: { $0.version == target }),
+      let next = records.first(where: { $0.version > target })
+    else {
+      return UndoProposal(notes: [
         "Upgrade \(owner) with the chart and values of revision \(target), which Helm no longer keeps."
       ])
     }
+    var undo = UndoProposal(
+      alternative: "Upgrade \(owner) with the old value instead.",
+      retentionMarks: ["helm.sh/resource-policy": "keep"])
+    guard let moment = try await deployment(of: record, before: next, in: history) else {
+      return UndoProposal(notes: [
+        "Upgrade \(owner) with the old value. The objects of revision \(target) are no longer in the history."
+      ])
+    }
     let driver = last.write.key.resourceName == "configmaps" ? "HELM_DRIVER=configmap " : ""
-    var undo = OwnerUndo(
-      command:
-        "\(driver)helm rollback \(ShellWord.quoted(owner.name)) \(target) --namespace \(ShellWord.quoted(owner.namespace))"
-    )
+    undo.method = .rollback(
+      command: "\(driver)helm rollback \(ShellWord.quoted(owner.name)) \(target) --namespace "
+        + ShellWord.quoted(owner.namespace) + history.cluster.helmFlags, to: moment)
     if last.version > version {
-      undo.notes.append(
-        "This also undoes the later revisions, up to \(last.version), and deletes the objects that they added. To keep them, upgrade with the old value instead."
-      )
-    }
-    let since = records.first { $0.version > target }?.write.createRevision ?? 0
-    let upgrade = "Upgrade \(owner) with the old value. A rollback to revision \(target)"
-    guard try await history.canList("persistentvolumeclaims", in: owner.namespace) else {
-      return OwnerUndo(notes: ["\(upgrade) may delete claims, which you may not list."])
-    }
-    let stores = try await dataStores(of: owner, createdAfter: since, in: history)
-    guard stores.isEmpty else {
-      return OwnerUndo(notes: ["\(upgrade) would delete \(stores.joined(separator: ", "))."])
-    }
-    if try await !history.canList("persistentvolumeclaims", in: nil) {
-      undo.notes.append(
-        "Check first: it deletes any claims that the chart has added to namespaces which you may not list."
+      undo.commandNotes.append(
+        "This also undoes the later revisions, up to \(last.version). To keep them, upgrade with the old value instead."
       )
     }
     // A recording shows server-side apply as a patch.
     if write.event.provenance.verb == (write.event.evidence == nil ? "apply" : "patch") {
-      undo.notes.append("If a manual edit conflicts with it, --force-conflicts overwrites that.")
+      undo.commandNotes.append(
+        "If a manual edit conflicts with it, --force-conflicts overwrites that.")
     }
     if Self.actions[last.status] != nil {
       undo.notes.append("Revision \(last.version) is \(last.status); stop that run first.")
@@ -136,21 +133,18 @@ struct Helm: Owner {
     return runs.all
   }
 
-  /// Names the objects of a release, in any namespace, whose deletion loses data.
-  private func dataStores(
-    of owner: OwnerName, createdAfter since: Revision, in history: OwnerHistory
-  ) async throws -> [String] {
-    var objects = try await history.objects(
-      below: Key("persistentvolumeclaims/\(owner.namespace)/"), in: owner.namespace, at: .max)
-    for resource in ["persistentvolumeclaims", "persistentvolumes", "namespaces"] {
-      objects += try await history.objects(below: Key(resource + "/"), in: nil, at: .max)
-    }
-    let added = objects.filter { write, value in
-      let marker = HelmMarker(key: write.key, object: value)
-      return write.createRevision > since && marker?.release == owner.name
-        && marker?.namespace == owner.namespace
-    }
-    return Set(added.map(\.write.objectName)).sorted()
+  /// Returns the first retained revision of the log at which the objects were those of a record;
+  /// nil if the next record is older.
+  private func deployment(of record: Record, before next: Record, in history: OwnerHistory)
+    async throws -> Revision?
+  {
+    let oldest = try await history.source.moment(.latest).retained.lowerBound
+    guard oldest < next.write.createRevision else { return nil }
+    guard oldest < record.write.createRevision else { return oldest }
+    let writes = try await history.firstWrites(
+      to: record.write.key, from: record.write.createRevision)
+    let deployed = writes.first { $0.object?.meta.label("status") == "deployed" }
+    return min(deployed?.revision ?? .max, next.write.createRevision - 1)
   }
 
   /// Returns the records in the order of their versions.

@@ -2,6 +2,7 @@ import CauseSearch
 import ChangeOwners
 import ClusterChecks
 import Keyspace
+import LogRevert
 import LogTools
 import RecordedLog
 import UserText
@@ -14,10 +15,13 @@ struct CauseLookup {
   private let source: any LogSource
   private let moment: Incident.Moment
   private let deadline: ContinuousClock.Instant
+  private let rehearsesUndos: Bool
   private var alerts: [Finding.Identity: Alert] = [:]
 
-  init(_ source: any LogSource, at moment: Incident.Moment, budget: Duration) {
+  init(_ source: any LogSource, at moment: Incident.Moment, budget: Duration, rehearsesUndos: Bool)
+  {
     (self.source, self.moment, deadline) = (source, moment, .now + budget)
+    self.rehearsesUndos = rehearsesUndos
   }
 
   /// - Parameter seeksStart: Whether it may be older than its first sighting.
@@ -70,12 +74,19 @@ struct CauseLookup {
 
   private func answer(for finding: Finding, _ object: ObjectReference) async throws -> Answer {
     let (latest, question) = (try await source.moment(.latest), Question(finding: finding))
-    if latest.timeMilliseconds ?? 0 < moment.time + Self.lagMilliseconds {
-      let answer = try await source.diagnosis(of: object, at: .max, question).answer
-      // Otherwise the fault may have been repaired since the check.
-      if answer.failure != nil { return answer }
+    func answer(at revision: Revision) async throws -> Answer {
+      guard rehearsesUndos else {
+        return try await source.diagnosis(of: object, at: revision, question).answer
+      }
+      return try await UndoAdvisor().diagnosis(of: object, at: revision, question, in: source)
+        .answer
     }
-    return try await source.diagnosis(of: object, at: moment.revision, question).answer
+    if latest.timeMilliseconds ?? 0 < moment.time + Self.lagMilliseconds {
+      let present = try await answer(at: .max)
+      // Otherwise the fault may have been repaired since the check.
+      if present.failure != nil { return present }
+    }
+    return try await answer(at: moment.revision)
   }
 
   func alert(for incident: Incident) -> Alert {
@@ -104,11 +115,15 @@ struct CauseLookup {
         write.isExternal, write.provenance.subresource != "status",
         alert.origin?.author != .owner
       else { continue }
+      let flags = source.revertFlags(for: .unknown)
       alert.revertCommand = try? await UndoAdvice(undoing: change, isSuspect: false, in: source)
-        .command
+        .adding(flags: flags).command
       alert.undoCommand = alert.revertCommand
+      if alert.undoCommand != nil, !flags.isEmpty {
+        alert.undoNotes = [CommandTarget.unknown.instruction].compactMap(\.self)
+      }
       if group.contains(where: { $0.write.revision != write.revision }) {
-        alert.undoNotes = ["For the other objects, see `taffrail log changes`."]
+        alert.undoNotes.append("For the other objects, see `taffrail log changes`.")
       }
     }
     return notices

@@ -14,6 +14,8 @@ public struct FindingFollower {
     public var patience: Patience
     /// Whether each edit gets the findings of a comparison, for `marks`.
     public var marksChanges: Bool = false
+    /// Whether alerts get an undo, which can cost a fork of the cluster.
+    public var rehearsesUndos: Bool = true
     /// The time that one step spends on causes. Later incidents of a large outage go without.
     public var diagnosisBudget: Duration = .seconds(20)
     /// The time for replaying earlier changes, after which it skips to the present.
@@ -174,7 +176,8 @@ public struct FindingFollower {
       next = tracker
       (closed, candidates) = next.update(failing, at: now, context)
     }
-    var search = CauseLookup(source, at: now, budget: options.diagnosisBudget)
+    var search = CauseLookup(
+      source, at: now, budget: options.diagnosisBudget, rehearsesUndos: options.rehearsesUndos)
     let isFirst = candidates.contains { $0.start == beginning }
     candidates.sort(by: Incident.isWorse)
     for index in candidates.indices {

@@ -67,6 +67,10 @@ struct RevertInput: Sendable {
   var overwrites: Bool = false
   /// Whether the plan only lists differences. It then tolerates a new cluster IP.
   var isComparison: Bool = false
+  /// Whether an owner would make the writes, and so the plan must not adapt them.
+  var isByOwner: Bool = false
+  /// The flags that a printed `revert` needs.
+  var commandFlags: String = ""
   /// The revision to restore, or the first one that is undone.
   var targetRevision: Revision = 0
   /// The autoscalers of the namespace that are not subjects.

@@ -6,7 +6,8 @@ import KubernetesCore
 extension RevertPlanner {
   /// Records a subject that a controller maintains. Returns false for any other.
   mutating func leaveToController(_ subject: RevertSubject) -> Bool {
-    guard Regeneration.covers(subject) else { return false }
+    // No operator runs in a fork, so an owner's target includes the operator's objects.
+    guard !input.isByOwner, Regeneration.covers(subject) else { return false }
     let owner = subject.target?.meta.controller ?? subject.current?.meta.controller
     if let owner, subject.role == .named {
       skip(

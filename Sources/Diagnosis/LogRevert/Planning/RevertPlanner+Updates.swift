@@ -117,7 +117,8 @@ extension RevertPlanner {
     _ subject: RevertSubject, _ current: JSONValue, from present: JSONValue, to desired: JSONValue
   ) {
     var desired = desired
-    if subject.reference.isClaim, desired.at("spec", "resources") != present.at("spec", "resources")
+    if subject.reference.isClaim, !input.isByOwner,
+      desired.at("spec", "resources") != present.at("spec", "resources")
     {
       tolerate(subject, "keeps its present size, because a volume cannot shrink")
       desired.set(present.at("spec", "resources"), at: "spec", "resources")

@@ -122,7 +122,7 @@ struct RevertPlanner {
     skip(
       subject,
       "\(state), and is cluster-scoped; run `taffrail revert \(object) --to "
-        + "\(input.targetRevision)`")
+        + "\(input.targetRevision)\(input.commandFlags)`")
   }
 
   // MARK: Creates

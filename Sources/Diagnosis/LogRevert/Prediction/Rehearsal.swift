@@ -10,7 +10,7 @@ import PastCluster
 
 /// The result of applying a plan to a fork with the executor that applies it to the cluster.
 struct Rehearsal: Sendable {
-  private static let settleTimeout: Duration = .seconds(120)
+  static let settleTimeout: Duration = .seconds(120)
 
   var forecast: Forecast = Forecast()
   var observed: ObservedDeletions = ObservedDeletions()
@@ -18,27 +18,35 @@ struct Rehearsal: Sendable {
   var deletedObjects: [ObjectReference: JSONValue] = [:]
   /// The fields that made an update invalid, for objects that are valid as new ones.
   var immutableFields: [ObjectReference: [String]] = [:]
+  var stuckPods: [StuckPod] = []
 
   static func run(_ plan: RevertPlan, _ input: RevertInput, in state: PastState, logger: Logger)
     async throws -> Rehearsal
   {
+    try await withFork(of: state, logger: logger) { try await run(plan, input, in: $0, $1) }
+  }
+
+  /// Passes a new fork and its administrator's client to `body`, and stops both afterwards.
+  static func withFork<Value>(
+    of state: PastState, logger: Logger, _ body: (Fork, HTTPSClient) async throws -> Value
+  ) async throws -> Value {
     let fork = try await Fork.start(state, options: ForkOptions(), logger: logger)
     do {
-      let rehearsal = try await run(plan, input, in: fork)
+      let client = try HTTPSClient(
+        configuration: fork.configuration, options: .init(userAgent: RevertExecutor.userAgent))
+      defer { client.shutDown() }
+      let value = try await body(fork, client)
       await fork.stop()
-      return rehearsal
+      return value
     } catch {
       await fork.stop()
       throw error
     }
   }
 
-  private static func run(_ plan: RevertPlan, _ input: RevertInput, in fork: Fork) async throws
-    -> Rehearsal
+  static func run(_ plan: RevertPlan, _ input: RevertInput, in fork: Fork, _ client: HTTPSClient)
+    async throws -> Rehearsal
   {
-    let client = try HTTPSClient(
-      configuration: fork.configuration, options: .init(userAgent: RevertExecutor.userAgent))
-    defer { client.shutDown() }
     let executor = RevertExecutor(
       client: client, waiting: .untilIdle { await fork.settle(timeout: settleTimeout) },
       report: { _ in })
@@ -73,6 +81,10 @@ extension Rehearsal {
     let findings = Consequences(outcome).findings
     forecast.consequences = findings.filter { !$0.kind.has(.restatedByRevert) }
       .map { "\($0.subject): \($0.message)" }
+    stuckPods = StuckPod.all(in: outcome, after: Set(plan.steps.map(\.reference)))
+    forecast.consequences += stuckPods.filter { $0.revision != nil }.map {
+      "\($0.reference): stays unready with the former template until you delete the pod"
+    }
     forecast.notSimulated = outcome.notSimulated
     addDeletions(in: outcome, after: plan)
     let isApplied = applied.applied == plan.steps.count

@@ -1,4 +1,3 @@
-import CauseSearch
 import ChangeOwners
 import Keyspace
 import LogHistory
@@ -13,7 +12,7 @@ extension RevertReader {
     var writes = try await marked(outerWrites(to: subjects, for: request))
     let last = Dictionary(writes.map { ($0.event.key, $0) }) { newest, _ in newest }.values
     if case .undo(let changes) = request { writes = try await marked(changes) }
-    let ownership = Ownership(in: source)
+    let ownership = Ownership(in: source, cluster: cluster)
     let origins = try await ownership.origins(of: Array(last))
     // An object that needs no write was restored by an earlier run, or by its owner.
     for write in last.map(\.event) where origins[write.version]?.author != .owner {
@@ -21,9 +20,13 @@ extension RevertReader {
     }
     var healings = try await ownership.healings(
       of: writes.filter { restored.contains($0.event.key) }, restored: restored)
-    for (index, healing) in healings.enumerated() where healing.undo?.command != nil {
-      healings[index].undo?.notes += try await UndoAdvice.warnings(
-        undoingRunsOf: healing.undone, in: source, ownership)
+    var advisor = UndoAdvisor()
+    advisor.disclosure = .masked
+    for (index, healing) in healings.enumerated() {
+      guard let lasting = healing.lasting else { continue }
+      healings[index].undo = try await advisor.undo(
+        UndoInquiry(
+          lasting, cluster: cluster, field: nil, judge: UndoJudge(source: source, fault: nil)))
     }
     return healings
   }

@@ -2,6 +2,7 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import LogHistory
+import RecordedLog
 
 // Reads which pods started with the versions that a revert has undone.
 extension RevertReader {
@@ -18,7 +19,11 @@ extension RevertReader {
     }
     var found: [StaleWorkload] = []
     let admissions = try await staleAdmissions(after: input)
-    let byNamespace = Dictionary(grouping: subjects) { $0.reference.namespace ?? "" }
+    let isUpstream = source.recording?.cluster.foreign != nil
+    let sets = input.subjects.filter {
+      isUpstream && $0.wasWritten && $0.reference.resource == "statefulsets.apps"
+    }
+    let byNamespace = Dictionary(grouping: subjects + sets) { $0.reference.namespace ?? "" }
       .merging(admissions.mapValues { _ in [] }, uniquingKeysWith: +)
     for (namespace, subjects) in byNamespace.sorted(by: { $0.key < $1.key }) {
       let pods = try await objects(.pods, in: namespace, at: .max).values.map(CoreV1.Pod.init)
@@ -30,13 +35,38 @@ extension RevertReader {
       {
         inputs += try await staleInputs(of: subject, since: input.targetRevision)
       }
-      guard !inputs.isEmpty || admissions[namespace] != nil else { continue }
+      var outdated: Set<String> = []
+      for set in sets where set.reference.namespace == namespace {
+        outdated.formUnion(try await outdatedPods(of: set, among: pods))
+      }
+      guard !inputs.isEmpty || !outdated.isEmpty || admissions[namespace] != nil else { continue }
       var owners: [String: JSONValue] = [:]
       for resource in StaleWorkload.ownerResources {
         owners.merge(try await objects(resource, in: namespace, at: .max)) { $1 }
       }
       found += StaleWorkload.find(
-        among: pods, inputs: inputs, admissions: admissions[namespace] ?? [:], owners: owners)
+        among: pods, inputs: inputs, admissions: admissions[namespace] ?? [:], owners: owners,
+        outdated: outdated, isUpstream: isUpstream)
+    }
+    return found
+  }
+
+  /// Returns the UIDs of a StatefulSet's unready pods that were created under another template. Its
+  /// status may not have followed the revert yet.
+  private func outdatedPods(of set: RevertSubject, among pods: [CoreV1.Pod]) async throws
+    -> [String]
+  {
+    guard let present = set.current.map(AppsV1.StatefulSet.init) else { return [] }
+    var found: [String] = []
+    for pod in pods where !pod.isReady && pod.metadata.controller?.uid == present.metadata.uid {
+      let key = set.reference.sibling("pods", pod.metadata.name).prefix
+      guard
+        let creation = try await source.lastChange(of: key, notAfter: .max)?.event.createRevision,
+        let then = try await source.lastChange(of: set.reference.prefix, notAfter: creation)?.event
+          .object,
+        AppsV1.StatefulSet(then).spec.template.json != present.spec.template.json
+      else { continue }
+      found.append(pod.metadata.uid)
     }
     return found
   }

@@ -1,3 +1,4 @@
+import ChangeOwners
 import JSONDocument
 import Keyspace
 import KubernetesClient
@@ -13,6 +14,8 @@ struct RevertReader: Sendable {
 
   let source: any LogSource
   let client: any KubernetesClient
+  /// The cluster that printed commands name.
+  var cluster: CommandTarget = .unknown
 
   /// Returns everything that the planner needs for `request`.
   func input(for request: RevertRequest) async throws -> RevertInput {
@@ -25,6 +28,7 @@ struct RevertReader: Sendable {
     try await addLastVersions(to: &input)
     try await addLiveFacts(to: &input)
     input.isRecording = source.recording != nil
+    input.commandFlags = source.commandFlags + source.revertFlags(for: cluster)
     input.unrecordedResources = Set((source.recording?.cluster.withheld ?? [:]).keys)
       .subtracting(BuiltInResources.all.filter { !$0.namespaced }.map(\.groupResource)).sorted()
     return input

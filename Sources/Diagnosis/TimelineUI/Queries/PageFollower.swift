@@ -30,6 +30,7 @@ actor PageFollower {
     defer { isBusy = false }
     if follower == nil {
       var options = FindingFollower.Options(namespace: namespace, gate: FindingGate())
+      options.rehearsesUndos = false
       options.marksChanges = true
       (options.diagnosisBudget, options.replayBudget) = (.seconds(3), .seconds(30))
       follower = FindingFollower(options, resuming: try await Self.past(of: namespace, in: history))

@@ -3,6 +3,7 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import LogHistory
+import LogRevert
 import LogTools
 
 /// The change behind an incident, as the banner shows it.
@@ -46,7 +47,7 @@ extension PageQueries {
       }
       let cause: IncidentCause
       do {
-        cause = try await Self.cause(of: incident, in: workload, history)
+        cause = try await self.cause(of: incident, in: workload, history)
       } catch let error as LogToolError where error.kind == .compacted {
         continue
       }
@@ -58,7 +59,7 @@ extension PageQueries {
 
   /// Asks about the present, as `why` does. The middle of a past incident has more evidence than
   /// its start, unless the repair has begun.
-  private static func cause(of incident: Lane.Incident, in workload: Key, _ history: some LogSource)
+  private func cause(of incident: Lane.Incident, in workload: Key, _ history: some LogSource)
     async throws -> IncidentCause
   {
     guard let object = LogHistory.ObjectReference(key: workload) else { return IncidentCause() }
@@ -66,7 +67,11 @@ extension PageQueries {
     for revision in [incident.end.map { (start + $0.revision) / 2 } ?? .max, start] {
       var question = Question()
       question.isKnownToFail = revision == start
-      let answer = try await history.diagnosis(of: object, at: revision, question).answer
+      question.cluster = commandTarget
+      let answer = try await UndoAdvisor().diagnosis(
+        of: object, at: revision, question, in: history
+      )
+      .answer
       guard let failure = answer.failure,
         [.max, start].contains(revision) || answer.change?.event.revision ?? .max <= start
       else { continue }

@@ -24,7 +24,11 @@ struct PageQueries: Sendable {
   /// By workload and the revision at which its incident began.
   let incidentCauses: RecentValues<String, IncidentCause> = RecentValues(capacity: 256)
 
-  init(cluster: PageSource) { self.cluster = cluster }
+  let commandTarget: CommandTarget
+
+  init(cluster: PageSource, commandTarget: CommandTarget) {
+    (self.cluster, self.commandTarget) = (cluster, commandTarget)
+  }
 
   func run(_ query: PageQuery, _ parameters: PageParameters) async throws -> JSONValue {
     switch query {

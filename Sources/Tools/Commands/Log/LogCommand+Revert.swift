@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChangeOwners
 import ClusterChecks
 import ClusterReader
 import Foundation
@@ -44,7 +45,7 @@ extension LogCommand {
     var allowDataLoss: Bool = false
     @Flag(help: "Overwrite conflicting later changes, and replace immutable objects.")
     var overwrite: Bool = false
-    @Flag(help: "Restart the workloads whose pods still hold a reverted value or a dead token.")
+    @Flag(help: "Replace the pods that still hold a reverted value or a dead token, or are stuck.")
     var restart: Bool = false
     @Option(
       help: ArgumentHelp("How long to wait for a terminating object.", valueName: "duration"))
@@ -152,7 +153,9 @@ extension LogCommand {
     private func reverter(_ opened: OpenedLog, _ client: HTTPSClient) -> Reverter {
       var logger = Logger(label: "taffrail.log.revert")
       logger.logLevel = .critical
-      return Reverter(source: opened.source, client: client, logger: logger)
+      return Reverter(
+        source: opened.source, client: client, cluster: CommandTarget(opened.kubeconfig),
+        logger: logger)
     }
 
     private func approve(

@@ -1,7 +1,9 @@
 import ArgumentParser
 import CauseSearch
+import GitHistory
 import KubernetesClient
 import KubernetesCore
+import LogRevert
 import LogTools
 import RecordedLog
 
@@ -15,13 +17,27 @@ extension LogCommand {
         statuses, Events and checks report, and the chains of causes behind the object's last write. \
         With -o json, each line is a write of those chains, and the first also has "answer" and \
         "reasons".
+
+        The undo of a Helm release or a Git commit is printed only after a rehearsal in a copy of \
+        the cluster has lost no data. The commit behind a sync of Argo CD or Flux needs --repo.
         """)
 
     @OptionGroup var target: LogObjectOptions
     @Flag(help: "Also consider operators' reports, autoscaling, and nodes that come and go.")
     var routine: Bool = false
+    @Option(
+      help: ArgumentHelp(
+        "Find the guilty commit in this Git clone, which is only read.", valueName: "directory"))
+    var repo: String?
 
     func run() async throws {
+      var advisor = UndoAdvisor()
+      advisor.disclosure = .masked
+      do {
+        if let repo { advisor.clone = try await GitClone(directory: repo) }
+      } catch let error as GitError {
+        throw LogOutput.usageError("--repo needs a Git clone: \(error)")
+      }
       let (log, object, revision) = try await target.open()
       let source = log.source
       let chains = try await source.chains(of: object, at: revision)
@@ -29,7 +45,8 @@ extension LogCommand {
       question.includesRoutine = routine
       question.secrets = log.secretSource
       if revision == .max { question.log = log.kubeconfig.map(Self.logReader) }
-      let diagnosis = try await source.diagnosis(of: object, at: revision, question)
+      question.cluster = target.log.commandTarget(for: log)
+      let diagnosis = try await advisor.diagnosis(of: object, at: revision, question, in: source)
       if target.output == .json {
         var links = chains.flatMap { TraceText.json($0, withParents: false) }
         if !links.isEmpty {

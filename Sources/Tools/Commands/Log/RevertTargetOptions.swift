@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChangeOwners
 import Foundation
 import Keyspace
 import KubernetesCore
@@ -123,8 +124,8 @@ struct RevertTargetOptions: ParsableArguments {
     return "This is only part of change \(set.firstRevision) (\(set.title)), which also wrote "
       + names.prefix(3).joined(separator: ", ")
       + (names.count > 3 ? " and \(names.count - 3) more" : "")
-      + ". `taffrail revert --change \(set.firstRevision)\(log.source.commandFlags)` undoes "
-      + "all of it."
+      + ". `taffrail revert --change \(set.firstRevision)\(log.source.commandFlags)"
+      + "\(log.source.revertFlags(for: CommandTarget(log.kubeconfig)))` undoes all of it."
   }
 
   /// Returns the selection and its description.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChangeOwners
 import Foundation
 import KubernetesClient
 import LogTools
@@ -57,7 +58,8 @@ struct UICommand: AsyncParsableCommand {
     case .local(_, let home): kubeconfig = try KubeConfiguration.load(path: home.kubeconfig)
     }
     kubeconfig.namespace = namespace ?? kubeconfig.namespace
-    return try await TimelineServer.start(kubeconfig: kubeconfig, port: port ?? 0, token: token())
+    return try await TimelineServer.start(
+      kubeconfig: kubeconfig, target: CommandTarget(kubeconfig), port: port ?? 0, token: token())
   }
 
   private func serve(recordingIn directory: String) async throws -> TimelineServer {

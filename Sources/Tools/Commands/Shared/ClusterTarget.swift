@@ -44,7 +44,7 @@ struct ClusterTarget: ParsableArguments {
   }
 
   /// The file that kubectl reads without `KUBECONFIG`.
-  private static var personalKubeconfig: String {
+  static var personalKubeconfig: String {
     (ProcessInfo.processInfo.environment["HOME"] ?? "") + "/.kube/config"
   }
 

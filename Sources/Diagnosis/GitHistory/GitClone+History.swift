@@ -1,0 +1,149 @@
+import ChangeOwners
+import Foundation
+
+/// The commits of a branch since the last sync that succeeded.
+package struct BranchHistory: Sendable {
+  /// The oldest first.
+  package var commits: [GitCommit]
+  /// By commit, the files that it changed and the application does not read.
+  fileprivate var otherFiles: [String: [ChangedFile]]
+}
+
+/// A file of a commit, with the IDs of its contents.
+private struct ChangedFile: Sendable {
+  var path: String
+  var old: String
+  var new: String
+}
+
+extension GitClone {
+  private static let maximumCommits: Int = 2_000
+  private static let maximumBytes: Int = 64 << 20
+  /// A larger file counts as unchanged.
+  private static let maximumFileBytes: Int = 2 << 20
+  /// The files that can name others outside their directory.
+  private static let indexFiles: Set<Substring> = [
+    "Chart.yaml", "Kustomization", "kustomization.yaml", "kustomization.yml",
+  ]
+
+  package func history(of source: GitSource, on branch: Branch) async throws -> BranchHistory {
+    let limit = ["--no-merges", "--max-count=\(Self.maximumCommits + 1)"]
+    let start = source.from.map { ["^" + $0] } ?? []
+    let synced = Set(try await git.lines(["rev-list"] + limit + [source.to] + start + ["--"]))
+    let fields = try await git.lines(
+      ["log", "-z", "--topo-order", "--raw", "--root", "--no-renames", "--no-abbrev", "--no-color"]
+        + ["--format=%x01%H%x01%an%x01%s"] + limit + [branch.tip] + start + ["--"])
+    var entries: [(commit: GitCommit, files: [ChangedFile])] = []
+    var rest = fields[...]
+    while let field = rest.popFirst() {
+      let header = field.split(separator: "\u{1}", maxSplits: 3, omittingEmptySubsequences: false)
+      let raw = field.split(separator: " ")
+      if header.count == 4 {
+        let hash = String(header[1])
+        let commit = GitCommit(
+          hash: hash, author: String(header[2]), subject: String(header[3]),
+          isSynced: synced.contains(hash))
+        entries.append((commit, []))
+      } else if raw.count == 5, let path = rest.popFirst(), !entries.isEmpty {
+        entries[entries.count - 1].files.append(
+          ChangedFile(path: path, old: String(raw[2]), new: String(raw[3])))
+      }
+    }
+    guard entries.count <= Self.maximumCommits else {
+      throw GitError("more than \(Self.maximumCommits) commits follow the last sync that succeeded")
+    }
+    var reach: Set<String> = []
+    for commit in [source.to, source.from].compactMap(\.self) {
+      reach.formUnion(try await paths(readFrom: source.paths, at: commit))
+    }
+    func isRead(_ file: ChangedFile) -> Bool { Self.path(file.path, isIn: reach) }
+    let contents = try await texts(of: entries.flatMap(\.files).filter(isRead))
+    var history = BranchHistory(commits: [], otherFiles: [:])
+    for var (commit, files) in entries.reversed() {
+      let split = files.partition(by: isRead)
+      commit.edits = Self.edits(in: Array(files[split...]), contents)
+      history.commits.append(commit)
+      history.otherFiles[commit.hash] = Array(files[..<split])
+    }
+    return history
+  }
+
+  /// Returns the edits of some commits in files that the application does not read.
+  package func otherEdits(of commits: [GitCommit], in history: BranchHistory) async throws
+    -> [SourceEdit]
+  {
+    let files = commits.map { history.otherFiles[$0.hash] ?? [] }
+    let contents = try await texts(of: files.flatMap(\.self))
+    return files.flatMap { Self.edits(in: $0, contents) }
+  }
+
+  private static func edits(in files: [ChangedFile], _ contents: [String: String]) -> [SourceEdit] {
+    SourceEdit.all(in: files.map { ($0.path, contents[$0.old], contents[$0.new]) })
+  }
+
+  /// Returns some paths with the bases, components and local charts that they lead to.
+  private func paths(readFrom start: [String], at commit: String) async throws -> Set<String> {
+    var indexes: [(path: String, id: String)] = []
+    for entry in try await git.lines("ls-tree", "-r", "-z", commit) {
+      let parts = entry.split(separator: "\t", maxSplits: 1)
+      guard parts.count == 2, Self.indexFiles.contains(parts[1].split(separator: "/").last ?? ""),
+        let id = parts[0].split(separator: " ").last
+      else { continue }
+      indexes.append((String(parts[1]), String(id)))
+    }
+    var reach = Set(start.map(Self.normalized))
+    while true {
+      let split = indexes.partition { Self.path($0.path, isIn: reach) }
+      let found = Array(indexes[split...])
+      guard !found.isEmpty else { return reach }
+      indexes.removeLast(found.count)
+      let contents = try await texts(found.map(\.id))
+      for (path, id) in found {
+        let words = (contents[id] ?? "").split { $0.isWhitespace || "\"',[]{}=".contains($0) }
+        for word in words.map({ $0.trimmingPrefix("file://") }) where word.contains("..") {
+          reach.insert(Self.normalized("\(path)/../\(word)"))
+        }
+      }
+    }
+  }
+
+  private static func path(_ path: String, isIn reach: Set<String>) -> Bool {
+    let parts = path.split(separator: "/")
+    return (0...parts.count).contains { reach.contains(parts.prefix($0).joined(separator: "/")) }
+  }
+
+  private static func normalized(_ path: String) -> String {
+    path.split(separator: "/").reduce(into: [Substring]()) { parts, part in
+      if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }
+    }.joined(separator: "/")
+  }
+
+  private func texts(of files: [ChangedFile]) async throws -> [String: String] {
+    try await texts(files.flatMap { [$0.old, $0.new] })
+  }
+
+  /// Returns the contents of files by ID.
+  private func texts(_ ids: [String]) async throws -> [String: String] {
+    func input(_ ids: some Sequence<String>) -> String { ids.map { $0 + "\n" }.joined() }
+    let known = Set(ids.filter { $0.contains { $0 != "0" } })
+    let sizes = try await git.lines(["cat-file", "--batch-check"], input: input(known))
+      .map { $0.split(separator: " ") }.compactMap { words -> (id: String, size: Int)? in
+        guard words.count == 3, words[1] == "blob", let size = Int(words[2]),
+          size <= Self.maximumFileBytes
+        else { return nil }
+        return (String(words[0]), size)
+      }
+    guard sizes.map(\.size).reduce(0, +) <= Self.maximumBytes else {
+      throw GitError("the commits change more than \(Self.maximumBytes >> 20) MiB of files")
+    }
+    // Each content follows a header line, and precedes a line break.
+    var rest = try await git.bytes(["cat-file", "--batch"], input: input(sizes.map(\.id)))[...]
+    var contents: [String: String] = [:]
+    for (id, size) in sizes {
+      rest = rest.drop { $0 != 10 }.dropFirst()
+      contents[id] = String(decoding: rest.prefix(size), as: UTF8.self)
+      rest = rest.dropFirst(size + 1)
+    }
+    return contents
+  }
+}

@@ -1,0 +1,100 @@
+import JSONDocument
+import KubernetesCore
+import YAMLDocument
+
+/// The kind and name with which a manifest declares an object.
+package struct ManifestName: Sendable, Hashable, CustomStringConvertible {
+  let kind: String
+  let name: String
+
+  package var description: String { "\(kind) \(name)" }
+
+  package init?(_ object: JSONValue?) {
+    guard let object else { return nil }
+    (kind, name) = (CoreV1.Pod(object).kind, object.meta.name)
+    // Kustomize's own files have a kind, and may have a name.
+    if kind.isEmpty || name.isEmpty
+      || object["apiVersion"]?.stringValue?.hasPrefix("kustomize.config.k8s.io/") == true
+    {
+      return nil
+    }
+  }
+
+  /// Whether the manifest can become an object, whose name may have gained a prefix or a suffix.
+  func mayDeclare(_ object: ManifestName) -> Bool {
+    kind == object.kind && "-\(object.name)-".contains("-\(name)-")
+  }
+}
+
+/// The change of one value in one file of a commit. Pure.
+package struct SourceEdit: Sendable, Hashable {
+  private struct Place: Hashable {
+    var file: String
+    var object: ManifestName?
+    /// Tells apart the documents of a file that have the same `object`.
+    var index: Int
+  }
+
+  package var file: String
+  /// Nil in a file that is no manifest, such as a chart's values or templates.
+  package var object: ManifestName?
+  package var field: FieldEdit
+
+  /// Whether it adds a whole manifest, which its revert would remove.
+  package var addsManifest: Bool { object != nil && field.path.isEmpty && field.old == nil }
+
+  /// - Parameter files: The contents before and after a commit; nil if the file is absent.
+  package static func all(in files: [(path: String, old: String?, new: String?)]) -> [SourceEdit] {
+    var before = documents(of: files.map { ($0.path, $0.old) })
+    let after = documents(of: files.map { ($0.path, $0.new) })
+    let places = Set(after.map(\.place))
+    var edits: [SourceEdit] = []
+    func add(_ place: Place, _ old: JSONValue?, _ new: JSONValue?) {
+      edits += FieldEdit.all(from: old, to: new).map {
+        SourceEdit(file: place.file, object: place.object, field: $0)
+      }
+    }
+    for (place, value) in after {
+      // A manifest may have moved to another file.
+      let index =
+        before.firstIndex { $0.place == place }
+        ?? before.firstIndex {
+          place.object != nil && $0.place.object == place.object && !places.contains($0.place)
+        }
+      add(place, index.map { before.remove(at: $0).value }, value)
+    }
+    for (place, value) in before { add(place, value, nil) }
+    return edits
+  }
+
+  private static func documents(of files: [(path: String, text: String?)])
+    -> [(place: Place, value: JSONValue)]
+  {
+    files.flatMap { path, text in
+      var counts: [ManifestName?: Int] = [:]
+      return (text.map { values(in: $0, at: path) } ?? []).map { value in
+        let name = ManifestName(value)
+        counts[name, default: 0] += 1
+        return (Place(file: path, object: name, index: counts[name] ?? 0), value)
+      }
+    }
+  }
+
+  private static func values(in text: String, at path: String) -> [JSONValue] {
+    let isTemplate = text.contains("{{") && "/\(path)".contains("/templates/")
+    if !isTemplate, let documents = try? YAMLReader.readStream(text.utf8) {
+      let values = documents.map(\.value).filter { !$0.isNull }
+      if values.allSatisfy({ $0.objectValue != nil || $0.arrayValue != nil }) {
+        return values.flatMap { $0["kind"] == "List" ? $0["items"]?.arrayValue ?? [] : [$0] }
+      }
+    }
+    // Any other text becomes the values of its lines, by the word before their colon or equals sign.
+    var lines: JSONValue = [:]
+    for line in text.split(whereSeparator: \.isNewline) {
+      let parts = line.drop { " \t-".contains($0) }.split(maxSplits: 1) { ":=".contains($0) }
+      let key = parts.count == 2 ? "line " + parts[0] : "line"
+      lines[key] = .string((lines[key]?.stringValue ?? "") + (parts.last ?? "") + "\n")
+    }
+    return [lines]
+  }
+}

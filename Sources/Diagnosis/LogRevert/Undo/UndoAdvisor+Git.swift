@@ -1,0 +1,114 @@
+import ChangeOwners
+import GitHistory
+import JSONDocument
+import KubernetesCore
+import LogHistory
+import UserText
+
+// The log knows the field and the ends of the sync. Only a clone knows the commit.
+extension UndoAdvisor {
+  /// The most sets of commits whose revert is rehearsed.
+  private static let maximumRehearsals: Int = 4
+
+  func gitUndo(_ inquiry: UndoInquiry, _ git: GitSource) async throws -> OwnerUndo {
+    let event = inquiry.write.event
+    let write = try await inquiry.source.lastChange(of: event.key, notAfter: event.revision)
+    let facts = SyncFacts(write ?? inquiry.write, git, naming: inquiry.field, disclosure)
+    guard let clone else {
+      return OwnerUndo(
+        notes: facts.notes + [
+          "`taffrail why` with `--repo CLONE` finds the commit, and rehearses its revert."
+        ])
+    }
+    var undo: OwnerUndo
+    do { undo = try await revert(facts, inquiry, git, in: clone) } catch let error as GitError {
+      undo = OwnerUndo(notes: ["No undo is offered: \(error)."])
+    }
+    if undo.command == nil { undo.notes += facts.notes }
+    return undo
+  }
+
+  private func revert(
+    _ facts: SyncFacts, _ inquiry: UndoInquiry, _ git: GitSource, in clone: GitClone
+  ) async throws -> OwnerUndo {
+    let branch = try await clone.branch(of: git)
+    let history = try await clone.history(of: git, on: branch)
+    let search = CommitSearch(history.commits)
+    let origins = facts.fields.map { field in
+      (field: field, origin: facts.name.map { search.origin(of: field, in: $0) } ?? .unknown)
+    }
+    var candidates: [[GitCommit]] = []
+    for case (_, .commits(let commits)) in origins where !candidates.contains(commits) {
+      candidates.append(commits)
+    }
+    let doubts = origins.filter { !$0.field.path.contains("metadata") || candidates.isEmpty }
+      .compactMap { Self.doubt(about: $0.origin) }
+    let start = try await inquiry.run(containing: inquiry.write).first ?? inquiry.write
+    let objects = try await inquiry.objects(at: start.event.revision - 1)
+    var objections: [String] = []
+    for commits in candidates.prefix(Self.maximumRehearsals) {
+      let verdict = try await inquiry.verdict(on: search.target(reverting: commits, in: objects))
+      // Without a test, only the files can single a commit out.
+      if verdict.healing == .untested, candidates.count > 1 || !doubts.isEmpty {
+        objections = [
+          "No undo is offered: a copy of the cluster cannot test which commit is the cause."
+        ]
+        objections += candidates.map { "It may be \(Self.describe($0.suffix(1)))." }
+        break
+      }
+      let others = try await clone.otherEdits(of: commits, in: history)
+      var objection = verdict.objection ?? Self.objection(toReverting: others)
+      if objection == nil, try await !clone.revertsCleanly(commits, on: branch) {
+        objection = "would conflict with later commits"
+      }
+      if let objection {
+        let note = "No undo is offered: reverting \(Self.describe(commits)) \(objection)."
+        guard verdict.healing == .remains else {
+          return OwnerUndo(notes: [note, "Restore the value in a new commit instead."])
+        }
+        objections.append(note)
+        continue
+      }
+      let notes = Self.notes(on: commits, besides: others) + verdict.notes + branch.notes
+      return OwnerUndo(
+        command: clone.revertCommand(of: commits, on: branch),
+        notes: notes + ["Then push: `\(branch.push)`"] + inquiry.followUp(of: verdict))
+    }
+    let unknown = ["No undo is offered: no commit of the sync is seen to set that value."]
+    return OwnerUndo(notes: (objections + doubts).isEmpty ? unknown : objections + doubts.prefix(1))
+  }
+
+  private static func doubt(about origin: CommitSearch.Origin) -> String? {
+    switch origin {
+    case .commits: nil
+    case .repaired(let commit): "The value is back since \(describe([commit])); wait for its sync."
+    case .ambiguous(let commits): "Any of these may have set the value: \(describe(commits))."
+    case .unknown: "No commit of the sync is seen to set one of the values."
+    }
+  }
+
+  /// The log cannot tell what the removal of another application's manifests would delete.
+  private static func objection(toReverting others: [SourceEdit]) -> String? {
+    let added = others.filter(\.addsManifest).compactMap(\.object?.description)
+    return added.isEmpty
+      ? nil : "would also remove \(RevertPlanner.list(added)) from another application's files"
+  }
+
+  private static func notes(on commits: [GitCommit], besides others: [SourceEdit]) -> [String] {
+    let files = Set(others.map(\.file)).sorted()
+    return ["The value came with \(describe(commits.suffix(1)))."]
+      + (commits.count > 1 ? ["It was changed again by \(describe(commits.dropLast()))."] : [])
+      + (files.isEmpty
+        ? []
+        : [
+          "Check first: the revert also changes \(RevertPlanner.list(files)), which was not rehearsed."
+        ])
+  }
+
+  private static func describe(_ commits: some Sequence<GitCommit>) -> String {
+    RevertPlanner.list(
+      commits.map {
+        "commit \($0.shortHash) by \($0.author.prefix(100)), \"\($0.subject.prefix(200))\""
+      })
+  }
+}
