@@ -11,6 +11,12 @@ package struct UndoProposal: Sendable, Hashable {
     case commit(GitSource)
   }
 
+  /// The flag with which a command takes its fields back from other field managers.
+  package struct Force: Sendable, Hashable {
+    package var manager: String
+    package var flag: String
+  }
+
   /// Nil if the log does not show the target state.
   package var method: Method?
   /// Sentences that hold with any repair, or stand in for a method.
@@ -19,6 +25,7 @@ package struct UndoProposal: Sendable, Hashable {
   package var commandNotes: [String] = []
   /// The repair to advise if the method's command is withheld.
   package var alternative: String?
+  package var force: Force?
   var prunes: Bool = true
   /// By key, the text in an annotation or label that exempts an object from deletion.
   var retentionMarks: [String: String] = [:]

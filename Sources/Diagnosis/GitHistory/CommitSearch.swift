@@ -58,12 +58,17 @@ package struct CommitSearch: Sendable {
   /// Returns the objects after the revert of some commits. A difference that they may explain
   /// counts as theirs.
   ///
-  /// - Parameter objects: With their versions from before the sync as the targets.
-  package func target(reverting reverted: [GitCommit], in objects: [TargetObject]) -> [TargetObject]
-  {
+  /// - Parameters:
+  ///   - objects: With their versions from before the sync as the targets.
+  ///   - built: The edits that the revert takes back from the built manifests, if they are known.
+  package func target(
+    reverting reverted: [GitCommit], in objects: [TargetObject], built: [SourceEdit]? = nil
+  ) -> [TargetObject] {
     let hashes = Set(reverted.map(\.hash))
-    let own = reverted.flatMap(\.edits)
-    let others = commits.filter { !hashes.contains($0.hash) }.flatMap(\.edits)
+    let own = built ?? reverted.flatMap(\.edits)
+    // A part that is no longer included takes along the manifests of other commits.
+    let changesParts = own.contains(where: \.changesParts)
+    let others = commits.filter { !changesParts && !hashes.contains($0.hash) }.flatMap(\.edits)
     let differences = objects.flatMap { object in
       FieldEdit.all(from: object.target, to: object.present).filter(\.isDeclarable)
         .map { (field: $0, name: object.name) }
@@ -71,7 +76,7 @@ package struct CommitSearch: Sendable {
     // An input with no visible effect, such as a chart's switch, may have had any.
     let hasUnknownEffect = own.contains { edit in
       edit.object == nil
-        && (edit.field.new?.objectValue != nil
+        && (changesParts || edit.field.new?.objectValue != nil
           || !differences.contains { edit.explains($0.field, in: $0.name) })
     }
     return objects.map { object in
@@ -123,6 +128,10 @@ package struct CommitSearch: Sendable {
         start = synced.count == 1 ? synced.first : nil
       }
       guard let start else { return nil }
+      // One word can be chance, unless its key agrees or no other commit is a candidate.
+      let isAlone = commits.count { $0.isSynced && !$0.edits.isEmpty } == 1
+      let hasKey = field.path.isEmpty || edit.field.path.last == field.path.last
+      guard edit.object != nil || hits == 2 || isAlone || hasKey else { return nil }
       var chain = [links[start]]
       for link in links.dropFirst(start + 1) where link.field.old == chain.last?.field.new {
         chain.append(link)

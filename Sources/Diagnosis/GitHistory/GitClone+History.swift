@@ -5,6 +5,7 @@ import Foundation
 package struct BranchHistory: Sendable {
   /// The oldest first.
   package var commits: [GitCommit]
+  package let trial: TrialRepository
   /// By commit, the files that it changed and the application does not read.
   fileprivate var otherFiles: [String: [ChangedFile]]
 }
@@ -18,6 +19,8 @@ private struct ChangedFile: Sendable {
 
 extension GitClone {
   private static let maximumCommits: Int = 2_000
+  /// The most commits that are built one by one. With more, their files are compared.
+  private static let maximumBuilds: Int = 50
   private static let maximumBytes: Int = 64 << 20
   /// A larger file counts as unchanged.
   private static let maximumFileBytes: Int = 2 << 20
@@ -52,16 +55,24 @@ extension GitClone {
     guard entries.count <= Self.maximumCommits else {
       throw GitError("more than \(Self.maximumCommits) commits follow the last sync that succeeded")
     }
-    var reach: Set<String> = []
-    for commit in [source.to, source.from].compactMap(\.self) {
-      reach.formUnion(try await paths(readFrom: source.paths, at: commit))
+    var (reach, isLocal): (Set<String>, Bool) = ([], true)
+    for commit in Set([branch.tip, source.to, source.from].compactMap(\.self)) {
+      let found = try await paths(readFrom: source.paths, at: commit)
+      (reach, isLocal) = (reach.union(found.reach), isLocal && found.isLocal)
     }
     func isRead(_ file: ChangedFile) -> Bool { Self.path(file.path, isIn: reach) }
     let contents = try await texts(of: entries.flatMap(\.files).filter(isRead))
-    var history = BranchHistory(commits: [], otherFiles: [:])
+    let trial = try await TrialRepository(of: git, source, isBuildable: isLocal)
+    var history = BranchHistory(commits: [], trial: trial, otherFiles: [:])
+    let builds = entries.count { $0.files.contains(where: isRead) } <= Self.maximumBuilds
     for var (commit, files) in entries.reversed() {
       let split = files.partition(by: isRead)
       commit.edits = Self.edits(in: Array(files[split...]), contents)
+      if builds, split < files.count, let new = try await trial.manifests(at: commit.hash),
+        let old = try await trial.manifests(at: commit.hash + "^")
+      {
+        commit.edits = TrialRepository.edits(from: old, to: new)
+      }
       history.commits.append(commit)
       history.otherFiles[commit.hash] = Array(files[..<split])
     }
@@ -81,8 +92,11 @@ extension GitClone {
     SourceEdit.all(in: files.map { ($0.path, contents[$0.old], contents[$0.new]) })
   }
 
-  /// Returns some paths with the bases, components and local charts that they lead to.
-  private func paths(readFrom start: [String], at commit: String) async throws -> Set<String> {
+  /// Returns some paths with the bases, components and local charts that they lead to, and whether
+  /// none of them is remote.
+  private func paths(readFrom start: [String], at commit: String) async throws
+    -> (reach: Set<String>, isLocal: Bool)
+  {
     var indexes: [(path: String, id: String)] = []
     for entry in try await git.lines("ls-tree", "-r", "-z", commit) {
       let parts = entry.split(separator: "\t", maxSplits: 1)
@@ -91,15 +105,21 @@ extension GitClone {
       else { continue }
       indexes.append((String(parts[1]), String(id)))
     }
-    var reach = Set(start.map(Self.normalized))
+    var (reach, isLocal) = (Set(start.map(Self.normalized)), true)
     while true {
       let split = indexes.partition { Self.path($0.path, isIn: reach) }
       let found = Array(indexes[split...])
-      guard !found.isEmpty else { return reach }
+      guard !found.isEmpty else { return (reach, isLocal) }
       indexes.removeLast(found.count)
       let contents = try await texts(found.map(\.id))
       for (path, id) in found {
         let words = (contents[id] ?? "").split { $0.isWhitespace || "\"',[]{}=".contains($0) }
+        let entries = (contents[id] ?? "").split(whereSeparator: \.isNewline).map {
+          $0.drop { " -\"'".contains($0) }
+        }
+        if entries.contains(where: { $0.hasPrefix("http://") || $0.hasPrefix("https://") }) {
+          isLocal = false
+        }
         for word in words.map({ $0.trimmingPrefix("file://") }) where word.contains("..") {
           reach.insert(Self.normalized("\(path)/../\(word)"))
         }
@@ -112,7 +132,7 @@ extension GitClone {
     return (0...parts.count).contains { reach.contains(parts.prefix($0).joined(separator: "/")) }
   }
 
-  private static func normalized(_ path: String) -> String {
+  static func normalized(_ path: String) -> String {
     path.split(separator: "/").reduce(into: [Substring]()) { parts, part in
       if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }
     }.joined(separator: "/")

@@ -8,6 +8,8 @@ package struct GitClone: Sendable {
   package struct Branch: Sendable {
     /// The commit on which the revert would be made.
     package var tip: String
+    /// The work tree in which the branch can be checked out.
+    var directory: String
     /// The commands that bring the work tree to `tip`.
     var checkout: [String]
     package var push: String
@@ -28,6 +30,9 @@ package struct GitClone: Sendable {
   /// Throws unless the clone has the synced commit on the owner's branch.
   package func branch(of source: GitSource) async throws -> Branch {
     let repository = source.repository ?? "the owner's repository"
+    if try await git.succeeds("config", "--get-regexp", #"^remote\..*\.promisor$"#) {
+      throw GitError("\(git.directory) is a partial clone, which lacks old files; use a full one")
+    }
     for commit in [source.to, source.from].compactMap(\.self)
     where try await !git.succeeds("cat-file", "-e", commit + "^{commit}") {
       throw GitError(
@@ -43,8 +48,10 @@ package struct GitClone: Sendable {
         "\(git.directory) has no branch \(name); fetch it, or if it is a tag, point the owner at the tag before"
       )
     }
+    let worktrees = try await git.lines("for-each-ref", "--format=%(worktreepath)", local)
+    let directory = own == nil ? git.directory : worktrees.first ?? git.directory
     var branch = Branch(
-      tip: tip, checkout: [command("switch", name)],
+      tip: tip, directory: directory, checkout: [command(in: directory, "switch", name)],
       push: command("push", isSource ? remote : source.repository ?? remote, name))
     if let own, own != tip {
       guard try await contains(tip, own) else {
@@ -52,7 +59,7 @@ package struct GitClone: Sendable {
           "branch \(name) of \(git.directory) has commits that \(remote) lacks; push them, or use another clone"
         )
       }
-      branch.checkout.append(command("merge", "--ff-only", String(tip.prefix(12))))
+      branch.checkout.append(command(in: directory, "merge", "--ff-only", String(tip.prefix(12))))
     } else if own == nil {
       branch.checkout = [command("switch", "--create", name, "\(remote)/\(name)")]
     }
@@ -65,7 +72,9 @@ package struct GitClone: Sendable {
       throw GitError(
         "branch \(name) was rewritten, and has lost commit \(from.prefix(12)), which worked")
     }
-    if try await !git.lines("status", "--porcelain", "--untracked-files=no").isEmpty {
+    if try await !Git(directory: directory).lines("status", "--porcelain", "--untracked-files=no")
+      .isEmpty
+    {
       branch.notes.append("The clone has uncommitted changes; stash them first.")
     }
     return branch
@@ -73,41 +82,15 @@ package struct GitClone: Sendable {
 
   /// - Parameter commits: The newest first.
   package func revertCommand(of commits: [GitCommit], on branch: Branch) -> String {
-    let revert = ([command("revert", "--no-edit")] + commits.map(\.shortHash)).joined(
-      separator: " ")
+    let revert = ([command(in: branch.directory, "revert", "--no-edit")] + commits.map(\.shortHash))
+      .joined(
+        separator: " ")
     return (branch.checkout + [revert]).joined(separator: " && ")
   }
 
-  /// Tries the revert in a temporary repository that borrows the clone's objects.
-  package func revertsCleanly(_ commits: [GitCommit], on branch: Branch) async throws -> Bool {
-    let directory = FileManager.default.temporaryDirectory.path + "/taffrail-git-\(UUID())"
-    try FileManager.default.createDirectory(
-      atPath: directory, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
-    defer { try? FileManager.default.removeItem(atPath: directory) }
-    let trial = Git(
-      directory: directory,
-      environment: [
-        "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1", "GIT_AUTHOR_NAME": "trial",
-        "GIT_AUTHOR_EMAIL": "trial", "GIT_COMMITTER_NAME": "trial", "GIT_COMMITTER_EMAIL": "trial",
-      ])
-    let format = branch.tip.count == 64 ? "sha256" : "sha1"
-    _ = try await trial.lines("init", "--quiet", "--template=", "--object-format=\(format)")
-    let paths = try await git.lines(
-      "rev-parse", "--path-format=absolute", "--git-path", "objects", "--git-path", "shallow")
-    for (path, copy) in zip(paths, ["objects/info/alternates", "shallow"]) {
-      let content =
-        copy == "shallow" ? FileManager.default.contents(atPath: path) : Data(path.utf8)
-      try content?.write(to: URL(fileURLWithPath: "\(directory)/.git/\(copy)"))
-    }
-    _ = try await trial.lines("checkout", "--quiet", "--detach", branch.tip)
-    for commit in commits where try await !trial.succeeds("revert", "--no-edit", commit.hash) {
-      return false
-    }
-    return true
-  }
-
-  private func command(_ arguments: String...) -> String {
-    (["git", "-C", git.directory] + arguments).map(ShellWord.quoted).joined(separator: " ")
+  private func command(in directory: String? = nil, _ arguments: String...) -> String {
+    (["git", "-C", directory ?? git.directory] + arguments).map(ShellWord.quoted)
+      .joined(separator: " ")
   }
 
   private func commit(_ reference: String) async throws -> String? {

@@ -43,6 +43,20 @@ package struct SourceEdit: Sendable, Hashable {
   /// Whether it adds a whole manifest, which its revert would remove.
   package var addsManifest: Bool { object != nil && field.path.isEmpty && field.old == nil }
 
+  /// Whether it changes the parts that Kustomize or Helm includes.
+  var changesParts: Bool {
+    object == nil
+      && ["bases", "components", "dependencies", "resources"].contains(field.path.first)
+  }
+
+  /// Whether its revert can remove objects from the application that reads the file.
+  package var mayAddObjects: Bool {
+    guard object == nil else { return addsManifest }
+    let isInput = [".json", ".yaml", ".yml", "Kustomization"].contains(where: file.hasSuffix)
+    return isInput && !file.hasPrefix(".")
+      && (changesParts || field.old == nil || field.new?.boolValue != nil)
+  }
+
   /// - Parameter files: The contents before and after a commit; nil if the file is absent.
   package static func all(in files: [(path: String, old: String?, new: String?)]) -> [SourceEdit] {
     var before = documents(of: files.map { ($0.path, $0.old) })

@@ -63,6 +63,7 @@ struct CommitSearchTests {
       ], "1"
     ),
     ([["values": "{n: 1}"], ["values": "{n: 2}"]], "unknown"),
+    ([["v": "{n: 1}"], ["v": "{n: 2}"], ["v": "{n: 2, database: typo}"]], "unknown"),
   ])
   func theCommitThatSetAValueIsFoundOrNoneIsNamed(steps: [[String: String]], expected: String)
     throws
@@ -82,6 +83,12 @@ struct CommitSearchTests {
     ([["a": service("web")], ["a": service("typo"), "b": claim]], true),
     ([["v": "{app: web}"], ["v": "{app: typo}"], ["v": "{app: typo, disk: true}"]], false),
     ([["v": "{app: web}"], ["v": "{app: typo, disk: true}"]], true),
+    (
+      [
+        ["a": service("web"), "k": "resources: [a]"],
+        ["a": service("typo"), "k": "resources: [a, db]"], ["db/claim": claim],
+      ], true
+    ),
   ])
   func aRevertDeletesTheClaimsThatItsCommitMayHaveAdded(steps: [[String: String]], isDeleted: Bool)
   {
@@ -97,6 +104,17 @@ struct CommitSearchTests {
         TargetObject(key: Key("persistentvolumeclaims/a/data"), present: claim, target: nil),
       ])
     #expect(target.map(\.target) == [service("web"), isDeleted ? nil : claim])
+  }
+
+  @Test(arguments: [
+    ("k.yaml", "resources: [a]", "resources: [a, b]", true),
+    ("v.yaml", "disk: false", "disk: true", true),
+    ("v.yaml", "tag: a", "tag: b", false), ("README.md", "a", "b c", false),
+  ])
+  func onlySomeEditsOfAnotherApplicationCanHaveAddedItsObjects(
+    file: String, old: String, new: String, mayAdd: Bool
+  ) {
+    #expect(SourceEdit.all(in: [(file, old, new)]).contains(where: \.mayAddObjects) == mayAdd)
   }
 
   @Test func aRepositoryIsTheSameOverEachProtocol() {

@@ -222,7 +222,7 @@ class DiagnosisTests(unittest.TestCase):
         count = len(ns.pods("web"))
         bad = int(ns.do(f"create quota pods --hard pods={count + 1} -o jsonpath={{.metadata.resourceVersion}}"))
         ns.do(f"scale deploy/web --replicas {count + 2}")
-        until("the quota as the cause", lambda: f"revert --change {bad}\n" in ns.taffrail("why deploy/web"))
+        until("the quota as the cause", lambda: f"revert --change {bad} " in ns.taffrail("why deploy/web"))
         self.assertRegex(ns.taffrail("why deploy/web"), "Trigger: .*spec.replicas")
 
     def test_the_undo_of_a_replaced_service_never_leaves_it_deleted(self):

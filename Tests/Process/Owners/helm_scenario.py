@@ -28,7 +28,9 @@ class HelmScenario(Scenario):
         self.assertRegex(answer["undoNotes"][0], "^Rehearsed")
         if not self.recording:
             self._check_the_advice_without_access_to_claims(ns)
-        self.shell(answer["undo"])
+        self.assertNotIn("--force-conflicts", answer["undo"])
+        ns.do("set selector service/web app=wep")
+        self.shell(self.why(ns)["undo"])
         self.assert_healthy(ns)
         helm("upgrade", "1.3.0", "--reuse-values")
         self.assert_healthy(ns)

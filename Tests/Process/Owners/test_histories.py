@@ -126,6 +126,26 @@ class Histories(Scenario, unittest.TestCase):
 
         self.run_histories("Argo CD", seeds(200, 2, 10), lambda seed: self.git_history(seed, owner))
 
+    def test_flux_revert_is_judged_by_its_build(self):
+        ns, flux = Namespace(self.cluster, "built"), Flux(self, "built")
+        app, settings = flux.git.clone / "app", initial_settings()
+
+        def commit(files, *parts):
+            write_files(app, files | {"kustomization.yaml": {"resources": sorted(parts or files)}})
+            flux.git.git("add", "--all")
+            flux.git.git("commit", "--message", "Edit")
+            flux.sync(self.built(app))
+
+        commit(render(settings))
+        ns.settle()
+        # The bad commit brings a file that only the next one uses.
+        files = render(settings | {"selector": "www", "note": True})
+        commit(files, *render(settings))
+        commit(files)
+        answer = self.advice(ns, "selector", f"--repo {app}")
+        self.assertNotIn("undo", answer)
+        self.assertIn("would make the Kustomize build fail", answer["undoNotes"][0])
+
     def helm_history(self, seed):
         (fault, steps), settings = draw(seed), initial_settings()
         ns, other = (Namespace(cluster, f"helm-{seed}") for cluster in (self.cluster, self.staging))

@@ -98,6 +98,7 @@ struct Helm: Owner {
     }
     var undo = UndoProposal(
       alternative: "Upgrade \(owner) with the old value instead.",
+      force: .init(manager: "helm", flag: "--force-conflicts"),
       retentionMarks: ["helm.sh/resource-policy": "keep"])
     guard let moment = try await deployment(of: record, before: next, in: history) else {
       return UndoProposal(notes: [
@@ -112,11 +113,6 @@ struct Helm: Owner {
       undo.commandNotes.append(
         "This also undoes the later revisions, up to \(last.version). To keep them, upgrade with the old value instead."
       )
-    }
-    // A recording shows server-side apply as a patch.
-    if write.event.provenance.verb == (write.event.evidence == nil ? "apply" : "patch") {
-      undo.commandNotes.append(
-        "If a manual edit conflicts with it, --force-conflicts overwrites that.")
     }
     if Self.actions[last.status] != nil {
       undo.notes.append("Revision \(last.version) is \(last.status); stop that run first.")

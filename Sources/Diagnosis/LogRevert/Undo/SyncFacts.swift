@@ -46,8 +46,8 @@ struct SyncFacts {
       changes.isEmpty
       ? "\(old == nil ? "created" : new == nil ? "deleted" : "changed") \(object)"
       : "changed \(changes.joined(separator: "; ")), in \(object)"
-    let word = pattern ?? (changes.isEmpty ? CoreV1.Pod(new ?? old ?? .null).kind : "")
-    let filter = word.isEmpty ? "" : " " + ShellWord.quoted("-G" + word)
+    // An object can come or go through a list of files, which has none of its words.
+    let filter = pattern.map { " " + ShellWord.quoted("-G" + $0) } ?? " --stat"
     let branch = git.branch.map { "branch \($0)" } ?? "the default branch"
     notes = [
       "The sync of \(git.range) from \(branch) of \(git.repository ?? "the repository") \(effect).",

@@ -47,7 +47,15 @@ extension UndoAdvisor {
     let objects = try await inquiry.objects(at: start.event.revision - 1)
     var objections: [String] = []
     for commits in candidates.prefix(Self.maximumRehearsals) {
-      let verdict = try await inquiry.verdict(on: search.target(reverting: commits, in: objects))
+      var built: [SourceEdit]?
+      var obstacle: String?
+      switch try await history.trial.revert(commits, on: branch.tip) {
+      case .conflicts: obstacle = "would conflict with later commits"
+      case .breaksBuild: obstacle = "would make the Kustomize build fail"
+      case .applies(let edits): built = edits
+      }
+      let verdict = try await inquiry.verdict(
+        on: search.target(reverting: commits, in: objects, built: built))
       // Without a test, only the files can single a commit out.
       if verdict.healing == .untested, candidates.count > 1 || !doubts.isEmpty {
         objections = [
@@ -57,11 +65,7 @@ extension UndoAdvisor {
         break
       }
       let others = try await clone.otherEdits(of: commits, in: history)
-      var objection = verdict.objection ?? Self.objection(toReverting: others)
-      if objection == nil, try await !clone.revertsCleanly(commits, on: branch) {
-        objection = "would conflict with later commits"
-      }
-      if let objection {
+      if let objection = verdict.objection ?? obstacle ?? Self.objection(toReverting: others) {
         let note = "No undo is offered: reverting \(Self.describe(commits)) \(objection)."
         guard verdict.healing == .remains else {
           return OwnerUndo(notes: [note, "Restore the value in a new commit instead."])
@@ -69,12 +73,17 @@ extension UndoAdvisor {
         objections.append(note)
         continue
       }
-      let notes = Self.notes(on: commits, besides: others) + verdict.notes + branch.notes
+      var notes = Self.notes(on: commits, besides: others) + verdict.notes + branch.notes
+      if built == nil, commits.flatMap(\.edits).contains(where: { $0.object == nil }) {
+        notes.append(
+          "Check first: the files were not rendered, so the rehearsal goes by the words that changed."
+        )
+      }
       return OwnerUndo(
         command: clone.revertCommand(of: commits, on: branch),
         notes: notes + ["Then push: `\(branch.push)`"] + inquiry.followUp(of: verdict))
     }
-    let unknown = ["No undo is offered: no commit of the sync is seen to set that value."]
+    let unknown = ["No undo is offered: no commit of the sync is seen to make that change."]
     return OwnerUndo(notes: (objections + doubts).isEmpty ? unknown : objections + doubts.prefix(1))
   }
 
@@ -83,15 +92,15 @@ extension UndoAdvisor {
     case .commits: nil
     case .repaired(let commit): "The value is back since \(describe([commit])); wait for its sync."
     case .ambiguous(let commits): "Any of these may have set the value: \(describe(commits))."
-    case .unknown: "No commit of the sync is seen to set one of the values."
+    case .unknown: "No commit of the sync is seen to make that change."
     }
   }
 
   /// The log cannot tell what the removal of another application's manifests would delete.
   private static func objection(toReverting others: [SourceEdit]) -> String? {
-    let added = others.filter(\.addsManifest).compactMap(\.object?.description)
-    return added.isEmpty
-      ? nil : "would also remove \(RevertPlanner.list(added)) from another application's files"
+    let files = Set(others.filter(\.mayAddObjects).map(\.file)).sorted()
+    return files.isEmpty
+      ? nil : "may remove objects of another application, through \(RevertPlanner.list(files))"
   }
 
   private static func notes(on commits: [GitCommit], besides others: [SourceEdit]) -> [String] {

@@ -26,7 +26,11 @@ package struct UndoAdvisor: Sendable {
     var diagnosis = try await source.diagnosis(of: object, at: revision, question)
     var answer = diagnosis.answer
     let flags = source.revertFlags(for: question.cluster)
-    answer.undo = answer.undo?.adding(flags: flags)
+    // Upstream's StatefulSet controller would wait for the unready pod.
+    let restarts =
+      source.recording?.cluster.foreign != nil
+      && answer.change?.event.key.resourceName == "statefulsets.apps"
+    answer.undo = answer.undo?.adding(flags: flags + (restarts ? " --restart" : ""))
     for index in diagnosis.findings.indices {
       diagnosis.findings[index].undo = diagnosis.findings[index].undo?.adding(flags: flags)
     }

@@ -74,7 +74,8 @@ struct UndoInquiry: Sendable {
   func advice(_ command: String, as name: String, target: () async throws -> [TargetObject])
     async throws -> OwnerUndo
   {
-    let verdict = try await verdict(on: target())
+    let target = try await target()
+    let verdict = try await verdict(on: target)
     if let objection = verdict.objection {
       let alternative = lasting.byOwner?.alternative ?? "Correct that object instead."
       return OwnerUndo(notes: ["No undo is offered: \(name) \(objection).", alternative])
@@ -82,12 +83,24 @@ struct UndoInquiry: Sendable {
     guard let proposal = lasting.byOwner else {
       return OwnerUndo(command: command, notes: verdict.notes + followUp(of: verdict))
     }
+    var (command, notes) = (command, verdict.notes)
+    if let (manager, flag) = proposal.force.map({ ($0.manager, $0.flag) }) {
+      let edits = target.flatMap { object in
+        Set(object.rivals(of: manager)).sorted().map {
+          "\($0) in \(ObjectReference(key: object.key)?.description ?? "")"
+        }
+      }
+      if !edits.isEmpty {
+        command += " " + flag
+        notes.append("\(flag) overwrites the edits by \(RevertPlanner.list(edits)).")
+      }
+    }
     let deletions = verdict.stuckPods.map { $0.deletionCommand(on: cluster) }
     let reason =
       deletions.isEmpty ? [] : ["The unready pods would not recover, so the command deletes them."]
     return OwnerUndo(
       command: ([command] + deletions).joined(separator: " && "),
-      notes: verdict.notes + reason + proposal.commandNotes)
+      notes: notes + reason + proposal.commandNotes)
   }
 
   /// Returns the steps that follow once the owner has applied the undo.

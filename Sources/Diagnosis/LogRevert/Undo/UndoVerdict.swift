@@ -76,17 +76,16 @@ struct UndoVerdict: Sendable {
 
   /// The sentences that accompany the command.
   var notes: [String] {
-    let result =
+    let data =
+      claims == .all ? "no data is lost" : "no data is lost in the namespaces that you may read"
+    var notes = [
       healing == .heals
-      ? "Rehearsed in a copy of the cluster: the fault goes, and no data is lost."
-      : "Untested: a copy of the cluster cannot show whether the fault goes. No data is lost in it."
-    var notes = [result]
+        ? "Rehearsed in a copy of the cluster: the fault goes, and \(data)."
+        : "Untested: a copy of the cluster cannot show whether the fault goes, but \(data)."
+    ]
     if !deleted.isEmpty { notes.append("It deletes \(Self.list(deleted)).") }
     notes += harms.prefix(3).map { "Check first: \($0.subject): \($0.withoutValues.message)." }
     if harms.count > 3 { notes.append("The copy has \(harms.count - 3) more new faults.") }
-    if claims != .all {
-      notes.append("Check first: the copy lacks the claims of other namespaces.")
-    }
     return notes
   }
 
