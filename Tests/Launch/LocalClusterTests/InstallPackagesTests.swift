@@ -11,7 +11,7 @@ import Testing
   /// A host with Docker CE: containerd.io provides containerd and runc.
   private static let dockerHost = [
     "containerd", "containerd-shim-runc-v2", "ctr", "runc", "nft", "ip", "sysctl", "busybox",
-    "pkg-config", "rsync", "cni/ptp", "cni/host-local", "cni/loopback",
+    "pkg-config", "rsync", "git", "g++", "mount", "cni/ptp", "cni/host-local", "cni/loopback",
   ]
 
   /// Like apt, it resolves a conflict with containerd.io by removal unless given `--no-remove`.
