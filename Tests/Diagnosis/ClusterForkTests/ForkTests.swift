@@ -34,9 +34,8 @@ import Testing
     let outcome = try await TestFork.run(state) {
       try await $0.patch(.services, "web", ["spec": ["selector": .null]])
     }
-    let endpoints = outcome.after.object(.endpoints, namespace: "shop", name: "web")
-    #expect((endpoints?["subsets"] != nil) == isUpstream)
-    #expect(outcome.after.objects(.endpointSlices, namespace: "shop").isEmpty == !isUpstream)
+    let slices = outcome.after.objects(.endpointSlices, namespace: "shop")
+    #expect(slices.contains { $0.meta.controller?.kind == "Service" } == isUpstream)
   }
 
   @Test func aWriteStartsOnlyItsOwnConsequences() async throws {
