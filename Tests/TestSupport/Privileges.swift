@@ -7,7 +7,7 @@ public enum Privileges {
   public static let canMount: Bool = succeeds("unshare --mount mount -t tmpfs tmpfs /tmp")
   /// Whether network namespaces with veth devices can be created.
   public static let canCreateNetworks: Bool = succeeds(
-    "unshare --net ip link add a type veth peer name b")
+    "unshare --net ip link add name one type veth peer name two")
   /// Whether NAT rules can be loaded in a new network namespace.
   public static let canLoadRules: Bool = succeeds(
     "unshare --net nft 'table ip t { chain c { type nat hook postrouting priority 0; masquerade; }; }'"
