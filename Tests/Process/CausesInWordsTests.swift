@@ -69,7 +69,12 @@ struct CausesInWordsTests {
     let remote = try await shell.run(query)
     #expect(!remote.contains("-controller") && !remote.contains("leases/"), "\(remote)")
     try await server.process.stop()
-    #expect(try await shell.run("source='--data \(server.store)'; \(query)") == remote)
+    // A data directory names no kubeconfig, so its command has a placeholder.
+    let local = try await shell.run("source='--data \(server.store)'; \(query)")
+    #expect(local.contains(" --context CONTEXT\n"), "\(local)")
+    #expect(
+      local.replacing(#/ --context CONTEXT\n *Replace CONTEXT [^\n]*/#, with: "")
+        == remote.replacing(#/ --kubeconfig \S+ --context \S+/#, with: ""))
     try await shell.expect(
       "log why deploy/app -n why --data \(server.store)", "exceeded quota: pods", "deleted by")
   }
