@@ -6,7 +6,7 @@ package struct BranchHistory: Sendable {
   /// The oldest first.
   package var commits: [GitCommit]
   package let trial: TrialRepository
-  /// By commit, the files that it changed and the application does not read.
+  /// By commit, the files that it changed outside the application's own paths.
   fileprivate var otherFiles: [String: [ChangedFile]]
 }
 
@@ -64,6 +64,7 @@ extension GitClone {
     let contents = try await texts(of: entries.flatMap(\.files).filter(isRead))
     let trial = try await TrialRepository(of: git, source, isBuildable: isLocal)
     var history = BranchHistory(commits: [], trial: trial, otherFiles: [:])
+    let own = Set(source.paths.map(Self.normalized))
     let builds = entries.count { $0.files.contains(where: isRead) } <= Self.maximumBuilds
     for var (commit, files) in entries.reversed() {
       let split = files.partition(by: isRead)
@@ -74,12 +75,12 @@ extension GitClone {
         commit.edits = TrialRepository.edits(from: old, to: new)
       }
       history.commits.append(commit)
-      history.otherFiles[commit.hash] = Array(files[..<split])
+      history.otherFiles[commit.hash] = files.filter { !Self.path($0.path, isIn: own) }
     }
     return history
   }
 
-  /// Returns the edits of some commits in files that the application does not read.
+  /// Returns the edits of some commits in files that other applications may read, such as a base.
   package func otherEdits(of commits: [GitCommit], in history: BranchHistory) async throws
     -> [SourceEdit]
   {

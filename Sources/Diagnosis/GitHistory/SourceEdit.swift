@@ -52,6 +52,8 @@ package struct SourceEdit: Sendable, Hashable {
   /// Whether its revert can remove objects from the application that reads the file.
   package var mayAddObjects: Bool {
     guard object == nil else { return addsManifest }
+    // An object with another name is a new one.
+    if ["namePrefix", "nameSuffix", "namespace"].contains(field.path.first) { return true }
     let isInput = [".json", ".yaml", ".yml", "Kustomization"].contains(where: file.hasSuffix)
     return isInput && !file.hasPrefix(".")
       && (changesParts || field.old == nil || field.new?.boolValue != nil)

@@ -109,6 +109,7 @@ struct CommitSearchTests {
   @Test(arguments: [
     ("k.yaml", "resources: [a]", "resources: [a, b]", true),
     ("v.yaml", "disk: false", "disk: true", true),
+    ("k.yaml", "namePrefix: a-", "namePrefix: b-", true),
     ("v.yaml", "tag: a", "tag: b", false), ("README.md", "a", "b c", false),
   ])
   func onlySomeEditsOfAnotherApplicationCanHaveAddedItsObjects(

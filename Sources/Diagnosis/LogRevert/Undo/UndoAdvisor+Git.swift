@@ -110,7 +110,7 @@ extension UndoAdvisor {
       + (files.isEmpty
         ? []
         : [
-          "Check first: the revert also changes \(RevertPlanner.list(files)), which was not rehearsed."
+          "Check first: other applications that read \(RevertPlanner.list(files)) were not rehearsed."
         ])
   }
 
