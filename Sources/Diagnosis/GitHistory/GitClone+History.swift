@@ -6,8 +6,20 @@ package struct BranchHistory: Sendable {
   /// The oldest first.
   package var commits: [GitCommit]
   package let trial: TrialRepository
+  /// Sentences on the commits that were read less exactly than the application allows.
+  package var limits: [String] = []
+  /// By commit, the files that it changed whose contents were not read.
+  fileprivate var unreadFiles: [String: [String]] = [:]
   /// By commit, the files that it changed outside the application's own paths.
-  fileprivate var otherFiles: [String: [ChangedFile]]
+  fileprivate var otherFiles: [String: [ChangedFile]] = [:]
+}
+
+/// The changes of some commits that the rehearsal of one application does not cover.
+package struct UnrehearsedChanges: Sendable {
+  /// In files that other applications may read, such as a base.
+  package var edits: [SourceEdit]
+  /// Submodules, and files that are too large.
+  package var unreadFiles: [String]
 }
 
 /// A file of a commit, with the IDs of its contents.
@@ -15,6 +27,11 @@ private struct ChangedFile: Sendable {
   var path: String
   var old: String
   var new: String
+
+  /// The IDs of the versions that exist.
+  var ids: [String] { [old, new].filter { $0.contains { $0 != "0" } } }
+
+  func isUnread(in contents: [String: String]) -> Bool { ids.contains { contents[$0] == nil } }
 }
 
 extension GitClone {
@@ -22,7 +39,7 @@ extension GitClone {
   /// The most commits that are built one by one. With more, their files are compared.
   private static let maximumBuilds: Int = 50
   private static let maximumBytes: Int = 64 << 20
-  /// A larger file counts as unchanged.
+  /// A larger file is not read.
   private static let maximumFileBytes: Int = 2 << 20
   /// The files that can name others outside their directory.
   private static let indexFiles: Set<Substring> = [
@@ -55,48 +72,77 @@ extension GitClone {
     guard entries.count <= Self.maximumCommits else {
       throw GitError("more than \(Self.maximumCommits) commits follow the last sync that succeeded")
     }
-    var (reach, isLocal): (Set<String>, Bool) = ([], true)
+    var (reach, indexes): (Set<String>, Set<String>) = ([], [])
     for commit in Set([branch.tip, source.to, source.from].compactMap(\.self)) {
       let found = try await paths(readFrom: source.paths, at: commit)
-      (reach, isLocal) = (reach.union(found.reach), isLocal && found.isLocal)
+      (reach, indexes) = (reach.union(found.reach), indexes.union(found.indexes))
     }
     func isRead(_ file: ChangedFile) -> Bool { Self.path(file.path, isIn: reach) }
     let contents = try await texts(of: entries.flatMap(\.files).filter(isRead))
-    let trial = try await TrialRepository(of: git, source, isBuildable: isLocal)
-    var history = BranchHistory(commits: [], trial: trial, otherFiles: [:])
+    let trial = try await TrialRepository(of: git, source)
+    var history = BranchHistory(commits: [], trial: trial)
     let own = Set(source.paths.map(Self.normalized))
-    let builds = entries.count { $0.files.contains(where: isRead) } <= Self.maximumBuilds
+    let relevant = entries.count { $0.files.contains(where: isRead) }
+    let builds = relevant <= Self.maximumBuilds
+    var (built, unread): (Int, Set<String>) = (0, [])
     for var (commit, files) in entries.reversed() {
       let split = files.partition(by: isRead)
       commit.edits = Self.edits(in: Array(files[split...]), contents)
+      let skipped = files[split...].filter { $0.isUnread(in: contents) }.map(\.path)
       if builds, split < files.count, let new = try await trial.manifests(at: commit.hash),
         let old = try await trial.manifests(at: commit.hash + "^")
       {
         commit.edits = TrialRepository.edits(from: old, to: new)
+        built += 1
+      } else {
+        history.unreadFiles[commit.hash] = skipped
+        unread.formUnion(skipped)
       }
       history.commits.append(commit)
       history.otherFiles[commit.hash] = files.filter { !Self.path($0.path, isIn: own) }
     }
+    let usesKustomize = indexes.contains {
+      !$0.hasSuffix("Chart.yaml") && own.contains(Self.normalized($0 + "/.."))
+    }
+    if usesKustomize, built < relevant {
+      let reason =
+        builds
+        ? "Kustomize is missing or failed, or the application has several sources or a remote base"
+        : "at most \(Self.maximumBuilds) are built"
+      history.limits.append(
+        "Only files were compared for \(relevant - built) of \(relevant) commits: \(reason).")
+    }
+    if let first = unread.min() {
+      let more = unread.count > 1 ? " and \(unread.count - 1) more" : ""
+      history.limits.append(
+        "The search skipped submodules and files over \(Self.maximumFileBytes >> 20) MiB: \(first)\(more)."
+      )
+    }
     return history
   }
 
-  /// Returns the edits of some commits in files that other applications may read, such as a base.
-  package func otherEdits(of commits: [GitCommit], in history: BranchHistory) async throws
-    -> [SourceEdit]
+  package func unrehearsedChanges(of commits: [GitCommit], in history: BranchHistory) async throws
+    -> UnrehearsedChanges
   {
     let files = commits.map { history.otherFiles[$0.hash] ?? [] }
     let contents = try await texts(of: files.flatMap(\.self))
-    return files.flatMap { Self.edits(in: $0, contents) }
+    let unread =
+      files.joined().filter { $0.isUnread(in: contents) }.map(\.path)
+      + commits.flatMap { history.unreadFiles[$0.hash] ?? [] }
+    return UnrehearsedChanges(
+      edits: files.flatMap { Self.edits(in: $0, contents) }, unreadFiles: Set(unread).sorted())
   }
 
   private static func edits(in files: [ChangedFile], _ contents: [String: String]) -> [SourceEdit] {
-    SourceEdit.all(in: files.map { ($0.path, contents[$0.old], contents[$0.new]) })
+    SourceEdit.all(
+      in: files.filter { !$0.isUnread(in: contents) }
+        .map { ($0.path, contents[$0.old], contents[$0.new]) })
   }
 
-  /// Returns some paths with the bases, components and local charts that they lead to, and whether
-  /// none of them is remote.
+  /// Returns some paths with the bases, components and local charts that they lead to, and the
+  /// index files among them.
   private func paths(readFrom start: [String], at commit: String) async throws
-    -> (reach: Set<String>, isLocal: Bool)
+    -> (reach: Set<String>, indexes: [String])
   {
     var indexes: [(path: String, id: String)] = []
     for entry in try await git.lines("ls-tree", "-r", "-z", commit) {
@@ -106,21 +152,16 @@ extension GitClone {
       else { continue }
       indexes.append((String(parts[1]), String(id)))
     }
-    var (reach, isLocal) = (Set(start.map(Self.normalized)), true)
+    var (reach, read) = (Set(start.map(Self.normalized)), [String]())
     while true {
       let split = indexes.partition { Self.path($0.path, isIn: reach) }
       let found = Array(indexes[split...])
-      guard !found.isEmpty else { return (reach, isLocal) }
+      guard !found.isEmpty else { return (reach, read) }
+      read += found.map(\.path)
       indexes.removeLast(found.count)
       let contents = try await texts(found.map(\.id))
       for (path, id) in found {
         let words = (contents[id] ?? "").split { $0.isWhitespace || "\"',[]{}=".contains($0) }
-        let entries = (contents[id] ?? "").split(whereSeparator: \.isNewline).map {
-          $0.drop { " -\"'".contains($0) }
-        }
-        if entries.contains(where: { $0.hasPrefix("http://") || $0.hasPrefix("https://") }) {
-          isLocal = false
-        }
         for word in words.map({ $0.trimmingPrefix("file://") }) where word.contains("..") {
           reach.insert(Self.normalized("\(path)/../\(word)"))
         }
@@ -140,14 +181,13 @@ extension GitClone {
   }
 
   private func texts(of files: [ChangedFile]) async throws -> [String: String] {
-    try await texts(files.flatMap { [$0.old, $0.new] })
+    try await texts(files.flatMap(\.ids))
   }
 
   /// Returns the contents of files by ID.
   private func texts(_ ids: [String]) async throws -> [String: String] {
     func input(_ ids: some Sequence<String>) -> String { ids.map { $0 + "\n" }.joined() }
-    let known = Set(ids.filter { $0.contains { $0 != "0" } })
-    let sizes = try await git.lines(["cat-file", "--batch-check"], input: input(known))
+    let sizes = try await git.lines(["cat-file", "--batch-check"], input: input(Set(ids)))
       .map { $0.split(separator: " ") }.compactMap { words -> (id: String, size: Int)? in
         guard words.count == 3, words[1] == "blob", let size = Int(words[2]),
           size <= Self.maximumFileBytes

@@ -13,17 +13,22 @@ package final class TrialRepository: Sendable {
   }
 
   private static let builders: [[String]] = [["kustomize", "build"], ["kubectl", "kustomize"]]
+  /// Makes the fetch of a remote base fail: Kustomize has no flag for that, and nothing listens on
+  /// port 0.
+  private static let offline: [String: String] = [
+    "GIT_ALLOW_PROTOCOL": "none", "HTTP_PROXY": "http://127.0.0.1:0",
+    "HTTPS_PROXY": "http://127.0.0.1:0", "NO_PROXY": "", "no_proxy": "",
+  ]
 
   private let git: Git
-  /// The application's directory; nil if it has several sources, or Kustomize would fetch a part.
+  /// The application's directory; nil if it has several sources.
   private let path: String?
 
-  /// - Parameter isBuildable: Whether all files of the application are in the repository.
-  init(of clone: Git, _ source: GitSource, isBuildable: Bool) async throws {
+  init(of clone: Git, _ source: GitSource) async throws {
     let directory = FileManager.default.temporaryDirectory.path + "/taffrail-git-\(UUID())"
     try FileManager.default.createDirectory(
       atPath: directory, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
-    path = isBuildable && source.paths.count == 1 ? GitClone.normalized(source.paths[0]) : nil
+    path = source.paths.count == 1 ? GitClone.normalized(source.paths[0]) : nil
     git = Git(
       directory: directory,
       environment: [
@@ -63,7 +68,7 @@ package final class TrialRepository: Sendable {
     guard files.contains(where: { $0.lowercased().hasPrefix("kustomization") }) else { return nil }
     // Flux builds without the restriction too. The output is only compared.
     let arguments = ["--load-restrictor=LoadRestrictionsNone", directory]
-    let options = ChildProcess.Options(environment: ["GIT_ALLOW_PROTOCOL": "none"])
+    let options = ChildProcess.Options(environment: Self.offline)
     let result = await OwnThread.value { () -> ChildProcess.Result? in
       for builder in Self.builders {
         let result = try? ChildProcess.run(

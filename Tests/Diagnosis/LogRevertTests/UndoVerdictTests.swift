@@ -48,9 +48,9 @@ struct UndoVerdictTests {
 
   @Test func onlyAFaultThatRemainsInTheCopyWithholdsTheCommand() {
     var verdict = verdict(deleting: "configmaps/a")
-    #expect(verdict.objection == nil && verdict.notes.first?.hasPrefix("Untested") == true)
+    #expect(verdict.objection == nil && verdict.notes().first?.hasPrefix("Untested") == true)
     verdict.healing = .heals
-    #expect(verdict.objection == nil && verdict.notes.first?.hasPrefix("Rehearsed") == true)
+    #expect(verdict.objection == nil && verdict.notes().first?.hasPrefix("Rehearsed") == true)
     verdict.healing = .remains
     #expect(verdict.objection == "would not end the fault")
   }

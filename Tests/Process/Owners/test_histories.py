@@ -9,7 +9,9 @@ sample, unless TAFFRAIL_TEST_EVERY_CASE is set. TAFFRAIL_TEST_SEEDS names other 
 import json
 import os
 import pathlib
+import select
 import shutil
+import socket
 import sys
 import unittest
 
@@ -145,6 +147,47 @@ class Histories(Scenario, unittest.TestCase):
         answer = self.advice(ns, "selector", f"--repo {app}")
         self.assertNotIn("undo", answer)
         self.assertIn("would make the Kustomize build fail", answer["undoNotes"][0])
+
+    def advice_on_commit(self, name, extra, parts=()):
+        """Returns the advice on a commit that breaks a selector in a base, and adds the `extra` files there.
+
+        The clone's kustomization also names `parts`, which the simulated Flux leaves out.
+        """
+        ns, flux = Namespace(self.cluster, name), Flux(self, name)
+        for selector, more in ("web", {}), ("www", extra):
+            files = render(initial_settings() | {"selector": selector})
+            write_files(flux.git.clone / "base", files | more | {"kustomization.yaml": {"resources": sorted(files)}})
+            write_files(flux.git.clone / "app", {"kustomization.yaml": {"resources": ["../base", *parts]}})
+            flux.git.git("add", "--all")
+            flux.git.git("commit", "--message", "Edit")
+            flux.sync(list(files.values()))
+            if selector == "web":
+                ns.settle()
+        answer = self.advice(ns, "selector", f"--repo {flux.git.clone}")
+        return "undo" in answer, "\n".join(answer["undoNotes"])
+
+    def test_flux_revert_keeps_what_another_overlay_may_use(self):
+        claim = render(initial_settings() | {"claim1": True})["persistentvolumeclaim-claim1.json"]
+        large = claim | {"padding": "x" * (2 << 20)}
+        for name, extra, expected in (
+            ("shared", {"claim.json": claim}, "may remove objects of another application, through base/claim.json"),
+            ("large", {"claim.json": large}, "may delete data through base/claim.json, which was not read"),
+        ):
+            with self.subTest(name):
+                offered, notes = self.advice_on_commit(name, extra)
+                self.assertFalse(offered, notes)
+                self.assertIn(expected, notes)
+
+    def test_flux_remote_base_is_not_fetched(self):
+        # Go uses no proxy for the loopback range. This process has its own network namespace.
+        self.cluster.output("ip", "address", "add", "192.0.2.1/32", "dev", "lo")
+        with socket.create_server(("192.0.2.1", 0)) as listener:
+            url = f"http://192.0.2.1:{listener.getsockname()[1]}/base.yaml"
+            offered, notes = self.advice_on_commit("remote", {}, [url])
+            self.assertEqual(select.select([listener], [], [], 0)[0], [])
+        self.assertTrue(offered, notes)
+        self.assertIn("Only files were compared for 1 of 1 commits", notes)
+        self.assertIn("this application loses no data", notes)
 
     def helm_history(self, seed):
         (fault, steps), settings = draw(seed), initial_settings()

@@ -52,7 +52,9 @@ public struct KubeConfiguration: Sendable {
   public var usesCredentialPlugin: Bool { plugin != nil }
   public var usesProxy: Bool { proxy != nil }
   /// The kubeconfig files and the context that it was loaded from; nil if it was set in code.
-  public var selection: (paths: [String], context: String)? { source.map { ($0.paths, $0.context) } }
+  public var selection: (paths: [String], context: String)? {
+    source.map { ($0.paths, $0.context) }
+  }
 
   /// The `Host` header. It has a default port only if the URL does, since gateways match it exactly.
   var authority: String {

@@ -14,6 +14,11 @@ enum Regeneration {
 
   static let attachments: String = "volumeattachments.storage.k8s.io"
 
+  /// Whether a claim is that of an ephemeral volume, which has the name of its pod as a prefix.
+  static func isEphemeral(_ claim: JSONValue, ownedBy owner: OwnerReference) -> Bool {
+    owner.kind == "Pod" && claim.meta.name.hasPrefix(owner.name + "-")
+  }
+
   /// Whether `subject` is left to a controller or an operator.
   static func covers(_ subject: RevertSubject) -> Bool {
     guard let object = subject.target ?? subject.current else { return false }
@@ -25,9 +30,7 @@ enum Regeneration {
       guard data.contains(subject.reference.resource) else {
         return derived.contains(subject.reference.shortResource) || owner.isCustom
       }
-      // An ephemeral claim has the name of its pod as a prefix.
-      return subject.reference.isClaim && owner.kind == "Pod"
-        && object.meta.name.hasPrefix(owner.name + "-")
+      return subject.reference.isClaim && isEphemeral(object, ownedBy: owner)
     }
     if isDerivedWithoutOwner(subject, object) { return true }
     guard subject.role != .named else { return false }

@@ -33,6 +33,15 @@ extension UndoAdvisor {
   ) async throws -> OwnerUndo {
     let branch = try await clone.branch(of: git)
     let history = try await clone.history(of: git, on: branch)
+    var undo = try await revert(facts, inquiry, among: history, on: branch, in: clone)
+    undo.notes += history.limits
+    return undo
+  }
+
+  private func revert(
+    _ facts: SyncFacts, _ inquiry: UndoInquiry, among history: BranchHistory,
+    on branch: GitClone.Branch, in clone: GitClone
+  ) async throws -> OwnerUndo {
     let search = CommitSearch(history.commits)
     let origins = facts.fields.map { field in
       (field: field, origin: facts.name.map { search.origin(of: field, in: $0) } ?? .unknown)
@@ -58,13 +67,12 @@ extension UndoAdvisor {
         on: search.target(reverting: commits, in: objects, built: built))
       // Without a test, only the files can single a commit out.
       if verdict.healing == .untested, candidates.count > 1 || !doubts.isEmpty {
-        objections = [
-          "No undo is offered: a copy of the cluster cannot test which commit is the cause."
-        ]
-        objections += candidates.map { "It may be \(Self.describe($0.suffix(1)))." }
-        break
+        return OwnerUndo(
+          notes: [
+            "No undo is offered: a copy of the cluster cannot test which commit is the cause."
+          ] + candidates.map { "It may be \(Self.describe($0.suffix(1)))." } + doubts.prefix(1))
       }
-      let others = try await clone.otherEdits(of: commits, in: history)
+      let others = try await clone.unrehearsedChanges(of: commits, in: history)
       if let objection = verdict.objection ?? obstacle ?? Self.objection(toReverting: others) {
         let note = "No undo is offered: reverting \(Self.describe(commits)) \(objection)."
         guard verdict.healing == .remains else {
@@ -73,7 +81,9 @@ extension UndoAdvisor {
         objections.append(note)
         continue
       }
-      var notes = Self.notes(on: commits, besides: others) + verdict.notes + branch.notes
+      var notes =
+        Self.notes(on: commits, besides: others.edits)
+        + verdict.notes(hasOtherReaders: !others.edits.isEmpty) + branch.notes
       if built == nil, commits.flatMap(\.edits).contains(where: { $0.object == nil }) {
         notes.append(
           "Check first: the files were not rendered, so the rehearsal goes by the words that changed."
@@ -82,6 +92,9 @@ extension UndoAdvisor {
       return OwnerUndo(
         command: clone.revertCommand(of: commits, on: branch),
         notes: notes + ["Then push: `\(branch.push)`"] + inquiry.followUp(of: verdict))
+    }
+    objections += candidates.dropFirst(Self.maximumRehearsals).map {
+      "Not rehearsed, after \(Self.maximumRehearsals) others: \(Self.describe($0.suffix(1)))."
     }
     let unknown = ["No undo is offered: no commit of the sync is seen to make that change."]
     return OwnerUndo(notes: (objections + doubts).isEmpty ? unknown : objections + doubts.prefix(1))
@@ -97,8 +110,11 @@ extension UndoAdvisor {
   }
 
   /// The log cannot tell what the removal of another application's manifests would delete.
-  private static func objection(toReverting others: [SourceEdit]) -> String? {
-    let files = Set(others.filter(\.mayAddObjects).map(\.file)).sorted()
+  private static func objection(toReverting others: UnrehearsedChanges) -> String? {
+    guard others.unreadFiles.isEmpty else {
+      return "may delete data through \(RevertPlanner.list(others.unreadFiles)), which was not read"
+    }
+    let files = Set(others.edits.filter(\.mayAddObjects).map(\.file)).sorted()
     return files.isEmpty
       ? nil : "may remove objects of another application, through \(RevertPlanner.list(files))"
   }

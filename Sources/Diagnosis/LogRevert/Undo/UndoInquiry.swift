@@ -81,9 +81,9 @@ struct UndoInquiry: Sendable {
       return OwnerUndo(notes: ["No undo is offered: \(name) \(objection).", alternative])
     }
     guard let proposal = lasting.byOwner else {
-      return OwnerUndo(command: command, notes: verdict.notes + followUp(of: verdict))
+      return OwnerUndo(command: command, notes: verdict.notes() + followUp(of: verdict))
     }
-    var (command, notes) = (command, verdict.notes)
+    var (command, notes) = (command, verdict.notes())
     if let (manager, flag) = proposal.force.map({ ($0.manager, $0.flag) }) {
       let edits = target.flatMap { object in
         Set(object.rivals(of: manager)).sorted().map {

@@ -74,10 +74,13 @@ struct UndoVerdict: Sendable {
     return healing == .remains ? "would not end the fault" : nil
   }
 
-  /// The sentences that accompany the command.
-  var notes: [String] {
+  /// Returns the sentences that accompany the command.
+  ///
+  /// - Parameter hasOtherReaders: Whether it also changes files that other applications may read.
+  func notes(hasOtherReaders: Bool = false) -> [String] {
     let data =
-      claims == .all ? "no data is lost" : "no data is lost in the namespaces that you may read"
+      (hasOtherReaders ? "this application loses no data" : "no data is lost")
+      + (claims == .all ? "" : " in the namespaces that you may read")
     var notes = [
       healing == .heals
         ? "Rehearsed in a copy of the cluster: the fault goes, and \(data)."
@@ -94,11 +97,7 @@ struct UndoVerdict: Sendable {
     guard reference.isClaim else {
       return reference.resource == "persistentvolumes" || !object.meta.ownerReferences.isEmpty
     }
-    // An ephemeral claim has the name of its pod as a prefix.
-    return object.meta.controller.map {
-      $0.kind == "Pod" && object.meta.name.hasPrefix($0.name + "-")
-    }
-      == true
+    return object.meta.controller.map { Regeneration.isEphemeral(object, ownedBy: $0) } == true
   }
 
   private static func mayHoldData(_ reference: ObjectReference) -> Bool {
