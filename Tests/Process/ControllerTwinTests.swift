@@ -3,7 +3,7 @@ import Testing
 
 @testable import ClusterHarness
 
-/// Runs the quick set of `Twin/controllers.py`.
+/// Runs the quick set of `Twin/controllers.py`, and `Twin/mass_failure.py`.
 @Suite(
   .needsRunner,
   .enabled(
@@ -13,5 +13,10 @@ import Testing
 struct ControllerTwinTests {
   @Test func controllersSettleAsUpstreamsDo() async throws {
     try await runScript("Process/Twin/controllers.py").expect(" 0 different", status: 0)
+  }
+
+  @Test func evictionsKeepUpstreamsPaceWhenManyNodesFail() async throws {
+    try await runScript("Process/Twin/mass_failure.py")
+      .expect("large: upstream 100 s apart", " 0 different", status: 0)
   }
 }

@@ -111,7 +111,9 @@ import Testing
     Zone(testDescription: "two of three", working: 1, failing: 2, disruption: .minor),
     Zone(testDescription: "three of five", working: 2, failing: 3, disruption: .partial),
     Zone(testDescription: "three of six", working: 3, failing: 3, disruption: .minor),
-    Zone(testDescription: "most of a large zone", working: 11, failing: 40, disruption: .minor),
+    Zone(
+      testDescription: "most of a large zone", working: 11, failing: 40,
+      disruption: .partialInLargeZone),
     Zone(testDescription: "the only one", working: 0, failing: 1, disruption: .full),
     Zone(testDescription: "a whole zone", working: 0, failing: 5, elsewhere: 1, disruption: .minor),
   ]
@@ -137,19 +139,18 @@ import Testing
   }
 
   @Test func podsStayWhereTooManyNodesFail() {
-    func effects(_ taints: [JSONValue], _ disruption: ZoneHealth.Disruption) -> [String]? {
+    func effects(_ taints: [JSONValue], evicts: Bool) -> [String]? {
       NodeLifecyclePlanner.taints(
-        node(ready: "Unknown", taints: taints), disruption: disruption, now: "t"
+        node(ready: "Unknown", taints: taints), evicts: evicts, now: "t"
       )?.compactMap { $0["effect"]?.stringValue }
     }
     let key: JSONValue = "node.kubernetes.io/unreachable"
     let schedules: JSONValue = ["key": key, "effect": "NoSchedule"]
     let executes: JSONValue = ["key": key, "effect": "NoExecute", "timeAdded": "s"]
-    #expect(effects([], .full) == ["NoSchedule"])
-    #expect(effects([schedules, executes], .full) == ["NoSchedule"])
-    #expect(effects([], .partial) == ["NoSchedule"])
-    #expect(effects([schedules, executes], .partial) == nil)
-    #expect(effects([schedules], .minor) == ["NoSchedule", "NoExecute"])
+    #expect(effects([], evicts: false) == ["NoSchedule"])
+    #expect(effects([schedules, executes], evicts: false) == ["NoSchedule"])
+    #expect(effects([schedules, executes], evicts: true) == nil)
+    #expect(effects([schedules], evicts: true) == ["NoSchedule", "NoExecute"])
   }
 
   /// All fall silent at once: whoever is looked at first must not be taken for the only one.

@@ -101,6 +101,7 @@ struct DaemonSetController: Sendable {
         message: "Found \(isFailed ? "failed" : "succeeded") daemon pod \(pod.key) on node "
           + "\(CoreV1.Pod(pod).spec.nodeName), will try to \(isFailed ? "kill" : "delete") it")
     }
+    plan = plan.firstBurst
     try await members.delete(plan.delete, for: daemonSet)
     let (kind, hash, create) = (members.kind, planner.hash, plan.create)
     let prefix = "\(daemonSet.meta.name)-"

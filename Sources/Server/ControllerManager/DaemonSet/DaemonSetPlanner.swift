@@ -12,6 +12,11 @@ struct DaemonSetPlanner {
     var failed: [JSONValue] = []
 
     var isEmpty: Bool { create.isEmpty && delete.isEmpty }
+
+    /// The part for one sync, by upstream's BurstReplicas. Its pods' events start the next.
+    var firstBurst: Plan {
+      Plan(create: Array(create.prefix(250)), delete: Array(delete.prefix(250)), failed: failed)
+    }
   }
 
   let daemonSet: JSONValue

@@ -31,7 +31,10 @@ struct NodeLifecycleController: Sendable {
     planner = NIOLockedValueBox(
       NodeLifecyclePlanner(
         gracePeriodMilliseconds: context.options.nodeGracePeriodSeconds * 1_000))
-    planner.withLockedValue { $0.distrustsImportedStatus = !context.options.isFork }
+    planner.withLockedValue {
+      $0.distrustsImportedStatus = !context.options.isFork
+      $0.pacesEvictions = !context.options.isFork
+    }
     clock = NIOLockedValueBox(
       MonitorClock(periodMilliseconds: context.options.nodeMonitorMilliseconds))
     evictions = EventRecorder(client: context.client, component: "taint-eviction-controller")
@@ -142,11 +145,11 @@ struct NodeLifecycleController: Sendable {
   private func enforceConditions(of known: JSONValue, now: Timestamp) async throws -> Requeue? {
     var node = known
     let name = node.meta.name
-    let disruption = planner.withLockedValue { $0.disruption(of: known) }
+    let evicts = planner.withLockedValue {
+      $0.evicts(known, now: MonotonicClock.nowNanoseconds / 1_000_000)
+    }
     var patch: JSONValue = [:]
-    if let taints = NodeLifecyclePlanner.taints(
-      node, disruption: disruption, now: now.rfc3339())
-    {
+    if let taints = NodeLifecyclePlanner.taints(node, evicts: evicts, now: now.rfc3339()) {
       patch["spec"] = ["taints": .array(taints)]
     }
     let labels = NodeLifecyclePlanner.missingLabels(node)

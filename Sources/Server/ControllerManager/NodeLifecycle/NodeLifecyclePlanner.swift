@@ -16,11 +16,14 @@ struct NodeLifecyclePlanner {
   private var lateHeartbeats: LateHeartbeats
   private var health: [String: Health] = [:]
   private var zones = ZoneHealth()
+  private var pacer: EvictionPacer = EvictionPacer()
   /// When taints were first seen that do not say since when they are there, by node.
   private var noticed: [String: [JSONValue: String]] = [:]
 
   /// Whether an imported Node without a Lease is silent at once. Its status is the old kubelet's.
   var distrustsImportedStatus: Bool = true
+  /// False in a fork, where a taint that comes late would count as the effect of a change.
+  var pacesEvictions: Bool = true
 
   init(gracePeriodMilliseconds: Int64) {
     lateHeartbeats = LateHeartbeats(gracePeriodMilliseconds: gracePeriodMilliseconds)
@@ -129,26 +132,29 @@ struct NodeLifecyclePlanner {
     ("NetworkUnavailable", "node.kubernetes.io/network-unavailable"),
   ]
 
-  /// The taints that the node's conditions call for; nil: it has just these. Taints of others stay.
-  static func taints(
-    _ node: JSONValue, disruption: ZoneHealth.Disruption = .minor, now: String
-  ) -> [JSONValue]? {
-    let old = node.at("spec", "taints")?.arrayValue ?? []
-    let isEvicting = old.contains { taint in
-      taint["effect"] == "NoExecute"
-        && [notReady, unreachable].contains { $0 == taint["key"]?.stringValue }
+  /// Returns whether a failed node is to lose its pods, and takes its zone's turn if it begins to.
+  ///
+  /// - Parameter now: Milliseconds of a monotonic clock.
+  mutating func evicts(_ node: JSONValue, now: Int64) -> Bool {
+    let (view, disruption) = (CoreV1.Node(node), self.disruption(of: node))
+    guard !view.isReady, !view.awaitsHost, disruption != .full else { return false }
+    let hasBegun = view.spec.taints.contains {
+      $0.effect == "NoExecute" && [Self.notReady, Self.unreachable].contains($0.key)
     }
+    if hasBegun { return true }
+    guard pacesEvictions else { return disruption == .minor }
+    return pacer.admits(node.meta.name, in: ZoneHealth.zone(node), disruption, now: now)
+  }
+
+  /// The taints that the node's conditions call for; nil: it has just these. Taints of others stay.
+  static func taints(_ node: JSONValue, evicts: Bool = true, now: String) -> [JSONValue]? {
+    let old = node.at("spec", "taints")?.arrayValue ?? []
     var wanted: [(key: String, effect: String)] = []
     let ready = CoreV1.Node(node).readyCondition?.status
     if ready != "True" {
       let key = ready == "Unknown" ? unreachable : notReady
       wanted.append((key, "NoSchedule"))
-      // Who loses its pods already goes on losing them while others of the zone are spared.
-      if disruption == .minor || disruption == .partial && isEvicting,
-        !CoreV1.Node(node).awaitsHost
-      {
-        wanted.append((key, "NoExecute"))
-      }
+      if evicts, !CoreV1.Node(node).awaitsHost { wanted.append((key, "NoExecute")) }
     }
     for (condition, key) in pressures where Conditions.isTrue(condition, in: node["status"]) {
       wanted.append((key, "NoSchedule"))

@@ -10,6 +10,8 @@ struct ZoneHealth {
     case minor
     /// Most nodes of a small zone fail: no more of them lose their pods.
     case partial
+    /// Most nodes of a large zone fail: they lose their pods slowly.
+    case partialInLargeZone
     /// No node of the cluster works: none loses its pods.
     case full
   }
@@ -32,13 +34,19 @@ struct ZoneHealth {
   private var zones: [String: Counts] = [:]
   private var working = 0
 
-  private static func zone(_ node: JSONValue) -> String {
-    let region = node.meta.label("topology.kubernetes.io/region") ?? ""
-    return "\(region)/\(node.meta.label("topology.kubernetes.io/zone") ?? "")"
+  static func zone(_ node: JSONValue) -> String {
+    func label(_ name: String) -> String {
+      node.meta.label("failure-domain.beta.kubernetes.io/\(name)")
+        ?? node.meta.label("topology.kubernetes.io/\(name)") ?? ""
+    }
+    return "\(label("region"))/\(label("zone"))"
   }
 
   mutating func set(_ node: JSONValue, isWorking: Bool) {
     let (name, place) = (node.meta.name, Place(zone: Self.zone(node), isWorking: isWorking))
+    guard node.meta.label("node.kubernetes.io/exclude-disruption") == nil else {
+      return forget(name)
+    }
     guard places[name] != place else { return }
     forget(name)
     places[name] = place
@@ -62,13 +70,13 @@ struct ZoneHealth {
 
   /// What befalls the zone of a node.
   func disruption(of node: JSONValue) -> Disruption {
-    if working == 0 { return .full }
+    if working == 0, !places.isEmpty { return .full }
     let counts = zones[Self.zone(node)] ?? Counts()
     let all = counts.working + counts.failing
     // A zone that is lost as a whole, while others work, is lost: its pods go to the others.
     let isPartial =
-      counts.working > 0 && counts.failing > 2 && all <= Self.largeZone
+      counts.working > 0 && counts.failing > 2
       && Double(counts.failing) >= Self.unhealthyShare * Double(all)
-    return isPartial ? .partial : .minor
+    return !isPartial ? .minor : all > Self.largeZone ? .partialInLargeZone : .partial
   }
 }
