@@ -18,6 +18,7 @@ public final class Registry: Sendable {
   package let loops: any EventLoopGroup
   package let events = SharedEvents()
   package let batches = SharedBatches()
+  let conversions: SharedConversions = SharedConversions()
   let pacers = WatchPacers()
   let snapshots = SnapshotCache()
   let podSpecs = PodSpecs()

@@ -116,8 +116,9 @@ public final class BackendExchange: Sendable {
   /// Whether `next` can be used, once the response's body has been taken.
   public var isConnected: Bool { channel.isActive }
 
-  /// Sends another request without a body on the connection that this exchange has kept.
-  public func next(_ request: HTTPRequestHead, timeout: TimeAmount) async throws -> BackendExchange
+  /// Sends another request on the connection that this exchange has kept.
+  public func next(_ request: HTTPRequestHead, body: Body = .none, timeout: TimeAmount)
+    async throws -> BackendExchange
   {
     try OutgoingRequest.validate(request)
     return try await eventLoop.flatSubmit { [self] in
@@ -128,7 +129,7 @@ public final class BackendExchange: Sendable {
         pipeline.removeHandler(handler.value, promise: nil)
         try pipeline.addHandler(
           BackendHandler(
-            request, body: .none, deadline: .now() + timeout, keepsConnection: true, answer: answer)
+            request, body: body, deadline: .now() + timeout, keepsConnection: true, answer: answer)
         )
       } catch {
         answer.fail(error)

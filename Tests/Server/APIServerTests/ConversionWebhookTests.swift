@@ -154,6 +154,54 @@ import Testing
     }
   }
 
+  @Test func watchesAndListsShareTheConversionOfEachWrite() async throws {
+    try await Self.run { admin, webhook in
+      let watches = [
+        try await admin.open(.GET, Self.path("v2") + "?watch=true"),
+        try await admin.open(.GET, Self.path("v2") + "?watch=true"),
+        try await admin.open(.GET, Self.path("v2") + "?watch=true&labelSelector=!none"),
+      ]
+      defer { for watch in watches { watch.close() } }
+      for watch in watches { #expect(try await watch.head().status == .ok) }
+      func expect(_ type: String, _ hue: JSONValue) async throws -> String {
+        var version = ""
+        for watch in watches {
+          let event = try #require(try await watch.event())
+          #expect(event.type == type && event.object["spec"] == ["hue": hue])
+          version = event.object.at("metadata", "resourceVersion")?.stringValue ?? ""
+        }
+        return version
+      }
+      try await Self.add(admin, "a")
+      _ = try await expect("ADDED", "red")
+      _ = try await admin.send(
+        .PATCH, Self.path("v1") + "/a", ["spec": ["color": "blue"]],
+        contentType: "application/merge-patch+json")
+      let modified = try await expect("MODIFIED", "blue")
+      #expect(try await admin.get(Self.path("v2")).json["items"]?.arrayValue?.count == 1)
+      _ = try await admin.send(.DELETE, Self.path("v1") + "/a")
+      let deleted = try await expect("DELETED", "blue")
+      #expect(Int(deleted) ?? 0 > Int(modified) ?? .max)
+      #expect(webhook.requests.count == 2)
+    }
+  }
+
+  @Test func aFailedConversionIsTriedAgain() async throws {
+    let calls = Mutex(0)
+    let failsFirst: TestWebhook.Answer = { request in
+      let isFirst = calls.withLock { count in
+        count += 1
+        return count == 1
+      }
+      return isFirst ? ["result": ["status": "Failure"]] : Self.convert(request)
+    }
+    try await Self.run(failsFirst) { admin, _ in
+      try await Self.add(admin, "a")
+      #expect(try await admin.get(Self.path("v2")).status == 500)
+      #expect(try await admin.get(Self.path("v2")).status == 200)
+    }
+  }
+
   /// What a webhook answers, and what its clients hear.
   static let badAnswers: [(JSONValue, String)] = [
     (["result": ["status": "Failure", "message": "can't"]], "can't"),

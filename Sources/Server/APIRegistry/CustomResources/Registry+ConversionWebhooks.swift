@@ -77,6 +77,24 @@ extension Registry {
     return values[0]
   }
 
+  /// Converts stored objects once for all watches and lists of a version.
+  private func shared(
+    _ objects: [StoredObject], _ custom: CustomResource, _ webhook: ConversionWebhook
+  ) async throws(APIStatus) -> [StoredObject] {
+    try await conversions.objects(objects, in: custom) { [self] objects in
+      do throws(APIStatus) {
+        var values: [JSONValue] = []
+        for object in objects { values.append(try object.value()) }
+        return .success(
+          zip(objects, try await converted(values, custom, webhook)).map {
+            StoredObject(key: $0.key, bytes: $1.serialized(), revision: $0.revision)
+          })
+      } catch {
+        return .failure(error)
+      }
+    }
+  }
+
   private static let piece = 500
 
   /// Lists objects after they were converted: selectors are about the version that is asked for.
@@ -91,10 +109,8 @@ extension Registry {
     var position = start
     while true {
       let entries = reader.range(from: position, to: prefix.prefixEnd, limit: Self.piece)
-      var values: [JSONValue] = []
-      for entry in entries { values.append(try ObjectCodec.parse(entry.value, key: entry.key)) }
-      values = try await converted(values, custom, webhook)
-      for (entry, value) in zip(entries, values) where selection.matches(value, info) {
+      for object in try await shared(entries.map { StoredObject($0) }, custom, webhook) {
+        if selection.hasSelectors, !selection.matches(try object.value(), info) { continue }
         if limit > 0, result.objects.count == limit, let last = result.objects.last?.key {
           snapshots.keep(reader)
           let after = Key(bytes: Array(last.bytes[prefix.bytes.count...]))
@@ -108,8 +124,7 @@ extension Registry {
           }
           return result
         }
-        result.objects.append(
-          StoredObject(key: entry.key, bytes: value.serialized(), revision: entry.modRevision))
+        result.objects.append(object)
       }
       guard entries.count == Self.piece, let last = entries.last else { return result }
       position = Key(bytes: last.key.bytes + [0])
@@ -122,46 +137,48 @@ extension Registry {
     _ webhook: ConversionWebhook, _ selection: ListSelection
   ) async throws(APIStatus) -> [WatchChange] {
     // Of each change the state after it, and for selectors and deletions the one before.
-    var states: [JSONValue] = []
-    var places: [(after: Int?, before: Int?)] = []
+    var states: [StoredObject] = []
+    var places: [(after: Int?, before: Int?, existed: Bool, revision: Revision)] = []
+    func add(_ object: StoredObject) -> Int {
+      states.append(object)
+      return states.count - 1
+    }
     for change in changes {
-      func add(_ value: JSONValue?) -> Int? {
-        guard let value else { return nil }
-        states.append(value)
-        return states.count - 1
-      }
       switch change.source {
-      case .object(let object): places.append((add(try object.value()), nil))
-      case .shared(let event): places.append((add(event.object), add(event.deleted)))
+      case .object(let object): places.append((add(object), nil, false, object.revision))
+      case .shared(let shared):
+        let event = shared.event
+        let after = shared.object.map { _ in
+          add(StoredObject(key: event.key, bytes: event.value, revision: event.revision))
+        }
+        var before: Int?
+        if selection.hasSelectors || after == nil, shared.previous != nil,
+          let bytes = shared.previousBytes, let revision = event.previous?.modRevision
+        {
+          before = add(StoredObject(key: event.key, bytes: bytes, revision: revision))
+        }
+        places.append((after, before, event.previous != nil, event.revision))
       }
     }
-    states = try await converted(states, custom, webhook)
+    states = try await shared(states, custom, webhook)
+    func selected(_ index: Int?) throws(APIStatus) -> StoredObject? {
+      guard let index else { return nil }
+      if selection.hasSelectors, !selection.matches(try states[index].value(), info) { return nil }
+      return states[index]
+    }
     var result: [WatchChange] = []
-    for (change, place) in zip(changes, places) {
-      let after = place.after.map { states[$0] }.flatMap {
-        selection.matches($0, info) ? $0 : nil
+    for place in places {
+      let before = try selected(place.before)
+      if let after = try selected(place.after) {
+        let wasSelected = selection.hasSelectors ? before != nil : place.existed
+        result.append(WatchChange(kind: wasSelected ? .modified : .added, source: .object(after)))
+      } else if let before {
+        var value = try before.value()
+        value.meta.resourceVersion = String(place.revision)
+        let last = StoredObject(
+          key: before.key, bytes: value.serialized(), revision: place.revision)
+        result.append(WatchChange(kind: .deleted, source: .object(last)))
       }
-      let before = place.before.map { states[$0] }.flatMap {
-        selection.matches($0, info) ? $0 : nil
-      }
-      let told: (kind: WatchEventKind, value: JSONValue)? =
-        switch (before, after) {
-        case (nil, let after?): (.added, after)
-        case (.some, let after?): (.modified, after)
-        case (let before?, nil): (.deleted, before)
-        case (nil, nil): nil
-        }
-      guard let told, let revision = Revision(told.value.meta.resourceVersion) else { continue }
-      let key =
-        switch change.source {
-        case .object(let object): object.key
-        case .shared(let event): event.event.key
-        }
-      result.append(
-        WatchChange(
-          kind: told.kind,
-          source: .object(
-            StoredObject(key: key, bytes: told.value.serialized(), revision: revision))))
     }
     return result
   }

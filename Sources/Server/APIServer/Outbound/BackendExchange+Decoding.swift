@@ -20,7 +20,10 @@ extension BackendExchange {
     guard !body.isEmpty, head.headers.first(name: "content-encoding")?.lowercased() == "gzip" else {
       return body
     }
-    guard let decoded = GzipDecoder.decode(body, limit: limit) else { throw InvalidCompression() }
+    guard let decoded = GzipDecoder.decode(body, limit: limit) else {
+      cancel()
+      throw InvalidCompression()
+    }
     return decoded
   }
 }

@@ -5,7 +5,7 @@ import NIOCore
 import NIOHTTP1
 import Outbound
 
-/// Asks webhooks over HTTPS, a connection for each question.
+/// Asks webhooks over HTTPS, on connections that it reuses.
 struct WebhookCaller: Sendable {
   /// Why there is no answer, as upstream words it.
   struct Failure: Error {
@@ -14,12 +14,23 @@ struct WebhookCaller: Sendable {
     var isRefusal = false
   }
 
+  /// The settings that a connection was made and verified with.
+  struct Route: Hashable, Sendable {
+    var host: String
+    var port: Int
+    var nodeName: String
+    var isService: Bool
+    var serverName: String
+    var authorities: [UInt8]
+  }
+
   /// More than any answer needs that carries a patch of the largest object.
   static let maximumAnswerBytes = 8 * 1024 * 1024
 
   let group: any EventLoopGroup
   var tunnels: PodTunnels?
   let contexts = TLSContexts()
+  let connections: IdleConnections<Route> = IdleConnections()
 
   /// Sends `body` and returns what comes back if the call succeeds.
   ///
@@ -61,24 +72,29 @@ struct WebhookCaller: Sendable {
       headers: [
         "Host": address.authority, "User-Agent": "kube-apiserver-admission",
         "Content-Type": "application/json", "Accept": "application/json, */*",
-        "Content-Length": String(body.count), "Connection": "close",
+        "Content-Length": String(body.count),
       ])
     let status: HTTPResponseStatus
     let answer: [UInt8]
     let isText: Bool
     let location: String?
+    let route = Route(
+      host: address.host, port: address.port, nodeName: address.nodeName,
+      isService: address.isService, serverName: address.serverName, authorities: authorities)
     do {
       if !address.isService {
         backend.proxy = try ProxyRules.environment.proxy(host: address.host, port: address.port)
       }
-      let exchange = try await BackendExchange.begin(
-        head, body: .bytes(ByteBuffer(bytes: body)), to: backend, on: group.next(),
-        timeout: max(deadline - .now(), .zero))
+      let exchange = try await begin(
+        head, body: .bytes(ByteBuffer(bytes: body)), to: backend, by: route, until: deadline)
       location = exchange.head.headers.first(name: "Location")
       status = exchange.head.status
       isText = exchange.head.headers.first(name: "Content-Type")?.hasPrefix("text/") ?? true
       answer = try await exchange.decodedBody(limit: Self.maximumAnswerBytes)
+      connections.keep(exchange, for: route)
     } catch {
+      // After the silent loss of a replica, each of its connections would cost a timeout.
+      if error as? BackendError == .timeout { connections.closeAll(of: route) }
       throw Failure(
         message: "Post \(GoFormat.quoted(address.url)): \(error)",
         isRefusal: (error as? ConnectionError)?.isUnreachable == true)
@@ -94,6 +110,28 @@ struct WebhookCaller: Sendable {
       throw Failure(message: Self.refusal(answer, status: Int(status.code), isText: isText))
     }
     return answer
+  }
+
+  private func begin(
+    _ head: HTTPRequestHead, body: BackendExchange.Body, to backend: Backend, by route: Route,
+    until deadline: NIODeadline
+  ) async throws -> BackendExchange {
+    if let previous = connections.take(route) {
+      do {
+        return try await withTaskCancellationHandler {
+          try await previous.next(head, body: body, timeout: max(deadline - .now(), .zero))
+        } onCancel: {
+          previous.cancel()
+        }
+      } catch {
+        previous.cancel()
+        // A webhook may close an idle connection while the request is in flight.
+        if error is BackendError || Task.isCancelled { throw error }
+      }
+    }
+    return try await BackendExchange.begin(
+      head, body: body, to: backend, on: group.next(), timeout: max(deadline - .now(), .zero),
+      keepsConnection: true)
   }
 
   /// What upstream's client says of an answer that is none: what the Status in it says, or else something

@@ -15,6 +15,16 @@ final class TestWebhook: Sendable {
   private let answer: Answer
   private let seen = Mutex<[JSONValue]>([])
 
+  private let accepted: Mutex<Int> = Mutex(0)
+  private let closesReused: Mutex<Bool> = Mutex(false)
+
+  /// The number of connections that have brought a request.
+  var connections: Int { accepted.withLock { $0 } }
+  /// Whether it closes a connection in place of a second response, as at an idle timeout.
+  var closesAtSecondRequest: Bool {
+    get { closesReused.withLock { $0 } }
+    set { closesReused.withLock { $0 = newValue } }
+  }
   var port: Int { channel.localAddress?.port ?? 0 }
   /// The requests of the reviews so far.
   var requests: [JSONValue] { seen.withLock { $0 } }
@@ -78,17 +88,20 @@ final class TestWebhook: Sendable {
     typealias OutboundOut = HTTPServerResponsePart
     private let relay: Relay
     private var body: [UInt8] = []
+    private var isReused: Bool = false
 
     init(_ relay: Relay) { self.relay = relay }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
       switch unwrapInboundIn(data) {
-      case .head: break
+      case .head: body = []
       case .body(let buffer): body.append(contentsOf: buffer.readableBytesView)
       case .end:
-        guard let webhook = relay.webhook.withLock({ $0 }),
-          let answer = webhook.response(body)?.serialized()
-        else { return }
+        guard let webhook = relay.webhook.withLock({ $0 }) else { return }
+        if isReused, webhook.closesAtSecondRequest { return context.close(promise: nil) }
+        if !isReused { webhook.accepted.withLock { $0 += 1 } }
+        isReused = true
+        guard let answer = webhook.response(body)?.serialized() else { return }
         let head = HTTPResponseHead(
           version: .http1_1, status: .ok,
           headers: [
