@@ -10,16 +10,18 @@ package struct BranchHistory: Sendable {
   package var limits: [String] = []
   /// By commit, the files that it changed whose contents were not read.
   fileprivate var unreadFiles: [String: [String]] = [:]
-  /// By commit, the files that it changed outside the application's own paths.
-  fileprivate var otherFiles: [String: [ChangedFile]] = [:]
+  /// By commit, the files that it changed.
+  fileprivate var files: [String: [(file: ChangedFile, scope: SourceEdit.Scope)]] = [:]
 }
 
 /// The changes of some commits that the rehearsal of one application does not cover.
 package struct UnrehearsedChanges: Sendable {
-  /// In files that other applications may read, such as a base.
-  package var edits: [SourceEdit]
+  /// The edited files that other applications may read, such as a base.
+  package var otherFiles: Set<String> = []
+  /// The files whose revert may remove objects of another application.
+  package var removingFiles: Set<String> = []
   /// Submodules, and files that are too large.
-  package var unreadFiles: [String]
+  package var unreadFiles: Set<String> = []
 }
 
 /// A file of a commit, with the IDs of its contents.
@@ -82,6 +84,13 @@ extension GitClone {
     let trial = try await TrialRepository(of: git, source)
     var history = BranchHistory(commits: [], trial: trial)
     let own = Set(source.paths.map(Self.normalized))
+    // A base or a chart below the application's path can have other readers too.
+    let nested = Set(indexes.map { Self.normalized($0 + "/..") }).subtracting(own)
+      .filter { Self.path($0, isIn: own) }
+    func scope(_ file: ChangedFile) -> SourceEdit.Scope {
+      guard isRead(file) else { return .foreign }
+      return Self.path(file.path, isIn: own) && !Self.path(file.path, isIn: nested) ? .own : .shared
+    }
     let relevant = entries.count { $0.files.contains(where: isRead) }
     let builds = relevant <= Self.maximumBuilds
     var (built, unread): (Int, Set<String>) = (0, [])
@@ -99,7 +108,7 @@ extension GitClone {
         unread.formUnion(skipped)
       }
       history.commits.append(commit)
-      history.otherFiles[commit.hash] = files.filter { !Self.path($0.path, isIn: own) }
+      history.files[commit.hash] = files.map { ($0, scope($0)) }
     }
     let usesKustomize = indexes.contains {
       !$0.hasSuffix("Chart.yaml") && own.contains(Self.normalized($0 + "/.."))
@@ -108,7 +117,7 @@ extension GitClone {
       let reason =
         builds
         ? "Kustomize is missing or failed, or the application has several sources or a remote base"
-        : "at most \(Self.maximumBuilds) are built"
+        : "with more than \(Self.maximumBuilds), none is built"
       history.limits.append(
         "Only files were compared for \(relevant - built) of \(relevant) commits: \(reason).")
     }
@@ -121,16 +130,25 @@ extension GitClone {
     return history
   }
 
-  package func unrehearsedChanges(of commits: [GitCommit], in history: BranchHistory) async throws
-    -> UnrehearsedChanges
-  {
-    let files = commits.map { history.otherFiles[$0.hash] ?? [] }
-    let contents = try await texts(of: files.flatMap(\.self))
-    let unread =
-      files.joined().filter { $0.isUnread(in: contents) }.map(\.path)
-      + commits.flatMap { history.unreadFiles[$0.hash] ?? [] }
-    return UnrehearsedChanges(
-      edits: files.flatMap { Self.edits(in: $0, contents) }, unreadFiles: Set(unread).sorted())
+  /// - Parameter objects: Those of the application that was rehearsed.
+  package func unrehearsedChanges(
+    of commits: [GitCommit], in history: BranchHistory, besides objects: [ManifestName]
+  ) async throws -> UnrehearsedChanges {
+    let files = commits.flatMap { history.files[$0.hash] ?? [] }
+    let contents = try await texts(of: files.map(\.file))
+    var changes = UnrehearsedChanges()
+    changes.unreadFiles = Set(commits.flatMap { history.unreadFiles[$0.hash] ?? [] })
+    for (file, scope) in files {
+      // Each file stands alone, because a manifest that moves can change its application.
+      let edits = Self.edits(in: [file], contents)
+      if edits.contains(where: { $0.mayAffectOtherData(in: scope, besides: objects) }) {
+        changes.removingFiles.insert(file.path)
+      }
+      guard scope != .own else { continue }
+      if file.isUnread(in: contents) { changes.unreadFiles.insert(file.path) }
+      if !edits.isEmpty { changes.otherFiles.insert(file.path) }
+    }
+    return changes
   }
 
   private static func edits(in files: [ChangedFile], _ contents: [String: String]) -> [SourceEdit] {

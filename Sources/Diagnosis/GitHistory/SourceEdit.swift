@@ -28,6 +28,15 @@ package struct ManifestName: Sendable, Hashable, CustomStringConvertible {
 
 /// The change of one value in one file of a commit. Pure.
 package struct SourceEdit: Sendable, Hashable {
+  /// The relation of a file to the application that is rehearsed.
+  enum Scope: Sendable {
+    case own
+    /// The application reads it, and others may.
+    case shared
+    /// Only other applications read it.
+    case foreign
+  }
+
   private struct Place: Hashable {
     var file: String
     var object: ManifestName?
@@ -49,14 +58,36 @@ package struct SourceEdit: Sendable, Hashable {
       && ["bases", "components", "dependencies", "resources"].contains(field.path.first)
   }
 
+  private var isInInput: Bool {
+    [".json", ".yaml", ".yml", "Kustomization"].contains(where: file.hasSuffix)
+      && !file.hasPrefix(".")
+  }
+
+  /// Whether its revert can delete objects that the rehearsal of one application does not show.
+  ///
+  /// - Parameter objects: Those of the rehearsed application.
+  func mayAffectOtherData(in scope: Scope, besides objects: [ManifestName]) -> Bool {
+    switch scope {
+    case .own: return addsManifest && !objects.contains { object?.mayDeclare($0) == true }
+    case .shared: return mayAddObjects
+    case .foreign:
+      if mayAddObjects { return true }
+      guard isInInput, !field.path.contains(where: ["image", "images", "tag"].contains) else {
+        return false
+      }
+      // A value can become a name, a controller can prune, and a scale-down can release claims.
+      guard let object else { return true }
+      return !BuiltInResources.all.contains { $0.kind == object.kind }
+        || field.path == ["spec", "replicas"] && object.kind != "Deployment"
+    }
+  }
+
   /// Whether its revert can remove objects from the application that reads the file.
-  package var mayAddObjects: Bool {
+  var mayAddObjects: Bool {
     guard object == nil else { return addsManifest }
     // An object with another name is a new one.
     if ["namePrefix", "nameSuffix", "namespace"].contains(field.path.first) { return true }
-    let isInput = [".json", ".yaml", ".yml", "Kustomization"].contains(where: file.hasSuffix)
-    return isInput && !file.hasPrefix(".")
-      && (changesParts || field.old == nil || field.new?.boolValue != nil)
+    return isInInput && (changesParts || field.old == nil || field.new?.boolValue != nil)
   }
 
   /// - Parameter files: The contents before and after a commit; nil if the file is absent.

@@ -12,6 +12,7 @@ package final class TrialRepository: Sendable {
     case applies([SourceEdit]?)
   }
 
+  private static let buildSeconds: Int64 = 60
   private static let builders: [[String]] = [["kustomize", "build"], ["kubectl", "kustomize"]]
   /// Makes the fetch of a remote base fail: Kustomize has no flag for that, and nothing listens on
   /// port 0.
@@ -69,13 +70,18 @@ package final class TrialRepository: Sendable {
     // Flux builds without the restriction too. The output is only compared.
     let arguments = ["--load-restrictor=LoadRestrictionsNone", directory]
     let options = ChildProcess.Options(environment: Self.offline)
+    let start = ContinuousClock.now
     let result = await OwnThread.value { () -> ChildProcess.Result? in
       for builder in Self.builders {
         let result = try? ChildProcess.run(
-          builder + arguments, timeoutMilliseconds: 60_000, options)
+          builder + arguments, timeoutMilliseconds: Self.buildSeconds * 1_000, options)
         if let result { return result }
       }
       return nil
+    }
+    // Each further build would take as long.
+    if result?.exit.status != 0, start.duration(to: .now) >= .seconds(Self.buildSeconds) {
+      throw GitError("Kustomize did not build \(path) within \(Self.buildSeconds) seconds")
     }
     return result?.exit.status == 0 ? result?.outputText : nil
   }

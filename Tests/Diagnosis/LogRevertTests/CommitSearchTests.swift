@@ -118,6 +118,27 @@ struct CommitSearchTests {
     #expect(SourceEdit.all(in: [(file, old, new)]).contains(where: \.mayAddObjects) == mayAdd)
   }
 
+  @Test(
+    arguments: [
+      (.own, "", claim, true), (.own, "", service("web"), false),
+      (.shared, "value: pg15", "value: pg16", false),
+      (.foreign, "value: pg15", "value: pg16", true),
+      (.foreign, "image: {tag: a}", "image: {tag: b}", false),
+      (.foreign, service("web"), service("www"), false),
+      (
+        .foreign, "{kind: Kustomization, metadata: {name: db}, spec: {path: a}}",
+        "{kind: Kustomization, metadata: {name: db}, spec: {path: b}}", true
+      ),
+    ] as [(SourceEdit.Scope, String, String, Bool)])
+  func theLessAFileWasRehearsedTheFewerEditsAreSafe(
+    scope: SourceEdit.Scope, old: String, new: String, isUnsafe: Bool
+  ) throws {
+    let own = try #require(ManifestName(json("{'kind':'Service','metadata':{'name':'web'}}")))
+    let edits = SourceEdit.all(in: [("a.yaml", old, new)])
+    let found = edits.contains { $0.mayAffectOtherData(in: scope, besides: [own]) }
+    #expect(found == isUnsafe)
+  }
+
   @Test func aRepositoryIsTheSameOverEachProtocol() {
     let urls = [
       "https://git.test/team/apps", "git@git.test:team/apps.git",

@@ -189,6 +189,22 @@ class Histories(Scenario, unittest.TestCase):
         self.assertIn("Only files were compared for 1 of 1 commits", notes)
         self.assertIn("this application loses no data", notes)
 
+    def test_helm_hook_that_replaces_a_claim(self):
+        ns = Namespace(self.cluster, "hooked")
+        chart = pathlib.Path(self.cluster.directory, ns.name)
+        write_files(chart, {"Chart.yaml": {"apiVersion": "v2", "name": "shop", "version": "1.0.0"}})
+        for selector in "web", "www":
+            files = render(initial_settings() | {"selector": selector, "claim1": True})
+            hook = {"annotations": {"helm.sh/hook": "pre-install,pre-rollback"}}
+            files["persistentvolumeclaim-claim1.json"]["metadata"] |= hook
+            write_files(chart / "templates", files)
+            self.as_user(f"helm upgrade --install shop {chart} -n {ns.name} --kube-context prod")
+            if selector == "web":
+                ns.settle()
+        answer = self.advice(ns, "selector")
+        self.assertNotIn("undo", answer)
+        self.assertIn("may replace persistentvolumeclaims/hooked/claim1 through a hook", answer["undoNotes"][0])
+
     def helm_history(self, seed):
         (fault, steps), settings = draw(seed), initial_settings()
         ns, other = (Namespace(cluster, f"helm-{seed}") for cluster in (self.cluster, self.staging))

@@ -30,7 +30,10 @@ struct WebhookConnectionTests {
 
   @Test func successiveRequestsShareOneConnection() async throws {
     try await Self.run { webhook, ask in
-      for _ in 0..<5 { #expect(try await ask(nil).contains(#""allowed":true"#)) }
+      for _ in 0..<5 {
+        let response = try await ask(nil)
+        #expect(response.contains(#""allowed":true"#))
+      }
       #expect(webhook.requests.count == 5 && webhook.connections == 1)
     }
   }
@@ -38,7 +41,10 @@ struct WebhookConnectionTests {
   @Test func aConnectionThatClosesUnderARequestIsReplaced() async throws {
     try await Self.run { webhook, ask in
       webhook.closesAtSecondRequest = true
-      for _ in 0..<3 { #expect(try await ask(nil).contains(#""allowed":true"#)) }
+      for _ in 0..<3 {
+        let response = try await ask(nil)
+        #expect(response.contains(#""allowed":true"#))
+      }
       #expect(webhook.requests.count == 3 && webhook.connections == 3)
     }
   }

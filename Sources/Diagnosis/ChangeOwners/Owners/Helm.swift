@@ -99,7 +99,7 @@ struct Helm: Owner {
     var undo = UndoProposal(
       alternative: "Upgrade \(owner) with the old value instead.",
       force: .init(manager: "helm", flag: "--force-conflicts"),
-      retentionMarks: ["helm.sh/resource-policy": "keep"])
+      retentionMarks: ["helm.sh/resource-policy": "keep"], hookMarks: ["helm.sh/hook": "rollback"])
     guard let moment = try await deployment(of: record, before: next, in: history) else {
       return UndoProposal(notes: [
         "Upgrade \(owner) with the old value. The objects of revision \(target) are no longer in the history."

@@ -72,7 +72,9 @@ extension UndoAdvisor {
             "No undo is offered: a copy of the cluster cannot test which commit is the cause."
           ] + candidates.map { "It may be \(Self.describe($0.suffix(1)))." } + doubts.prefix(1))
       }
-      let others = try await clone.unrehearsedChanges(of: commits, in: history)
+      let others = try await clone.unrehearsedChanges(
+        of: commits, in: history,
+        besides: objects.compactMap { ManifestName($0.present ?? $0.target) })
       if let objection = verdict.objection ?? obstacle ?? Self.objection(toReverting: others) {
         let note = "No undo is offered: reverting \(Self.describe(commits)) \(objection)."
         guard verdict.healing == .remains else {
@@ -82,8 +84,8 @@ extension UndoAdvisor {
         continue
       }
       var notes =
-        Self.notes(on: commits, besides: others.edits)
-        + verdict.notes(hasOtherReaders: !others.edits.isEmpty) + branch.notes
+        Self.notes(on: commits, besides: others.otherFiles.sorted())
+        + verdict.notes(isFromRepository: true) + branch.notes
       if built == nil, commits.flatMap(\.edits).contains(where: { $0.object == nil }) {
         notes.append(
           "Check first: the files were not rendered, so the rehearsal goes by the words that changed."
@@ -112,16 +114,16 @@ extension UndoAdvisor {
   /// The log cannot tell what the removal of another application's manifests would delete.
   private static func objection(toReverting others: UnrehearsedChanges) -> String? {
     guard others.unreadFiles.isEmpty else {
-      return "may delete data through \(RevertPlanner.list(others.unreadFiles)), which was not read"
+      let files = RevertPlanner.list(others.unreadFiles.sorted())
+      return "may delete data through \(files), which was not read"
     }
-    let files = Set(others.edits.filter(\.mayAddObjects).map(\.file)).sorted()
+    let files = others.removingFiles.sorted()
     return files.isEmpty
       ? nil : "may remove objects of another application, through \(RevertPlanner.list(files))"
   }
 
-  private static func notes(on commits: [GitCommit], besides others: [SourceEdit]) -> [String] {
-    let files = Set(others.map(\.file)).sorted()
-    return ["The value came with \(describe(commits.suffix(1)))."]
+  private static func notes(on commits: [GitCommit], besides files: [String]) -> [String] {
+    ["The value came with \(describe(commits.suffix(1)))."]
       + (commits.count > 1 ? ["It was changed again by \(describe(commits.dropLast()))."] : [])
       + (files.isEmpty
         ? []

@@ -67,6 +67,11 @@ struct UndoVerdict: Sendable {
     }
   }
 
+  /// Records the claims that the owner deletes and creates again, whatever its target.
+  mutating func addReplaced(claims names: [String]) {
+    if !names.isEmpty { losses.append("may replace \(RevertPlanner.list(names)) through a hook") }
+  }
+
   /// Completes a sentence whose subject is the undo; nil if its command may be printed.
   var objection: String? {
     if !losses.isEmpty { return losses.joined(separator: ", and ") }
@@ -76,10 +81,10 @@ struct UndoVerdict: Sendable {
 
   /// Returns the sentences that accompany the command.
   ///
-  /// - Parameter hasOtherReaders: Whether it also changes files that other applications may read.
-  func notes(hasOtherReaders: Bool = false) -> [String] {
+  /// - Parameter isFromRepository: Whether it changes files, which other applications may read.
+  func notes(isFromRepository: Bool = false) -> [String] {
     let data =
-      (hasOtherReaders ? "this application loses no data" : "no data is lost")
+      (isFromRepository ? "this application loses no data" : "no data is lost")
       + (claims == .all ? "" : " in the namespaces that you may read")
     var notes = [
       healing == .heals
