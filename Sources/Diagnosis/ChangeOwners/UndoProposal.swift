@@ -29,15 +29,6 @@ package struct UndoProposal: Sendable, Hashable {
   var prunes: Bool = true
   /// By key, the text in an annotation or label that exempts an object from deletion.
   var retentionMarks: [String: String] = [:]
-  /// By key, the text in an annotation that makes the undo delete an object and create it again.
-  var hookMarks: [String: String] = [:]
-
-  package var hasHooks: Bool { !hookMarks.isEmpty }
-
-  /// Whether the undo may replace an object, which need not be among the owner's.
-  package func replaces(_ object: JSONValue) -> Bool {
-    hookMarks.contains { object.meta.annotation($0.key)?.contains($0.value) == true }
-  }
 
   /// Whether the owner leaves an object in place that its target lacks.
   package func keeps(_ object: JSONValue) -> Bool {

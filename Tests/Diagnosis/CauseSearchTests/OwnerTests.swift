@@ -140,7 +140,8 @@ struct OwnerTests {
       #expect(
         try await log.ownership.lastingUndo(of: write).byOwner?.method
           == .rollback(
-            command: "helm rollback web 1 --namespace a --kube-context CONTEXT", to: deployed))
+            command: "helm rollback web 1 --namespace a --kube-context CONTEXT --no-hooks",
+            to: deployed))
       #expect(try await log.ownership.healings(of: [write], restored: []).count == 1)
       #expect(try await log.ownership.healings(of: [write], restored: [record]).isEmpty)
       try await log.record(4, "deployed")

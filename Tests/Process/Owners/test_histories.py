@@ -189,7 +189,7 @@ class Histories(Scenario, unittest.TestCase):
         self.assertIn("Only files were compared for 1 of 1 commits", notes)
         self.assertIn("this application loses no data", notes)
 
-    def test_helm_hook_that_replaces_a_claim(self):
+    def test_helm_rollback_keeps_a_claim_that_is_a_hook(self):
         ns = Namespace(self.cluster, "hooked")
         chart = pathlib.Path(self.cluster.directory, ns.name)
         write_files(chart, {"Chart.yaml": {"apiVersion": "v2", "name": "shop", "version": "1.0.0"}})
@@ -201,9 +201,10 @@ class Histories(Scenario, unittest.TestCase):
             self.as_user(f"helm upgrade --install shop {chart} -n {ns.name} --kube-context prod")
             if selector == "web":
                 ns.settle()
-        answer = self.advice(ns, "selector")
-        self.assertNotIn("undo", answer)
-        self.assertIn("may replace persistentvolumeclaims/hooked/claim1 through a hook", answer["undoNotes"][0])
+        claims = self.claims(ns, ["claim1"])
+        self.as_user(self.advice(ns, "selector")["undo"])
+        self.assert_healthy(ns)
+        self.assertEqual(self.claims(ns, ["claim1"]), claims)
 
     def helm_history(self, seed):
         (fault, steps), settings = draw(seed), initial_settings()

@@ -99,7 +99,7 @@ struct Helm: Owner {
     var undo = UndoProposal(
       alternative: "Upgrade \(owner) with the old value instead.",
       force: .init(manager: "helm", flag: "--force-conflicts"),
-      retentionMarks: ["helm.sh/resource-policy": "keep"], hookMarks: ["helm.sh/hook": "rollback"])
+      retentionMarks: ["helm.sh/resource-policy": "keep"])
     guard let moment = try await deployment(of: record, before: next, in: history) else {
       return UndoProposal(notes: [
         "Upgrade \(owner) with the old value. The objects of revision \(target) are no longer in the history."
@@ -108,12 +108,14 @@ struct Helm: Owner {
     let driver = last.write.key.resourceName == "configmaps" ? "HELM_DRIVER=configmap " : ""
     undo.method = .rollback(
       command: "\(driver)helm rollback \(ShellWord.quoted(owner.name)) \(target) --namespace "
-        + ShellWord.quoted(owner.namespace) + history.cluster.helmFlags, to: moment)
+        + ShellWord.quoted(owner.namespace) + history.cluster.helmFlags + " --no-hooks", to: moment)
     if last.version > version {
       undo.commandNotes.append(
         "This also undoes the later revisions, up to \(last.version). To keep them, upgrade with the old value instead."
       )
     }
+    // Helm deletes a hook's earlier object, which can be a claim or a namespace.
+    undo.commandNotes.append("--no-hooks skips any rollback hooks, which a copy cannot rehearse.")
     if Self.actions[last.status] != nil {
       undo.notes.append("Revision \(last.version) is \(last.status); stop that run first.")
     }

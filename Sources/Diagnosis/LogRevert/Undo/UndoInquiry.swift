@@ -65,7 +65,7 @@ struct UndoInquiry: Sendable {
         !known.contains($0.key) && !HelmMarker.isRecord($0.key)
       }
     }
-    return try await judge.verdict(on: all, by: lasting.byOwner)
+    return try await judge.verdict(on: all)
   }
 
   /// Returns the advice on a command that acts on the cluster at once.

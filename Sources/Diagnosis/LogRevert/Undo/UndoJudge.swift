@@ -18,7 +18,7 @@ struct UndoJudge: Sendable {
   /// The failing check that the undo must end; nil for a failure that no check shows.
   let fault: Finding?
 
-  func verdict(on objects: [TargetObject], by owner: UndoProposal?) async throws -> UndoVerdict {
+  func verdict(on objects: [TargetObject]) async throws -> UndoVerdict {
     let revision = try await source.moment(.latest).revision
     let state = try await PastState(reading: source, at: revision, namespace: nil)
     var input = RevertInput()
@@ -34,16 +34,8 @@ struct UndoJudge: Sendable {
     let namespaces = Set(objects.compactMap { ObjectReference(key: $0.key)?.namespace })
     let claims = UndoVerdict.ClaimVisibility(state.coverage, namespaces: namespaces)
     return try await Rehearsal.withFork(of: state, logger: logger) { fork, client in
-      var verdict = try await self.verdict(
+      try await verdict(
         on: input, in: fork, client, claims, lacksSecrets: !state.redactedNamespaces.isEmpty)
-      guard let owner, owner.hasHooks else { return verdict }
-      let before = fork.outcome().stateBefore
-      let replaced = namespaces.filter { !$0.isEmpty }.sorted().flatMap { namespace in
-        before.objects(in: Subject(.persistentVolumeClaims, namespace: namespace))
-          .filter(owner.replaces).map { "persistentvolumeclaims/\(namespace)/\($0.meta.name)" }
-      }
-      verdict.addReplaced(claims: replaced)
-      return verdict
     }
   }
 

@@ -67,11 +67,6 @@ struct UndoVerdict: Sendable {
     }
   }
 
-  /// Records the claims that the owner deletes and creates again, whatever its target.
-  mutating func addReplaced(claims names: [String]) {
-    if !names.isEmpty { losses.append("may replace \(RevertPlanner.list(names)) through a hook") }
-  }
-
   /// Completes a sentence whose subject is the undo; nil if its command may be printed.
   var objection: String? {
     if !losses.isEmpty { return losses.joined(separator: ", and ") }
