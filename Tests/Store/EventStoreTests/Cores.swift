@@ -8,6 +8,9 @@ struct Cores {
   var cores: [ReplicaID: ReplicaCore] = [:]
   var completions: [ReplicaID: [ReplicaActions.Completion]] = [:]
   var barriers: [ReplicaID: [ReplicaActions.BarrierCompletion]] = [:]
+  var changes: [ReplicaID: [ReplicaActions.MembershipCompletion]] = [:]
+  /// These never finish a write.
+  var stalledDisks: Set<ReplicaID> = []
   /// Messages to these are lost.
   var unreachable: Set<ReplicaID> = []
 
@@ -39,11 +42,13 @@ struct Cores {
         isQuiet = false
         completions[id, default: []] += actions.completions
         barriers[id, default: []] += actions.barriers
-        if let last = actions.persist?.entries.last {
+        changes[id, default: []] += actions.changes
+        let persist = stalledDisks.contains(id) ? nil : actions.persist
+        if let last = persist?.entries.last {
           cores[id]?.persisted(index: last.index, term: last.term)
         }
-        if actions.persist?.needsSync == true { cores[id]?.synced(batches: 1, milliseconds: 0) }
-        for message in actions.messages + (actions.persist?.messages ?? [])
+        if persist?.needsSync == true { cores[id]?.synced(batches: 1, milliseconds: 0) }
+        for message in actions.messages + (persist?.messages ?? [])
         where !unreachable.contains(message.to) && !unreachable.contains(id) {
           cores[message.to]?.receive(message.message, from: id)
         }

@@ -188,6 +188,25 @@ import Testing
     #expect(cores.cores[2]?.raft.membership.learners == [])
   }
 
+  @Test func aLeaderWithASlowDiskReportsItsOwnRemoval() throws {
+    var cores = Cores()
+    cores.elect(1)
+    cores.stalledDisks = [1]
+    cores.input(1) { $0.changeMembership(id: 1, .remove(server: 1)) }
+    #expect(cores.cores[1]?.raft.status.role == .follower)
+    #expect(try cores.changes[1]?.map { try $0.result.get().voters } == [[2, 3]])
+  }
+
+  @Test func aDeposedLeaderDoesNotReportAnUncommittedChange() {
+    var cores = Cores()
+    cores.elect(1)
+    cores.unreachable = [2, 3]
+    cores.input(1) { $0.changeMembership(id: 1, .remove(server: 1)) }
+    cores.tick(40)
+    #expect(cores.cores[1]?.raft.status.role != .leader)
+    #expect(cores.changes[1]?.map { (try? $0.result.get()) == nil } == [true])
+  }
+
   @Test func aRemovedReplicaThatIsDeadIsNotWaitedFor() {
     var cores = Cores()
     cores.elect(1)

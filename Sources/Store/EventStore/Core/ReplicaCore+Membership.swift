@@ -120,6 +120,11 @@ extension ReplicaCore {
   /// A leader that has lost its office does not know what becomes of its changes.
   mutating func showMembership() {
     if raft.role != .leader, !changes.isEmpty {
+      // A leader that removes itself steps down at the commit, which may precede its own write.
+      for change in changes where change.term == raft.term && change.index <= raft.commit {
+        actions.changes.append(.init(id: change.id, result: .success(raft.membership)))
+        changes.removeAll { $0.id == change.id }
+      }
       failChanges(.unavailable("the leader changed; run `taffrail status` to see if the change applied"))
     }
     guard raft.membership != shownMembership else { return }
