@@ -92,6 +92,8 @@ final class SharedConversions: Sendable {
       }
       return names.compactMap { state.places[$0] }
     }
+    // All calls end before a failure is thrown, so that none outlives its request and the server.
+    for place in places { _ = await place.call.task.value }
     var result: [StoredObject] = []
     for place in places { result.append(try await place.call.task.value.get()[place.index]) }
     return result

@@ -35,6 +35,7 @@ final class PeerTransport: @unchecked Sendable {
   private var isClosed = false
   let snapshots: SnapshotExchange
   private let shuttingDown = NIOLockedValueBox(false)
+  private let isShutDown: NIOLockedValueBox<Bool> = NIOLockedValueBox(false)
 
   init(
     configuration: ReplicaConfiguration, tls: PeerTLS, snapshots: SnapshotExchange,
@@ -139,8 +140,16 @@ final class PeerTransport: @unchecked Sendable {
     to peer: ReplicaID, frames: @escaping @Sendable (PeerFrame) -> Void
   ) -> EventLoopFuture<any Channel> {
     eventLoop.flatSubmit {
-      self.links[peer]?.dial(.snapshot, frames: frames).map(\.channel)
-        ?? self.eventLoop.makeFailedFuture(PeerRefusal(description: "\(peer) is not a peer"))
+      guard !self.isClosed else {
+        return self.eventLoop.makeFailedFuture(PeerRefusal(description: "this replica has stopped"))
+      }
+      guard let link = self.links[peer] else {
+        return self.eventLoop.makeFailedFuture(PeerRefusal(description: "\(peer) is not a peer"))
+      }
+      return link.dial(.snapshot, frames: frames).map {
+        self.track($0.channel)
+        return $0.channel
+      }
     }
   }
 
@@ -222,7 +231,7 @@ final class PeerTransport: @unchecked Sendable {
   }
 
   func snapshotStream(from peer: ReplicaID, channel: any Channel) -> SnapshotReceiver? {
-    snapshots.receiver(from: peer, channel: channel)
+    isClosed ? nil : snapshots.receiver(from: peer, channel: channel)
   }
 
   // MARK: States
@@ -236,7 +245,7 @@ final class PeerTransport: @unchecked Sendable {
 
   /// Breaks all connections at once.
   func close() {
-    shuttingDown.withLockedValue { $0 = true }
+    guard !shuttingDown.withLockedValue({ exchange(&$0, with: true) }) else { return }
     eventLoop.execute {
       self.isClosed = true
       self.server?.close(promise: nil)
@@ -245,7 +254,22 @@ final class PeerTransport: @unchecked Sendable {
     }
   }
 
-  func shutdown() async { try? await group.shutdownGracefully() }
+  /// Closes the connections and ends the event loop. May be called repeatedly.
+  ///
+  /// The loop outlives this call while a snapshot's thread runs, which may be copying a large state.
+  func shutdown() async {
+    guard !isShutDown.withLockedValue({ exchange(&$0, with: true) }) else { return }
+    close()
+    // No snapshot is received after this.
+    try? await eventLoop.submit {}.get()
+    guard hasSnapshotThreads else {
+      try? await group.shutdownGracefully()
+      return
+    }
+    snapshots.threads.notify(queue: .global()) { [group] in group.shutdownGracefully { _ in } }
+  }
+
+  private var hasSnapshotThreads: Bool { snapshots.threads.wait(timeout: .now()) == .timedOut }
 }
 
 /// The links as the dialer's callbacks find them.

@@ -10,8 +10,11 @@ final class WorkerThread: Sendable {
 
   /// - Parameter isBackground: what waits on others' answers goes before it where cores are
   ///   scarce.
-  init(name: String, isBackground: Bool = false, _ body: @escaping @Sendable () -> Void) {
-    let finished = DispatchGroup()
+  /// - Parameter finished: Counts the thread while it runs. `join` waits for the whole group.
+  init(
+    name: String, isBackground: Bool = false, group finished: DispatchGroup = DispatchGroup(),
+    _ body: @escaping @Sendable () -> Void
+  ) {
     self.finished = finished
     finished.enter()
     let thread = Thread {

@@ -53,6 +53,8 @@ final class SnapshotExchange: Sendable {
   private let makeCopy: @Sendable (_ path: String) throws -> Copy
   private let report: @Sendable (CoreInput) -> Void
   private let activity = NIOLockedValueBox(Activity())
+  /// The threads that send and receive. They use the transport's event loop until they end.
+  let threads: DispatchGroup = DispatchGroup()
 
   init(
     directory: DataDirectory, logger: Logger, isCut: (@Sendable (UInt64) -> Bool)? = nil,
@@ -85,7 +87,8 @@ final class SnapshotExchange: Sendable {
       }
       let receiver = SnapshotReceiver(
         peer: peer, file: SnapshotFile(path: directory.incomingSnapshotPath), channel: channel,
-        logger: logger, isCut: isCut, roomForState: { [directory] in directory.roomForState },
+        threads: threads, logger: logger, isCut: isCut,
+        roomForState: { [directory] in directory.roomForState },
         lacksRoom: { [report] in report(.stateLacksRoom) },
         progressed: { [self] in received($0, from: peer) },
         arrived: { [self] snapshot in
@@ -121,7 +124,7 @@ final class SnapshotExchange: Sendable {
   func send(
     to peer: ReplicaID, leaderTerm: Term, oldest: LogIndex, over transport: PeerTransport
   ) {
-    _ = WorkerThread(name: "send-\(peer)") { [self] in
+    _ = WorkerThread(name: "send-\(peer)", group: threads) { [self] in
       let file = SnapshotFile(path: directory.outgoingSnapshotPath(to: peer))
       var index: LogIndex = 0
       var isInstalled = false

@@ -62,8 +62,9 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
   private var descriptor: Int32 = -1
 
   init(
-    peer: ReplicaID, file: SnapshotFile, channel: any Channel, logger: Logger,
-    isCut: (@Sendable (UInt64) -> Bool)?, roomForState: @escaping @Sendable () -> Int,
+    peer: ReplicaID, file: SnapshotFile, channel: any Channel, threads: DispatchGroup,
+    logger: Logger, isCut: (@Sendable (UInt64) -> Bool)?,
+    roomForState: @escaping @Sendable () -> Int,
     lacksRoom: @escaping @Sendable () -> Void,
     progressed: @escaping @Sendable (IncomingTransfer) -> Void,
     arrived: @escaping @Sendable (ArrivedSnapshot) -> Void,
@@ -79,7 +80,7 @@ final class SnapshotReceiver: SnapshotStream, @unchecked Sendable {
     self.progressed = progressed
     self.arrived = arrived
     self.finished = finished
-    _ = WorkerThread(name: "receive") { [self] in run() }
+    _ = WorkerThread(name: "receive", group: threads) { [self] in run() }
   }
 
   /// Gives up on a sender that has said nothing for long, so that another can begin.
