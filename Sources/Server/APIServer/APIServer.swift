@@ -79,6 +79,7 @@ public final class APIServer: Sendable {
     let group = MultiThreadedEventLoopGroup(
       numberOfThreads: min(configuration.eventLoopCount, mostLoops), metricsDelegate: lag)
     let heartbeats = HeartbeatGuard { lag.sample(group) }
+    let handshakes = HandshakeCounts()
     group.nameThreads("api")
     do {
       let access = try AccessServices(configuration, group: group, logger: logger)
@@ -100,7 +101,9 @@ public final class APIServer: Sendable {
       let handlers = try Handlers(
         configuration: configuration, registry: registry, authorizer: authorizer, tokens: tokens,
         servingTLS: tls, limiter: limiter, flowControl: flowControl,
-        serverMetrics: { await serverMetrics() + access.metrics + [heartbeats.family] },
+        serverMetrics: {
+          await serverMetrics() + access.metrics + [heartbeats.family, handshakes.family]
+        },
         history: history, tunnels: tunnels, jwt: access.jwt, enrollments: enrollments,
         logger: logger)
       let dispatcher = RequestDispatcher(
@@ -116,7 +119,7 @@ public final class APIServer: Sendable {
           extensions: NonResourceRoute.cluster(status: clusterStatus, change: clusterChange)
             + routes, registry: registry),
         handlers: handlers, auditor: access.auditor)
-      let listener = try await listen(configuration, tls, dispatcher, on: group, logger)
+      let listener = try await listen(configuration, tls, dispatcher, handshakes, on: group, logger)
       return APIServer(
         configuration, registry, dispatcher, access, claims, enrollments, listener, group, logger)
     } catch {
@@ -127,7 +130,8 @@ public final class APIServer: Sendable {
 
   private static func listen(
     _ configuration: APIServerConfiguration, _ tls: Reloading<ServingTLS>,
-    _ dispatcher: RequestDispatcher, on group: MultiThreadedEventLoopGroup, _ logger: Logger
+    _ dispatcher: RequestDispatcher, _ handshakes: HandshakeCounts,
+    on group: MultiThreadedEventLoopGroup, _ logger: Logger
   ) async throws -> HTTPListener {
     do {
       return try await HTTPListener.start(
@@ -145,7 +149,8 @@ public final class APIServer: Sendable {
           return ListenerTLS(context: current.context) {
             current.verifier.verify($0, isResumed: $1, into: $2)
           }
-        }, group: group, limits: configuration.limits, application: dispatcher)
+        }, group: group, limits: configuration.limits, handshakes: handshakes,
+        application: dispatcher)
     } catch {
       let places = configuration.addresses.map(\.description).joined(separator: ", ")
       let code = (error as? IOError)?.errnoCode

@@ -47,19 +47,20 @@ package final class HTTPListener: Sendable {
     floating: [(host: String, port: Int)] = [],
     floatingFailed: (_ host: String, any Error) -> Void = { _, _ in },
     tls: (@Sendable () -> ListenerTLS)?,
-    group: any EventLoopGroup, limits: HTTPLimits,
+    group: any EventLoopGroup, limits: HTTPLimits, handshakes: HandshakeCounts = HandshakeCounts(),
     application: any HTTPApplication
   ) async throws -> HTTPListener {
+    let gates = HandshakeGates(group, capacity: limits.maximumWaitingHandshakes, counts: handshakes)
     let connections = OpenConnections(
       name: name, maximum: limits.maximumConnections, executors: LoopExecutors(group),
       timeouts: LoopTimeouts(group),
       rooms: BodyRooms(Array(group.makeIterator()), limits: limits))
     let bootstrap = ServerBootstrap(group: group)
       .reportingSaturation(to: connections.saturation)
-      // The nodes of a failed server arrive together. A busy loop accepts this many per turn, which
-      // also bounds the TLS handshakes that precede the next request.
+      // The nodes of a failed server arrive together. A busy loop accepts this many per turn, and
+      // its `HandshakeGate` bounds the TLS handshakes that precede the next request.
       .serverChannelOption(.backlog, value: 4096)
-      .serverChannelOption(.maxMessagesPerRead, value: 16)
+      .serverChannelOption(.maxMessagesPerRead, value: 64)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelOption(.socketOption(.so_keepalive), value: 1)
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -76,8 +77,8 @@ package final class HTTPListener: Sendable {
               limits: limits, application: application)
           }
           try configure(
-            channel, connections: connections, tls: tls(), limits: limits,
-            application: application)
+            channel, connections: connections, tls: tls(), turn: gates.turn(on: channel.eventLoop),
+            limits: limits, application: application)
         }
       }
     var channels: [any Channel] = []
@@ -105,7 +106,7 @@ package final class HTTPListener: Sendable {
 
   private static func configure(
     _ channel: any Channel, connections: OpenConnections, tls: ListenerTLS,
-    limits: HTTPLimits, application: any HTTPApplication
+    turn: HandshakeGate.Turn, limits: HTTPLimits, application: any HTTPApplication
   ) throws {
     let peer = channel.eventLoop.makePromise(of: PeerIdentity.self)
     let isVerifying = NIOLoopBoundBox(false, eventLoop: channel.eventLoop)
@@ -120,6 +121,7 @@ package final class HTTPListener: Sendable {
       })
     let operations = channel.pipeline.syncOperations
     try operations.addHandler(SentPages())
+    try operations.addHandler(turn)
     try operations.addHandler(handler)
     try operations.addHandler(ReceivedBytes())
     try operations.addHandler(GatheredWrites())

@@ -163,7 +163,7 @@ final class FilterChain: Sendable {
     if request.info.path == "/readyz" { await heartbeats.gather() }
     let kind = RequestLimiter.Kind(of: request.info, request.user)
     if kind != .longRunning, let level = request.priorityLevel, let queue = level.queue {
-      guard await queue.enter(user: level.flow) else { throw RequestLimiter.tooMany }
+      guard await queue.enter(user: level.flow) else { throw queue.rejection() }
       request.holdsLevelSeat = true
     }
     guard await limiter.enter(kind, user: request.user.name) else { throw RequestLimiter.tooMany }
@@ -172,7 +172,7 @@ final class FilterChain: Sendable {
 
   private func checkQueue(_ request: FilteredRequest) throws(APIStatus) {
     guard let level = request.priorityLevel, let queue = level.queue else { return }
-    if queue.isFull(for: level.flow) { throw RequestLimiter.tooMany }
+    if queue.isFull(for: level.flow) { throw queue.rejection() }
   }
 
   // MARK: Impersonation

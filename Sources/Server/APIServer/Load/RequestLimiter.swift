@@ -1,5 +1,6 @@
 import HTTPServing
 import KubernetesCore
+import NIOCore
 import Synchronization
 
 /// Bounds the requests that are worked on at one time, fairly between users: whoever asks for more
@@ -95,6 +96,7 @@ final class RequestQueue: Sendable {
   private struct State {
     var queues: FairQueues
     var nextID = 0
+    var retryAfter: RetryAfter = RetryAfter()
     /// Of those that the queues hold, and that have come so far as to suspend.
     var suspended: [Int: Continuation] = [:]
     /// Decided before they came so far.
@@ -122,6 +124,14 @@ final class RequestQueue: Sendable {
 
   /// Whether `enter` would refuse one more request of the user now.
   func isFull(for user: String) -> Bool { state.withLock { $0.queues.isFull(for: user) } }
+
+  /// Counts a rejected request, and returns its response.
+  func rejection() -> APIStatus {
+    let now = Int(NIODeadline.now().uptimeNanoseconds / 1_000_000_000)
+    var status = RequestLimiter.tooMany
+    status.retryAfterSeconds = state.withLock { $0.retryAfter.reject(atSecond: now) }
+    return status
+  }
 
   func enter(user: String) async -> Bool {
     let (decision, id, refused) = state.withLock { state in

@@ -14,6 +14,8 @@ public struct HTTPLimits: Sendable {
   public var maximumHeaderBytes = 64 * 1024
   /// For the TLS handshake.
   public var handshakeSeconds: Int64 = 10
+  /// On one event loop. Beyond this, the connection that has waited longest is closed.
+  public var maximumWaitingHandshakes: Int = 2_048
   /// From the first byte of waiting for a request until its head is there.
   public var headSeconds: Int64 = 32
   /// From a request's head to the end of its body.
