@@ -16,8 +16,6 @@ final class HostSync {
   /// The interval of the first attempts, while the host's own server starts.
   static let startupIntervalMilliseconds: Int = 250
   private static let startupAttempts: Int = 40
-  /// The time without a quorum before the host moves, in which servers that start together appear.
-  private static let moveDelay: Duration = .seconds(5)
   /// How often a server asks the others whether the cluster still has its host.
   private static let standingInterval: Duration = .seconds(30)
   /// Leaves the operator time to restart one host after another.
@@ -38,17 +36,8 @@ final class HostSync {
   private var hasSavedSpares: Bool = false
   private var isFirstSync: Bool = true
   private var rejoinError: String?
-  /// Since when a successor is known and the host's own cluster has had no quorum.
-  private var quorumLost: ContinuousClock.Instant?
-  /// The successor beside which the host's own cluster has had a quorum.
-  private var rival: ClusterIdentity? {
-    didSet {
-      // Each sync during the rivalry sets it, and so repeats a failed write.
-      let file = configured.home.rivalFile
-      guard let rival, rival != (try? JSONFile.read(ClusterIdentity.self, at: file)) else { return }
-      try? JSONFile.write(rival, to: file)
-    }
-  }
+  private var successors: SuccessorPolicy
+  private let start: ContinuousClock.Instant = .now
   private let lastWrite: LastWriteReader
   private let health: HostHealth
   /// The enrollment that the server of the previous response puts into certificates.
@@ -70,7 +59,9 @@ final class HostSync {
     let hostCount =
       configured.host.serverID == nil ? HostCountCache(directory: configured.home.runFolder) : nil
     watch = HostWatch(proxy: proxy, observations: observations, hostCount: hostCount)
-    rival = try? JSONFile.read(ClusterIdentity.self, at: configured.home.rivalFile)
+    successors = SuccessorPolicy(
+      cluster: configured.cluster, serverID: configured.host.serverID,
+      rival: try? JSONFile.read(ClusterIdentity.self, at: configured.home.rivalFile))
     client = configured.client()
     view = configured.view
     configuration = configured.configuration
@@ -170,28 +161,25 @@ final class HostSync {
     // A server that an administrator removed stays out.
     guard member != "none", let (server, successor) = observations.successor(of: configured.cluster)
     else {
-      (quorumLost, rejoinError) = (nil, nil)
+      successors.forgetSuccessor()
+      rejoinError = nil
       health.set(nil, of: .sync, source: "successor")
       return nil
     }
     do {
       let census = await ServerCensus(
         of: view.servers(including: configured.host), authority: authority)
-      if census.hasQuorum(of: configured.cluster, own: configured.host.serverID) {
-        (quorumLost, rival) = (nil, successor)
-        throw Self.staying("this host's cluster still has a quorum")
+      let decision = successors.decide(successor: successor, census: census, now: .now - start) {
+        [configured, lastWrite] in
+        configured.host.serverID.flatMap { lastWrite(configured.home.serverFolder($0)) }
       }
-      // A worker has no replica to judge by, so after a rivalry it goes where its servers go.
-      if rival == successor, configured.host.serverID == nil,
-        !census.hasQuorum(of: successor, own: nil)
-      {
-        throw Self.staying("this host's cluster has had a quorum since")
+      switch decision {
+      case .wait: return nil
+      case .stay(let reason):
+        saveRival()
+        throw Self.staying(reason)
+      case .move: break
       }
-      let since = quorumLost ?? .now
-      quorumLost = since
-      guard ContinuousClock.now - since >= Self.moveDelay else { return nil }
-      let written = configured.host.serverID.flatMap { lastWrite(configured.home.serverFolder($0)) }
-      try Self.requireNoWrite(at: written, since: successor)
       let response = try await EnrollmentClient(servers: [server], authority: authority)
         .send(configured.request(.rejoin), retrySeconds: 0)
       // The observation was not authenticated, and this response is.
@@ -209,10 +197,13 @@ final class HostSync {
     }
   }
 
-  /// Throws if the replica has a write from after the restore or recovery, to whose loss no user agreed.
-  private static func requireNoWrite(at time: UInt64?, since successor: ClusterIdentity) throws {
-    guard let time, time > successor.epoch else { return }
-    throw staying("this host's cluster has accepted writes since")
+  /// Each sync during a rivalry calls it, and so repeats a failed write.
+  private func saveRival() {
+    let file = configured.home.rivalFile
+    guard let rival = successors.rival,
+      rival != (try? JSONFile.read(ClusterIdentity.self, at: file))
+    else { return }
+    try? JSONFile.write(rival, to: file)
   }
 
   private static func staying(_ reason: String) -> OperationError {
