@@ -25,6 +25,8 @@ final class EnrollmentClient {
   private var connection: (server: HostPort, client: HTTPSClient)?
   /// Whether any server has accepted a request, even if it then failed.
   private(set) var hasReachedServer: Bool = false
+  /// Why the latest attempt failed, if it did.
+  private(set) var lastFailure: RetryPolicy.Failure = .unreachable
 
   /// - Parameter authority: The CA certificate that verifies the servers, in PEM.
   init(servers: [HostPort], authority: String, timeoutSeconds: Int64 = 10) {
@@ -72,14 +74,21 @@ final class EnrollmentClient {
     try await post(Wire.hostPath, body: Wire.encode(request), retrySeconds: retrySeconds)
   }
 
+  /// Sends a request that its caller repeats. After an overload, only the next call tries another
+  /// server, because they all carry the same hosts.
+  func sendPeriodic(_ request: HostRequest) async throws -> HostResponse {
+    try await post(Wire.hostPath, body: Wire.encode(request), retrySeconds: 0, isPeriodic: true)
+  }
+
   /// Tries every server at least once, and then until `retrySeconds` have passed without progress.
   ///
   /// - Throws: `EnrollmentError`; its code is 503 if the outcome is unknown.
-  private func post<Response: Decodable>(_ path: String, body: [UInt8], retrySeconds: Int)
-    async throws -> Response
-  {
+  private func post<Response: Decodable>(
+    _ path: String, body: [UInt8], retrySeconds: Int, isPeriodic: Bool = false
+  ) async throws -> Response {
     let start = ContinuousClock.now
     var retry = EnrollmentRetry(budget: .seconds(retrySeconds))
+    var pauses = RetryPolicy(unreachableMilliseconds: 200...800, overloadLimitMilliseconds: 3_200)
     while true {
       guard let server = servers.first else { throw EnrollmentError(503, "no server is known") }
       do {
@@ -90,9 +99,10 @@ final class EnrollmentClient {
         let next = error.leader.flatMap { HostPort($0) } ?? servers[min(1, servers.count - 1)]
         servers = [next] + servers.filter { $0 != next && $0 != server }
         if next != server { servers.append(server) }
+        if isPeriodic, lastFailure != .unreachable { throw error }
         switch retry.next(after: error, servers: servers.count, elapsed: .now - start) {
         case .retry: break
-        case .retryAfterPause: try await Task.sleep(for: .milliseconds(200))
+        case .retryAfterPause: try await pauses.wait(after: lastFailure)
         case .giveUp: throw error
         }
       }
@@ -103,6 +113,7 @@ final class EnrollmentClient {
     async throws -> Response
   {
     let answer: HTTPAnswer
+    lastFailure = .unreachable
     let start = ContinuousClock.now
     do {
       // A join is many reads and writes, which a retry would have to repeat.
@@ -110,6 +121,7 @@ final class EnrollmentClient {
         method: "POST", path: path, body: body,
         timeoutMilliseconds: path == Wire.joinPath ? timeout.maximum : timeout.value)
     } catch let status as APIStatus {
+      lastFailure = RetryPolicy.Failure(status)
       // A server without a quorum accepts a request and then lets it time out.
       if status.code == 504 {
         hasReachedServer = true
@@ -121,6 +133,9 @@ final class EnrollmentClient {
     if answer.status == 200 {
       timeout.observe(Int((.now - start) / .milliseconds(1)))
       return try Wire.decode(Response.self, from: answer.body)
+    }
+    if answer.status == 429 {
+      lastFailure = .overloaded(retryAfterSeconds: answer.retryAfterSeconds ?? 0)
     }
     throw (try? Wire.decode(EnrollmentError.self, from: answer.body))
       ?? EnrollmentError(

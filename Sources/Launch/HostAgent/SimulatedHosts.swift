@@ -46,11 +46,16 @@ public struct SimulatedHosts: Sendable {
   private func secret(of host: HostConfiguration) -> String { "\(server.secret)/\(host.name)" }
 
   private func enroll(_ administrator: KubeConfiguration) async throws {
-    let client = try HTTPSClient(
-      configuration: administrator, options: .init(userAgent: "taffrail-hollow"))
+    var options = HTTPSClient.Options(
+      userAgent: "taffrail-hollow", retryBudgetMilliseconds: 120_000)
+    options.handshakeTimeoutSeconds = 30
+    let client = try HTTPSClient(configuration: administrator, options: options)
     defer { client.shutDown() }
     let last = HostRecord.objectName(host: hosts.last?.name ?? "")
-    if (try? await client.get(.secrets, namespace: "kube-system", name: last)) != nil { return }
+    do {
+      _ = try await client.get(.secrets, namespace: "kube-system", name: last)
+      return
+    } catch let status as APIStatus where status.code == 404 {}
     for start in stride(from: 0, to: hosts.count, by: 25) {
       try await withThrowingDiscardingTaskGroup { group in
         for host in hosts[start...].prefix(25) {

@@ -134,6 +134,21 @@ import Testing
     #expect(server.requests.map(\.connection) == [1, 2])
   }
 
+  @Test func aSlowServerKeepsItsConnectionAndWatchesForTwoExpiries() async throws {
+    let server = try await HTTP2TestServer { $0.isWatch ? [Self.event] : [] }
+    // The watch's PINGs show every two seconds that the server is alive.
+    let client = try server.client { $0.silenceTimeoutSeconds = 4 }
+    let watch = await startWatch(client)
+    for _ in 0..<3 {
+      let failure = await #expect(throws: APIStatus.self) {
+        try await client.raw(method: "GET", path: "/a", timeoutMilliseconds: 8_500)
+      }
+      #expect(failure?.code == 504)
+    }
+    #expect(server.requests.map(\.connection) == [1, 1, 1, 1])
+    try await watch.value
+  }
+
   @Test func aRenewedCertificateReplacesTheConnection() async throws {
     let server = try await HTTP2TestServer { [$0.isWatch ? Self.event : Self.success] }
     let path = FileManager.default.temporaryDirectory.path + "/kubeconfig-\(UUID())"

@@ -33,6 +33,8 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
   /// Timers are never cancelled, which would search the timers of all connections on the loop.
   /// This bounds how long one keeps a closed connection's handler alive.
   private static let longestTimer: TimeAmount = .seconds(30)
+  /// A server that talks, but lets more rounds of requests expire in a row, is given up.
+  private static let maximumExpiries: Int = 2
 
   let capacity: HTTP2Connection.Capacity = HTTP2Connection.Capacity()
   private let windowBytes: Int
@@ -50,6 +52,8 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
   private var pingTime: NIODeadline?
   private let continuations: HeaderContinuations = HeaderContinuations()
   private var nextCheck: NIODeadline = .distantFuture
+  /// The checks that have found expired requests since the last complete response.
+  private var expiries: Int = 0
 
   init(ready: EventLoopPromise<Void>, windowBytes: Int = ReceiveWindow.defaultBytes) {
     self.ready = ready
@@ -187,7 +191,7 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
 
   private func didRead(_ stream: Stream, id: HTTP2StreamID, isEnd: Bool) {
     if isEnd {
-      streams[id] = nil
+      (streams[id], expiries) = (nil, 0)
       if stream.reader.request.body != nil { halfClosed.append(id) }
       stream.reader.finish()
     } else if !stream.hasUnflushedData {
@@ -294,12 +298,18 @@ final class HTTP2Multiplexer: ChannelInboundHandler {
     var hasExpired = false
     for (id, stream) in streams {
       guard let failure = stream.reader.expiry(at: now) else { continue }
+      // A server that has sent other frames in the second half of the wait is only slow. Another
+      // connection would cost it a handshake and every watch.
+      let isSlow = (now - lastRead) * 2 < now - stream.reader.lastRead
       // Before the caller resumes, so that its retry takes another connection.
-      capacity.drain()
+      if !isSlow || expiries >= Self.maximumExpiries { capacity.drain() }
       hasExpired = true
       reset(id)?.fail(failure)
     }
-    if hasExpired { drain(endingWatches: true) }
+    if hasExpired {
+      expiries += 1
+      if capacity.isDraining { drain(endingWatches: true) }
+    }
     if let next = streams.values.map(\.reader.deadline).min() { scheduleCheck(at: next) }
   }
 }

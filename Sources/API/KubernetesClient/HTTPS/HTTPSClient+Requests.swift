@@ -31,7 +31,7 @@ extension HTTPSClient {
     let head = head(
       method, path, contentType: body == nil ? nil : contentType,
       bodyBytes: isRead ? nil : body?.count ?? 0, credential: credential)
-    var backoff = Backoff(initialMilliseconds: 20, maximumMilliseconds: 500)
+    var retry = RetryPolicy(unreachableMilliseconds: 20...500, overloadLimitMilliseconds: 5_000)
     let budget = Duration.milliseconds(options.retryBudgetMilliseconds)
     let start = ContinuousClock.now
     let timeouts = connector.timeouts
@@ -55,11 +55,15 @@ extension HTTPSClient {
           let seconds = rules.retryDelay(
             after: answer, retries: retries, elapsed: .now - start, budget: budget)
         else { return answer }
-        try await Task.sleep(for: .seconds(seconds))
+        if rules == .failover {
+          try await retry.wait(after: .overloaded(retryAfterSeconds: seconds))
+        } else {
+          try await Task.sleep(for: .seconds(seconds))
+        }
       } catch HTTPFailure.lost where isRead && rules.repeatsLostRead(retries: retries) {
-        try await backoff.wait()
+        try await retry.wait(after: .unreachable)
       } catch HTTPFailure.silent where isRead && budget > .zero {
-        // The response may only be slow, so the retry on a new connection gets the full timeout.
+        // The response may only be slow, so the retry gets the full timeout.
         silence = nil
       } catch let error as HTTPFailure {
         try Task.checkCancellation()
@@ -67,7 +71,7 @@ extension HTTPSClient {
         guard Self.mayRetry(error, isRead: isRead), ContinuousClock.now - start < budget else {
           throw Self.unavailable(error)
         }
-        try await backoff.wait()
+        try await retry.wait(after: .unreachable)
       }
     }
   }
@@ -83,6 +87,9 @@ extension HTTPSClient {
   static func unavailable(_ failure: HTTPFailure) -> APIStatus {
     if case .timedOut = failure {
       return APIStatus(code: 504, reason: "Timeout", message: failure.description)
+    }
+    if case .silent = failure {
+      return APIStatus(code: 503, reason: "Timeout", message: failure.description)
     }
     return APIStatus(code: 503, reason: "ServiceUnavailable", message: failure.description)
   }

@@ -67,5 +67,7 @@ public enum TransportRules: Sendable, Equatable {
 
 extension HTTPAnswer {
   /// As in client-go, a date counts as no header.
-  var retryAfterSeconds: Int? { header("Retry-After").flatMap { Int($0) }.map { max($0, 0) } }
+  public var retryAfterSeconds: Int? {
+    header("Retry-After").flatMap { Int($0) }.map { max($0, 0) }
+  }
 }

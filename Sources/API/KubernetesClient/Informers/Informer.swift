@@ -205,10 +205,11 @@ public final class Informer: Sendable {
     defer { end() }
     if let source { return await mirror(source) }
     // The first tries come fast: after a server's death the next one answers within moments.
-    var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 5_000)
+    var retry = RetryPolicy()
     while !Task.isCancelled {
       let start = ContinuousClock.now
       let before = state.withLockedValue { $0.version }
+      var failure = RetryPolicy.Failure.unreachable
       do {
         try await follow()
       } catch let status as APIStatus where status.code == 410 {
@@ -216,12 +217,15 @@ public final class Informer: Sendable {
       } catch {
         if Task.isCancelled { return }
         logger.debug("\(resource): \(error)")
+        failure = RetryPolicy.Failure(error)
       }
       let advanced = state.withLockedValue { $0.version } != before
       // A watch that ends in due course is resumed at once, one that keeps breaking is not.
-      if advanced || ContinuousClock.now - start > .seconds(5) { backoff.reset() }
-      if advanced { continue }
-      try? await backoff.wait()
+      // An overloaded server is also slow to fail, which is no sign of success.
+      let healthy: Duration = .seconds(failure == .unreachable ? 5 : 120)
+      if advanced || ContinuousClock.now - start > healthy { retry.reset() }
+      if advanced, failure == .unreachable { continue }
+      try? await retry.wait(after: failure)
     }
   }
 

@@ -64,6 +64,7 @@ final class HealthCheck: Sendable {
     // The own server has this host's clock, and changes its cluster only by a restart.
     var isOwnMember = false
     var backoff = WatchBackoff()
+    var retry = RetryPolicy()
     while !Task.isCancelled {
       if let reader, await skipCheck(reader, &backoff, silence, pace: currentPace, report: report) {
         continue
@@ -93,11 +94,14 @@ final class HealthCheck: Sendable {
       // Cancellation closes the connection, which says nothing about the server.
       if Task.isCancelled { break }
       let elapsed = (NIODeadline.now() - begin).nanoseconds / 1_000_000
+      let hasTimedOut = result == .silent
       // Only readiness counts when it comes late: a server without a quorum must still be given up.
       if result == .notReady, elapsed > usualTimeout() { result = .silent }
       if result == .refused { lastInspection = nil }
       backoff.checked(result)
       report(result, elapsed, .poll)
+      // The next check needs a new connection.
+      if hasTimedOut { await pace.backOff(&retry, after: .overloaded()) } else { retry.reset() }
       if let tick = pace.tick(after: result, onServerHost: ownServer != nil) {
         for _ in 0..<PollingPace.standbyTicks {
           await Tick.next(tick)

@@ -44,6 +44,17 @@ public struct PollingPace: Sendable, Hashable {
     try? await Task.sleep(for: .milliseconds(usual * factor))
   }
 
+  /// The longest pause that an overload adds between two requests. A small cluster adds none.
+  var overloadLimitMilliseconds: Int64 {
+    min(Int64(factor - 1) * 2_000, RetryPolicy.overloadMilliseconds.upperBound)
+  }
+
+  /// Sleeps for the pause that an overload adds.
+  public func backOff(_ retry: inout RetryPolicy, after failure: RetryPolicy.Failure) async {
+    retry.overloadLimitMilliseconds = overloadLimitMilliseconds
+    try? await retry.wait(after: failure)
+  }
+
   /// Sleeps while a server needs no checks, for less than the time between two silent ones.
   func rest() async {
     guard factor > 1 else { return await sleep(milliseconds: Int(HealthCheck.timeoutMilliseconds)) }
