@@ -91,7 +91,7 @@ public struct ClusterStatus: Sendable {
         notes.append("\(subject): \(value.failure.message)")
       }
     }
-    notes += etcdNotes + certificateNotes(now: .now)
+    notes += restartNotes(now: .now) + etcdNotes + certificateNotes(now: .now)
     if replicas.allSatisfy({ $0.answer == nil }) {
       let advice =
         source == .file

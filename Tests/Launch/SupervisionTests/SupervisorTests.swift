@@ -41,6 +41,18 @@ struct SupervisorTests {
     #expect(try AtomicFile.read(home.pidFile("server-1")) == nil)
   }
 
+  @Test func aServerLearnsHowItsPredecessorEnded() async throws {
+    let supervisor = Supervisor(home: home)
+    let script = #"[ -n "$TAFFRAIL_RESTARTS" ] || exit 3; echo $TAFFRAIL_RESTARTS; exec sleep 1000"#
+    supervisor.add(shell("server-1", script))
+    let restarts = try await poll("the second start") {
+      (try? AtomicFile.read(home.logFile("server-1"))).flatMap(ProcessRestarts.init(parsing:))
+    }
+    #expect(restarts.count == 1 && restarts.lastReason == "exited with status 3\n")
+    supervisor.stop()
+    await supervisor.waitUntilFinished()
+  }
+
   @Test func anotherSupervisorAdoptsWhatRuns() async throws {
     let started = try SupervisedProcess(["/bin/sleep", "1000"], logFile: home.logFile("endpoint"))
     let process = started.identity

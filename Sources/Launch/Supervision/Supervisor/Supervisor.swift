@@ -6,13 +6,16 @@ import Foundation
 ///
 /// Works on threads of its own, so that nothing else in the process delays a restart.
 public final class Supervisor: Sendable {
+  private static let killed: String = ChildProcess.Exit.killed(signal: SIGKILL).description
+
   private let home: TaffrailHome
   private let write: @Sendable (String) -> Void
   private let start = ContinuousClock.now
-  /// Guards the two below; signalled when the next deadline may have changed.
+  /// Guards the three below; signalled when the next deadline may have changed.
   private let condition = NSCondition()
   nonisolated(unsafe) private var state = SupervisorState()
   nonisolated(unsafe) private var waiters: [CheckedContinuation<Void, Never>] = []
+  nonisolated(unsafe) private var restarts: [String: ProcessRestarts] = [:]
 
   /// - Parameter log: takes the lines of the supervisor's own log.
   public init(home: TaffrailHome, log: @escaping @Sendable (String) -> Void = plainLog) {
@@ -97,10 +100,11 @@ public final class Supervisor: Sendable {
 
   private func launch(_ specification: ProcessSpecification) {
     let name = specification.name
+    var environment = specification.environment.merging(["TAFFRAIL_HOME": home.path]) { $1 }
+    if specification.stage == .server { environment[ProcessRestarts.variable] = restarts[name]?.text }
     do {
       let started = try SupervisedProcess(
-        specification.command, logFile: home.logFile(name),
-        environment: specification.environment.merging(["TAFFRAIL_HOME": home.path]) { $1 })
+        specification.command, logFile: home.logFile(name), environment: environment)
       let process = started.identity
       do {
         try AtomicFile.write(process.text, to: home.pidFile(name), mode: 0o644)
@@ -118,8 +122,16 @@ public final class Supervisor: Sendable {
   /// Called on the thread that waited for the process.
   private func exitReport(_ name: String, _ process: ProcessIdentity) -> @Sendable (String) -> Void
   {
-    { [self] reason in
+    // The processes share the supervisor's cgroup, and pods do not.
+    let cgroup = MemoryCgroup()
+    let kills = cgroup.outOfMemoryKills
+    return { [self] ending in
+      let isOutOfMemory = ending == Self.killed && cgroup.outOfMemoryKills > kills
+      let reason = isOutOfMemory ? ProcessRestarts.outOfMemory : ending
       condition.withLock {
+        let count = (restarts[name]?.count ?? 0) + 1
+        restarts[name] = ProcessRestarts(
+          count: count, lastSeconds: Int64(Date().timeIntervalSince1970), lastReason: reason)
         unlink(home.pidFile(name))
         perform(state.exited(name, process, reason: reason, nowMilliseconds: now))
       }

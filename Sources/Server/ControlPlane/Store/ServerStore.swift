@@ -62,6 +62,9 @@ extension ServerStatus {
   static let ownProcess: String =
     ProcessIdentity.running(pid: getpid())?.text.trimmingCharacters(in: .newlines) ?? ""
 
+  private static let ownRestarts: ProcessRestarts? =
+    ProcessInfo.processInfo.environment[ProcessRestarts.variable].flatMap(ProcessRestarts.init)
+
   /// Starts the status of the server in this process.
   init(id: UInt64, role: String) {
     self.init()
@@ -69,5 +72,6 @@ extension ServerStatus {
     pid = Int64(getpid())
     process = Self.ownProcess
     self.role = role
+    restarts = Self.ownRestarts
   }
 }
