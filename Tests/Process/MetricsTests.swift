@@ -26,6 +26,7 @@ extension RunningClusterTests {
           "taffrail_apply_duration_seconds",
           "taffrail_queue_length", "taffrail_store_watches", "taffrail_store_objects",
           "taffrail_store_quota_objects", "taffrail_snapshots_sent_total",
+          "taffrail_store_quota_memory_bytes", "taffrail_tls_handshakes_total",
           "process_cpu_seconds_total", "process_resident_memory_bytes", "process_open_fds",
           "process_start_time_seconds",
         ] {

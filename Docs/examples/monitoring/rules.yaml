@@ -83,6 +83,7 @@ groups:
         expr: |
           taffrail_store_bytes / (taffrail_store_quota_bytes > 0) > 0.8
           or taffrail_store_objects / (taffrail_store_quota_objects > 0) > 0.8
+          or taffrail_store_memory_bytes / (taffrail_store_quota_memory_bytes > 0) > 0.8
           or taffrail_store_database_bytes / taffrail_store_database_limit_bytes > 0.8
         for: 10m
         labels: {severity: warning}

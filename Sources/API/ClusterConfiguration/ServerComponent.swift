@@ -13,6 +13,8 @@ public enum ServerComponent: String, Sendable, CaseIterable {
   /// The API's further addresses.
   case listener = "Listener"
   case oidc = "OIDC"
+  /// A warning that the objects near the quota. Its rejections count for `storage`.
+  case quota = "Quota"
   case resourceMetrics = "ResourceMetrics"
   case secretKeys = "SecretKeys"
   /// The other servers as the leader sees them, and the list of servers.

@@ -97,6 +97,7 @@ public final class Registry: Sendable {
 
   /// Commits. A transaction that is repeated keeps its request id, which makes the repetition harmless.
   package func commit(_ transaction: Transaction) async throws(APIStatus) -> TransactionResult {
+    if let reason = await configuration.quota?(transaction) { throw APIStatus(.noSpace(reason)) }
     let result = try await patiently { () async throws(StoreError) in
       try await store.commit(transaction)
     }
@@ -147,6 +148,8 @@ public struct RegistryConfiguration: Sendable {
   public var allowPrivileged: Bool
   /// How long a read or write waits for a leader.
   public var storeTimeoutMilliseconds: Int
+  /// Returns the reason to reject a write for lack of space; nil to commit it.
+  public var quota: (@Sendable (Transaction) async -> String?)?
 
   package init(
     serviceRanges: IPRanges, nodePorts: ClosedRange<Int> = 30000...32767,

@@ -1,6 +1,7 @@
 import Admission
 import ClusterConfiguration
 import HTTPServing
+import Keyspace
 import KubernetesCore
 
 /// The settings of an API server. Certificate files are reloaded when they change.
@@ -70,6 +71,8 @@ public struct APIServerConfiguration: Sendable {
   public var checksEnrollments: Bool = false
   /// Receives the failures of background tasks.
   public var health: ServerHealth = ServerHealth()
+  /// See `RegistryConfiguration.quota`.
+  public var quota: (@Sendable (Transaction) async -> String?)?
   public var disabledAdmissionPlugins: Set<String>
   /// The `tolerationSeconds` that DefaultTolerationSeconds gives a pod for a node that is not ready.
   public var defaultNotReadyTolerationSeconds: Int64 = 300
@@ -144,5 +147,6 @@ extension RegistryConfiguration {
       admission: configuration.admissionChain(nodeClaims: nodeClaims),
       allowPrivileged: configuration.allowPrivileged)
     reservedNodePorts = configuration.reservedNodePorts
+    quota = configuration.quota
   }
 }

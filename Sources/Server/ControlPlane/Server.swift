@@ -16,6 +16,8 @@ public struct Server: Sendable {
   public var spec: ServerSpec
   public var logger: Logger
   public var build: BuildVersion = BuildVersion()
+  /// The memory that the process may use, from which the default quota follows.
+  var memoryBytes: Int? = MemoryCgroup().limitBytes
   /// Changes the API server's configuration last. No kubeconfig is written if it replaces the
   /// serving certificate or the client CA.
   public var configure: @Sendable (inout APIServerConfiguration) -> Void = { _ in }
@@ -106,6 +108,7 @@ public struct Server: Sendable {
     let background = [
       renewing, Task { await parts.hosts?.run(api: api) }, Task { await parts.operations.run() },
       Task { await parts.health.run(api: api) }, Task { await parts.hosts?.reportRivals() },
+      Task { await parts.quota?.run(api: api) },
     ]
     let reconcilers = Task {
       await reconcile(parts, deaths, rootCertificate: rootCertificate, authorityKey: authorityKey)

@@ -14,6 +14,8 @@ struct ServerParts: Sendable {
   let hosts: HostService?
   let operations: ServerOperations
   let health: HealthReporter
+  /// Nil on etcd, which has a quota of its own.
+  let quota: QuotaGuard?
 
   /// Starts all or none. The error for a port in use names the process that holds it.
   static func start(
@@ -50,23 +52,31 @@ struct ServerParts: Sendable {
         let status = build.adding(to: renewer.adding(to: await encryption.status(of: store)))
         return operations.adding(to: hosts?.adding(to: status) ?? status)
       }
+      let history = store.history(secrets: encryption.store)
+      let quota = (store as? ReplicaServerStore).map {
+        QuotaGuard(
+          spec.cluster.settings.quota, memory: server.memoryBytes, store: $0, history: history,
+          health: configuration.health)
+      }
+      if let quota { configuration.quota = { await quota.rejection(of: $0) } }
       let api = try await APIServer.start(
         configuration: configuration, store: encryption.store,
         clusterStatus: { await health.status().json },
         serverMetrics: {
           await store.metrics() + renewer.metrics + operations.metrics + health.metrics()
+            + (quota?.metrics ?? [])
         },
         clusterChange: { [hosts] body in
           if let response = await hosts?.removeStoppedServer(body) { return response }
           return await encryption.respond(to: body, on: store)
         },
         routes: operations.routes + (hosts?.routes ?? []),
-        history: store.history(secrets: encryption.store), logger: logger)
+        history: history, logger: logger)
       let bound = api.boundAddresses.first.map { HostPort(host: $0.host, port: $0.port) }
       await store.advertise(spec.isStandalone ? bound ?? address : address)
       return ServerParts(
         store: store, encryption: encryption, api: api, hosts: hosts, operations: operations,
-        health: health)
+        health: health, quota: quota)
     } catch {
       await started.encryption?.stop()
       await started.store?.shutdown()

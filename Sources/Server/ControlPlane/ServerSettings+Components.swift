@@ -86,8 +86,6 @@ extension ReplicaConfiguration {
     retention = Retention(
       milliseconds: UInt64(settings.logRetention.timeSeconds) * 1_000,
       bytes: UInt64(settings.logRetention.bytes))
-    maximumObjects = settings.quota.objects
-    maximumStateBytes = settings.quota.bytes
     leaseReads = settings.leaseReads
   }
 }

@@ -24,6 +24,8 @@ public final class Replica: EventStore, Sendable {
   let statistics: ReplicaStatistics
   /// The error of each maintenance task whose latest run failed.
   public var maintenanceErrors: [String: String] { statistics.maintenanceErrors }
+  /// The size of the state that this replica has applied.
+  public var usage: KeyspaceUsage { statistics.usage.withLock { $0 } }
   let history: HistoryService
   let transport: PeerTransport?
   let runner: CoreRunner
@@ -143,6 +145,7 @@ public final class Replica: EventStore, Sendable {
     let report = ground.report
     let statistics = ReplicaStatistics()
     self.statistics = statistics
+    statistics.usage.withLock { [usage = loaded.keyspace.usage] in $0 = usage }
     statistics.update(segments: loaded.log.segmentCount)
     statistics.update(logBytes: loaded.log.byteCount, logFirstIndex: loaded.log.firstIndex)
     let projector = ProjectionWriter(

@@ -99,9 +99,6 @@ public struct ReplicaConfiguration: Sendable {
   /// Whether the leader confirms reads by its lease, without asking a majority each time; the same
   /// on all replicas. Rests on clocks, see `RaftConfiguration.Lease`.
   public var leaseReads = false
-  /// Objects, and bytes of keys and objects, beyond which nothing is added; 0: no bound.
-  public var maximumObjects = 0
-  public var maximumStateBytes = 0
   /// Called on a thread of the replica with the port as soon as it listens for peers: before it
   /// has what it needs from them, if it needs something.
   public var onListening: (@Sendable (Int) -> Void)?

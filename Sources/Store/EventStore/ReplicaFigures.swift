@@ -132,12 +132,6 @@ extension Replica {
       MetricFamily(
         "taffrail_store_bytes", .gauge, "Bytes of keys and values.", value: status.stateBytes),
       MetricFamily(
-        "taffrail_store_quota_objects", .gauge, "Key quota; 0 if unlimited.",
-        value: configuration.maximumObjects),
-      MetricFamily(
-        "taffrail_store_quota_bytes", .gauge, "Quota for bytes of keys and values; 0 if unlimited.",
-        value: configuration.maximumStateBytes),
-      MetricFamily(
         "taffrail_store_disk_full", .gauge, "1 while writes are rejected for lack of disk space.",
         value: status.diskIsFull ? 1 : 0),
       MetricFamily("taffrail_store_leases", .gauge, "Always 0: keys have no leases.", value: 0),

@@ -23,6 +23,7 @@ public struct KeyspaceState: Sendable {
   public private(set) var revision: Revision = 0
   /// Bytes of all present keys and values.
   public private(set) var bytes = 0
+  private var memoryBytes: Int = 0
 
   public init() {}
 
@@ -38,6 +39,10 @@ public struct KeyspaceState: Sendable {
 
   /// How many keys are present.
   public var count: Int { tree.count }
+
+  public var usage: KeyspaceUsage {
+    KeyspaceUsage(objects: count, bytes: bytes, memoryBytes: memoryBytes)
+  }
 
   /// The present, unaffected by what is applied later. Taking it costs nothing.
   public var snapshot: KeyspaceSnapshot { KeyspaceSnapshot(revision: revision, tree: tree) }
@@ -129,6 +134,7 @@ public struct KeyspaceState: Sendable {
     if let previous { forget(previous) }
     entriesHash &+= stored.hash
     bytes += entry.key.bytes.count + entry.valueCount
+    memoryBytes += kept.memoryBytes
   }
 
   private mutating func put(
@@ -147,6 +153,7 @@ public struct KeyspaceState: Sendable {
     if let previous { forget(previous) }
     entriesHash &+= hash
     bytes += key.bytes.count + value.count
+    memoryBytes += KeyspaceUsage.overheadBytes + key.bytes.count + kept.payload.count
     return previous?.entry
   }
 
@@ -159,6 +166,7 @@ public struct KeyspaceState: Sendable {
   private mutating func forget(_ stored: Stored) {
     entriesHash &-= stored.hash
     bytes -= stored.entry.key.bytes.count + stored.entry.valueCount
+    memoryBytes -= stored.entry.memoryBytes
   }
 
   /// `value` with `revision` in decimal inserted at `offset`; as it is where there is none, or

@@ -243,8 +243,9 @@ struct ServerSetting: Sendable {
       parse: { Int($0) == 0 ? 0 : number(Int($0), in: 1_000...Int.max) }, format: { String($0) }
     ).since(.v010),
     scalar(
-      "quota.bytes", \.quota.bytes, "Maximum total size of live objects; 0 for no limit.",
-      expected: "a size of at least 16MiB, such as 2GiB, or 0 for no limit",
+      "quota.bytes", \.quota.bytes,
+      "Maximum total size of live objects; 0 derives it from the servers' memory.",
+      expected: "a size of at least 16MiB, such as 2GiB, or 0",
       parse: { $0 == "0" ? 0 : number(Quantity.bytes($0), in: (16 << 20)...Int.max) },
       format: { Quantity.text(bytes: $0) }
     ).since(.v010),

@@ -16,7 +16,9 @@ enum ServerCheck: Check {
     guard state.earlier == nil, let entries = object["data"]?.objectValue else { return [] }
     return entries.keys.flatMap { server in
       [HealthValue](parsing: entries[server]?.stringValue ?? "").map { value in
-        if SlownessComponent(rawValue: value.component) != nil {
+        if SlownessComponent(rawValue: value.component) != nil
+          || value.component == ServerComponent.quota.rawValue
+        {
           // The remedy names the slow server, and unlike the cause it has no measurement.
           return Finding(
             .warning, .serverDegraded, subject, aspect: value.failure.remedy,

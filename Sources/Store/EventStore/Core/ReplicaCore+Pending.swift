@@ -15,10 +15,6 @@ extension ReplicaCore {
         .init(id: id, result: .failure(.invalid(error.description))))
       return
     }
-    if let excess = quotaExcess(of: transaction) {
-      actions.completions.append(.init(id: id, result: .failure(.noSpace(excess))))
-      return
-    }
     let payload = TransactionCodec.encode(transaction)
     guard payload.count <= configuration.maximumPendingBytes else {
       actions.completions.append(
@@ -42,39 +38,6 @@ extension ReplicaCore {
       PendingProposals.Proposal(
         id: id, requestID: transaction.requestID, transaction: transaction, payload: payload,
         deadline: deadlines.deadline))
-  }
-
-  /// Why a transaction would take the state beyond its bounds. What makes it smaller, or leaves it
-  /// as large as it is, always passes: there must be a way back.
-  private func quotaExcess(of transaction: Transaction) -> String? {
-    let (maximumKeys, maximumBytes) = (configuration.maximumKeys, configuration.maximumBytes)
-    guard maximumKeys > 0 || maximumBytes > 0 else { return nil }
-    // The servers' own coordination passes too: freeing space needs a controller manager's Lease.
-    if transaction.mutations.contains(where: { $0.key.hasPrefix(ClusterFeatures.prefix) }) {
-      return nil
-    }
-    let state = keyspace.snapshot
-    var (keys, bytes) = (0, 0)
-    for mutation in transaction.mutations where mutation.key != Compaction.key {
-      let present = state.get(mutation.key)
-      if let present {
-        keys -= 1
-        bytes -= present.key.bytes.count + present.valueCount
-      }
-      if case .put(let key, let value, _) = mutation {
-        keys += 1
-        bytes += key.bytes.count + value.count
-      }
-    }
-    if maximumKeys > 0, keys > 0, keyspace.count + keys > maximumKeys {
-      return "the quota of \(maximumKeys) objects is reached; delete some, or raise quota.objects "
-        + "in cluster.conf"
-    }
-    if maximumBytes > 0, bytes > 0, keyspace.bytes + bytes > maximumBytes {
-      return "the quota of \(maximumBytes) bytes is reached (\(keyspace.bytes) are in use); delete "
-        + "objects, or raise quota.bytes in cluster.conf"
-    }
-    return nil
   }
 
   /// A local caller wants to know when all that is committed by now is applied here.

@@ -47,6 +47,7 @@ extension CoreRunner {
       index: snapshot.index, term: snapshot.term, keyspace: keyspace,
       membership: installed.membership)
     retention = LogRetention(tailBytes: configuration.keptLogBytes)
+    publishUsage()
     surroundings.hub.reset(
       keyspace.snapshot,
       window: EventWindow(

@@ -155,6 +155,11 @@ final class CoreRunner: @unchecked Sendable {
     }
   }
 
+  func publishUsage() {
+    let usage = core.keyspace.usage
+    surroundings.statistics.usage.withLock { $0 = usage }
+  }
+
   private func takeID() -> UInt64 {
     defer { nextID += 1 }
     return nextID
@@ -272,6 +277,7 @@ final class CoreRunner: @unchecked Sendable {
     surroundings.projector.post(actions.applied)
     if let floor = actions.floor { forget(before: floor) }
     if !actions.events.isEmpty {
+      publishUsage()
       surroundings.hub.publish(core.keyspace.snapshot, events: actions.events)
     }
     answer(actions)

@@ -30,8 +30,6 @@ struct LoadedReplica {
       seed: seed, recordsMembership: configuration.isReplicated)
     core.maximumPendingBytes = configuration.pendingBytes
     core.tickMilliseconds = configuration.tickMilliseconds
-    core.maximumKeys = configuration.maximumObjects
-    core.maximumBytes = configuration.maximumStateBytes
     return ReplicaCore(
       configuration: core,
       hardState: hardState, snapshotIndex: base.index, snapshotTerm: base.term,

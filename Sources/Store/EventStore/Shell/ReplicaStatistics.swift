@@ -24,6 +24,8 @@ final class ReplicaStatistics: @unchecked Sendable {
     monitor.withLock { maintenance[task] = error.map { "cannot \(task): \($0)" } }
   }
 
+  let usage: Mutex<KeyspaceUsage> = Mutex(KeyspaceUsage())
+
   private let barriersAlone = Atomic(0)
   /// Consistent reads that a replica without peers has answered without its core.
   var localBarriers: Int { barriersAlone.load(ordering: .relaxed) }
