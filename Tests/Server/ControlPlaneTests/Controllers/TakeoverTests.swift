@@ -8,10 +8,56 @@ import TestSupport
 import Testing
 
 @testable import ControlPlane
+@testable import ControllerFixtures
 
 /// Fencing and warm caches on a real store and API server.
 @Suite(.serialized) struct TakeoverTests {
   private static let lease: String = "kube-scheduler"
+
+  /// An elector's client whose reads can be cut off, so that it learns of no successor.
+  private struct BlindedClient: ClientStub {
+    let base: InProcessClient
+    let isBlind: NIOLockedValueBox<Bool> = NIOLockedValueBox(false)
+
+    func get(_ resource: GroupVersionResource, namespace: String?, name: String) async throws
+      -> JSONValue
+    {
+      let object = try await base.get(resource, namespace: namespace, name: name)
+      guard !isBlind.withLockedValue({ $0 }) else {
+        throw APIStatus(code: 503, reason: "ServiceUnavailable", message: "cut off")
+      }
+      return object
+    }
+
+    func list(_ resource: GroupVersionResource, namespace: String?, options: ListOptions)
+      async throws -> ObjectList
+    {
+      try await base.list(resource, namespace: namespace, options: options)
+    }
+
+    func watch(
+      _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
+      options: ListOptions, receive: @escaping @Sendable ([WatchEvent]) -> Void
+    ) async throws {
+      try await base.watch(
+        resource, namespace: namespace, after: resourceVersion, options: options, receive: receive)
+    }
+
+    func create(
+      _ resource: GroupVersionResource, namespace: String?, object: JSONValue,
+      subresource: (name: String, subresource: String)?
+    ) async throws -> JSONValue {
+      try await base.create(resource, namespace: namespace, object: object, subresource: nil)
+    }
+
+    func update(
+      _ resource: GroupVersionResource, namespace: String?, name: String, object: JSONValue,
+      subresource: String?
+    ) async throws -> JSONValue {
+      try await base.update(
+        resource, namespace: namespace, name: name, object: object, subresource: nil)
+    }
+  }
 
   private func withClient(_ body: (InProcessClient) async throws -> Void) async throws {
     let folder = NSTemporaryDirectory() + "takeover-\(UUID().uuidString)"
@@ -65,7 +111,7 @@ import Testing
     },
   ]
 
-  /// The elector is never woken, so like a paused leader it believes that it still leads.
+  /// The elector cannot read the Lease, so like a paused leader it believes that it still leads.
   @Test func theStoreRejectsEveryKindOfWriteOfADeposedLeader() async throws {
     try await withClient { client in
       _ = try await client.create(.pods, namespace: "default", object: Self.pod("p"))
@@ -75,8 +121,9 @@ import Testing
           subresource: nil)
       }
       for (name, write) in Self.writes {
+        let electorClient = BlindedClient(base: client)
         let elector = LeaderElector(
-          client: client, name: Self.lease, identity: "me",
+          client: electorClient, name: Self.lease, identity: "me",
           options: .init(leaseDurationSeconds: 600, renewMilliseconds: 200_000))
         let (terms, leading) = AsyncStream.makeStream(of: LeaderTerm.self)
         let electing = Task {
@@ -87,12 +134,15 @@ import Testing
           }
         }
         let term = try #require(await terms.first { _ in true })
+        electorClient.isBlind.withLockedValue { $0 = true }
         let leader = client.fenced(by: term, of: Self.lease)
         try await patchLease(["renewTime": .string(WallClock.now.microTime)])
         _ = try await leader.create(
           .configMaps, namespace: "default", object: ["metadata": ["generateName": "renewed-"]])
 
         try await patchLease(["holderIdentity": "other"])
+        // A renewal can fall here by chance, because its ticks follow the clock.
+        elector.wake()
         let before = try await client.list(.pods, namespace: nil, options: .init()).items
         let error = await #expect(throws: APIStatus.self, "\(name)") { try await write(leader) }
         #expect(error?.message.contains("fenced") == true, "\(name)")
