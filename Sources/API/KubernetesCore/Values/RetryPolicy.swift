@@ -2,7 +2,7 @@
 ///
 /// A refused or lost connection costs a server nothing, and another one may be ready, so the caller
 /// chooses that backoff. A timeout or a 429 shows an overload, which a prompt retry would sustain.
-/// Only `wait` uses a clock and randomness.
+/// Only `wait` and `retry` use a clock and randomness.
 public struct RetryPolicy: Sendable {
   public enum Failure: Sendable, Hashable {
     case unreachable
@@ -28,7 +28,9 @@ public struct RetryPolicy: Sendable {
   /// Caps the backoff after an overload, and the server's Retry-After; 0 for no pause.
   public var overloadLimitMilliseconds: Int64
   private var unreachable: Backoff
-  private var overloads: Int = 0
+  private var overloaded: Backoff = Backoff(
+    initialMilliseconds: RetryPolicy.overloadMilliseconds.lowerBound,
+    maximumMilliseconds: RetryPolicy.overloadMilliseconds.upperBound)
 
   /// - Parameter unreachableMilliseconds: The first and the longest pause without an overload.
   public init(
@@ -48,20 +50,30 @@ public struct RetryPolicy: Sendable {
   public mutating func next(after failure: Failure, jitter: Double) -> Int64 {
     guard case .overloaded(let seconds) = failure else { return unreachable.next(jitter: jitter) }
     let limit = Double(overloadLimitMilliseconds)
-    let backoff = min(Double(Self.overloadMilliseconds.lowerBound << min(overloads, 16)), limit)
+    let backoff = min(Double(overloaded.next()), limit)
     let requested = min(Double(seconds) * 1_000, limit)
-    overloads += 1
     return Int64(max(backoff * (0.5 + jitter / 2), requested * (1 + jitter / 2)))
   }
 
   /// Records a success.
   public mutating func reset() {
     unreachable.reset()
-    overloads = 0
+    overloaded.reset()
   }
 
   /// Counts a failure and sleeps for its pause. Throws if the task is cancelled.
   public mutating func wait(after failure: Failure) async throws {
     try await Task.sleep(for: .milliseconds(next(after: failure, jitter: .random(in: 0..<1))))
+  }
+
+  /// Repeats `attempt` until it succeeds or the task is cancelled.
+  public func retry(_ attempt: () async throws -> Void, onFailure: (any Error) -> Void) async {
+    var policy = self
+    while !Task.isCancelled {
+      do { return try await attempt() } catch {
+        onFailure(error)
+        try? await policy.wait(after: Failure(error))
+      }
+    }
   }
 }

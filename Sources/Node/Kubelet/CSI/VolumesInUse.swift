@@ -87,21 +87,22 @@ final class VolumesInUse: Sendable {
 
   /// Runs until cancelled.
   func run() async {
-    var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 5_000)
+    var (retry, hasFailed) = (RetryPolicy(), false)
     while !Task.isCancelled {
       let version = changes.version
       do {
-        if backoff.failures > 0 {
+        if exchange(&hasFailed, with: false) {
           observe(try await client.get(.nodes, namespace: nil, name: nodeName))
         }
         try await write()
-        backoff.reset()
+        retry.reset()
         await changes.wait(after: version)
       } catch {
         if ![404, 409].contains((error as? APIStatus)?.code), !Task.isCancelled {
           logger.warning("cannot report the volumes in use: \(error)")
         }
-        try? await backoff.wait()
+        hasFailed = true
+        try? await retry.wait(after: RetryPolicy.Failure(error))
       }
     }
   }

@@ -41,7 +41,7 @@ struct HollowReporter: Sendable {
 
   /// Retries until the node is registered and Ready, or the task is cancelled.
   func register() async {
-    await Backoff(initialMilliseconds: 50, maximumMilliseconds: 3_000).retry {
+    await RetryPolicy.node.retry {
       try await registerOnce()
     } onFailure: { error in
       let isDenied = [401, 403, 422].contains((error as? APIStatus)?.code ?? 0)
@@ -94,14 +94,18 @@ struct HollowReporter: Sendable {
   }
 
   private func keepStatus() async {
+    var retry = RetryPolicy.node
     while (try? await Task.sleep(for: .seconds(2))) != nil {
       do {
         try await writeStatus()
+        retry.reset()
         await unreachable.wait(atMostMilliseconds: (NodeReporter.statusSeconds - 2) * 1_000)
       } catch let status as APIStatus where status.code == 404 {
         await register()
       } catch {
         logger.debug("cannot update the status of \(name): \(error)")
+        let failure = RetryPolicy.Failure(error)
+        if failure != .unreachable { try? await retry.wait(after: failure) }
       }
     }
   }

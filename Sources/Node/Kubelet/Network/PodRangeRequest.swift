@@ -29,10 +29,13 @@ extension KubeletConfiguration {
     // The host still forwards a load balancer, whose health check must not wait for a quorum.
     let isServing = await RecordedHealthChecks.exist(
       table: OverlayPlan.serviceTable, families: settings.clusterRanges.families)
-    var backoff = Backoff(initialMilliseconds: 50, maximumMilliseconds: 1_000)
+    var retry = RetryPolicy(
+      unreachableMilliseconds: 50...1_000,
+      overloadLimitMilliseconds: RetryPolicy.node.overloadLimitMilliseconds)
     var nextReport = ContinuousClock.now + .seconds(5)
     while true {
       var cause = "it has no spec.podCIDR; check `kubectl describe node \(nodeName)`"
+      var failure = RetryPolicy.Failure.unreachable
       do {
         let node = try await registeredNode(
           client, within: isServing && lastRange != nil ? .seconds(2) : nil)
@@ -50,7 +53,7 @@ extension KubeletConfiguration {
           return result
         }
       } catch {
-        cause = "\(error)"
+        (cause, failure) = ("\(error)", RetryPolicy.Failure(error))
         // Static pods must start without the API. If the range has changed, the kubelet restarts.
         if staticPodPath != nil || isServing, (error as? APIStatus)?.code == 503,
           let range = lastRange
@@ -63,7 +66,7 @@ extension KubeletConfiguration {
         Logger(label: "taffrail.kubelet").warning("waiting for the node's pod range: \(cause)")
         nextReport = .now + .seconds(30)
       }
-      try await backoff.wait()
+      try await retry.wait(after: failure)
     }
   }
 

@@ -87,7 +87,7 @@ struct NodeReporter: Sendable {
 
   /// Tries until the node is in the API and Ready is written.
   func register() async {
-    await Backoff(initialMilliseconds: 50, maximumMilliseconds: 3_000).retry {
+    await RetryPolicy.node.retry {
       try await registerOnce()
     } onFailure: { error in
       logger.info("cannot register the node yet: \(error)")
@@ -183,6 +183,7 @@ struct NodeReporter: Sendable {
   private func keepStatus() async {
     var written: (node: NodeObject, time: ContinuousClock.Instant)?
     var listed: (node: NodeObject, time: ContinuousClock.Instant)?
+    var retry = RetryPolicy.node
     while !Task.isCancelled {
       await Tick.next(.seconds(2))
       if Task.isCancelled { return }
@@ -209,10 +210,13 @@ struct NodeReporter: Sendable {
         let before = written?.node.health ?? HealthReport(failures: health.resumedFailures)
         recordEvents(node.health, since: before)
         written = (node, .now)
+        retry.reset()
       } catch let status as APIStatus where status.code == 404 {
         await register()
       } catch {
         logger.warning("cannot update the node status: \(error)")
+        let failure = RetryPolicy.Failure(error)
+        if failure != .unreachable { try? await retry.wait(after: failure) }
       }
     }
   }
