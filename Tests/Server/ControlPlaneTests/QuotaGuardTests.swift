@@ -49,6 +49,12 @@ import Testing
       #expect(status?.code == 507)
       #expect(status?.message.contains("the default quota of 16 MiB") == true)
       #expect(status?.message.contains("the largest resource is configmaps") == true)
+      #expect(status?.message.contains("scanner") == true)
+      let tenant = InProcessClient(
+        api: server.api, user: .init(name: "tenant", groups: ["system:masters"]), agent: "test",
+        logger: Logger(label: "test"))
+      let other = await #expect(throws: APIStatus.self) { try await create(16, tenant) }
+      #expect(other?.message.contains("written mainly by another user") == true)
       try await eventually("the failure") { server.api.health.failure(of: .storage) != nil }
 
       try await client.delete(

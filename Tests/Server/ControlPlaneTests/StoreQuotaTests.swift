@@ -28,7 +28,10 @@ import Testing
 
   @Test func aFullStoreAcceptsOnlyWritesThatKeepTheClusterAliveOrFreeSpace() {
     let lease = "leases.coordination.k8s.io/a/"
-    let state = state(["configmaps/a/old", "pods/a/old", "nodes//old", lease + "old"]).snapshot
+    var stored = state(["configmaps/a/old", "pods/a/old", "nodes//old", lease + "old"])
+    _ = stored.apply(write("configmaps/a/held", #"{"metadata":{"finalizers":["a"]}}"#))
+    let state = stored.snapshot
+    let large = #"{"a":"\#(String(repeating: "x", count: 5_000))"}"#
     var election = write(lease + "new")
     election.mutations += write("cluster/fences/kube-scheduler").mutations
     // The highest usage at which each is accepted, in percent of the limit.
@@ -38,10 +41,16 @@ import Testing
       (write("jobs.batch/a/new", by: Self.controller), 99),
       (write("events/a/new", by: "system:node:n"), 99),
       (write("pods/a/new", Self.owned), 124), (write(lease + "new"), 124),
-      (write("endpointslices.discovery.k8s.io/a/new", by: Self.controller), 124),
+      (write(lease + "old", large), 124), (write("pods/a/old", through: "status"), 124),
+      (write("configmaps/a/old", Self.terminating), 124),
+      (write("pods/a/old", large, verb: "create", through: "binding"), 99),
+      (write("endpointslices.discovery.k8s.io/a/new", by: Self.controller), 149),
+      (write("pods/a/new", Self.owned, by: Self.controller), 149),
+      (write(lease + "new", by: "system:node:n"), 149),
       (write("configmaps/a/old", "{}"), 200), (write("configmaps/a/old", verb: "delete"), 200),
-      (write("configmaps/a/old", Self.terminating), 200), (write(lease + "old"), 200),
-      (write("nodes//old"), 200), (write("pods/a/old", through: "status"), 200),
+      (write("configmaps/a/held", Self.terminating), 200), (write(lease + "old"), 200),
+      (write("nodes//old"), 200),
+      (write("pods/a/old", large, by: "system:node:n", through: "status"), 200),
       (write("pods/a/old", verb: "create", through: "binding"), 200),
       (write("pods/a/old", by: Self.controller), 200), (election, 200),
       (write("configmaps/kube-system/new", by: "system:taffrail:health"), 200),

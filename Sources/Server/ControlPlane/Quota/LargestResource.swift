@@ -35,13 +35,23 @@ struct LargestResource: Sendable {
     (memoryBytes, self.sample) = (largest.bytes, sample)
   }
 
-  /// Names the resource, and the user that last wrote most of the sample if the history has it.
-  func description(history: any HistoryStore) async -> String {
+  /// Returns the user that last wrote most of the sample; nil if the history does not have it.
+  func writer(history: any HistoryStore) async -> String? {
     let events = (try? await history.openHistory().events(of: sample)) ?? []
     let counts = Dictionary(
       events.compactMap { $0 }.map { ($0.provenance.user, 1) }, uniquingKeysWith: +)
-    let writer = counts.max { ($0.value, $0.key) < ($1.value, $1.key) }?.key
-    return "the largest resource is \(name) with \(StoreQuota.size(memoryBytes))"
-      + (writer.map { ", written mainly by \($0.debugDescription)" } ?? "")
+    return counts.max { ($0.value, $0.key) < ($1.value, $1.key) }?.key
+  }
+
+  /// Returns the clause that names the resource and its writer.
+  ///
+  /// - Parameter user: The client that gets the text, and may not know other users' names; nil for
+  ///   the server's status, which needs a permission.
+  func clause(writer: String?, for user: String?) -> String {
+    let resource = "; the largest resource is \(name) with \(StoreQuota.size(memoryBytes))"
+    guard let writer else { return resource }
+    return resource + ", written mainly by "
+      + (user ?? writer == writer
+        ? writer.debugDescription : "another user, whom `taffrail status` names")
   }
 }

@@ -2,16 +2,23 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 
-/// Whether a quota may reject a write. Pure.
+/// How far a write may exceed a quota. Pure.
+///
+/// A user cannot repeat an exempt write to add data, and cannot write into the room of `replacement`.
 enum QuotaClass: Sendable, Hashable {
   /// Keeps the cluster alive, or is a step towards deleting objects.
   case exempt
-  /// Creates an object that a replacement pod or node needs.
+  /// A component's creation of an object that a replacement pod or node needs.
   case replacement
+  /// A write that keeps a user's workload or operator running.
+  case upkeep
   case ordinary
 
+  /// The most that a user's exempt write may add, and the largest Lease that counts as a heartbeat.
+  private static let smallBytes: Int = 4 << 10
+  /// The subresources whose writes happen once per object, or need an administrator's permissions.
   private static let exemptSubresources: Set<String> = [
-    "approval", "binding", "eviction", "finalize", "scale", "status",
+    "approval", "binding", "eviction", "finalize", "scale",
   ]
   /// The prefixes of the users that the control plane and the kubelets write as.
   private static let components: [String] = [
@@ -23,35 +30,62 @@ enum QuotaClass: Sendable, Hashable {
   private static let pods: Key = Key("pods/")
   /// The resources that components create for a pod or a node.
   private static let supporting: [Key] = [
-    pods, nodes, Key("certificatesigningrequests.certificates.k8s.io/"),
+    pods, nodes, leases, Key("certificatesigningrequests.certificates.k8s.io/"),
     Key("csinodes.storage.k8s.io/"), Key("endpoints/"), Key("endpointslices.discovery.k8s.io/"),
     Key("resourceclaims.resource.k8s.io/"), Key("volumeattachments.storage.k8s.io/"),
   ]
 
+  /// The share of a limit up to which writes are accepted; nil if they always are.
+  var percent: Int? {
+    switch self {
+    case .exempt: nil
+    case .replacement: 150
+    case .upkeep: 125
+    case .ordinary: 100
+    }
+  }
+
   /// Classifies a transaction by its first mutation, which writes the request's own object.
   init(_ transaction: Transaction, in state: any KeyspaceReader) {
-    let (user, source) = (transaction.provenance.user, transaction.provenance)
+    let source = transaction.provenance
     guard case .put(let key, let value, _)? = transaction.mutations.first,
-      !source.verb.hasPrefix("delete"), !Self.exemptSubresources.contains(source.subresource),
-      !Self.ownUsers.contains(where: user.hasPrefix), !key.hasPrefix(ClusterFeatures.prefix)
+      !source.verb.hasPrefix("delete"), !Self.ownUsers.contains(where: source.user.hasPrefix),
+      !key.hasPrefix(ClusterFeatures.prefix)
     else {
       self = .exempt
       return
     }
-    let isComponent = Self.components.contains(where: user.hasPrefix)
-    func object() -> JSONValue { (try? JSONValue(parsing: value)) ?? .null }
-    if state.get(key) != nil {
-      let isExempt =
-        isComponent || key.hasPrefix(Self.leases) || key.hasPrefix(Self.nodes)
-        || MetaV1.ObjectMeta(object()["metadata"] ?? .null).deletionTimestamp != nil
-      self = isExempt ? .exempt : .ordinary
-    } else {
-      let isReplacement =
-        key.hasPrefix(Self.leases) || isComponent && Self.supporting.contains(where: key.hasPrefix)
-        || key.hasPrefix(Self.pods) && object().meta.controller != nil
+    let isComponent = Self.components.contains(where: source.user.hasPrefix)
+    if let old = state.get(key) {
+      self = isComponent ? .exempt : Self(update: old, to: value, through: source.subresource)
+    } else if transaction.mutations.contains(where: { $0.key.hasPrefix(ClusterFeatures.prefix) }) {
       // Freeing space needs the controller manager, whose Lease comes with a fence.
-      let isElection = transaction.mutations.contains { $0.key.hasPrefix(ClusterFeatures.prefix) }
-      self = isElection ? .exempt : isReplacement ? .replacement : .ordinary
+      self = .exempt
+    } else if isComponent, Self.supporting.contains(where: key.hasPrefix) {
+      self = .replacement
+    } else {
+      let isUpkeep =
+        key.hasPrefix(Self.leases)
+        || key.hasPrefix(Self.pods) && (try? JSONValue(parsing: value))?.meta.controller != nil
+      self = isUpkeep ? .upkeep : .ordinary
+    }
+  }
+
+  /// Classifies a user's update.
+  private init(update old: Entry, to value: [UInt8], through subresource: String) {
+    func metadata(_ bytes: [UInt8]) -> MetaV1.ObjectMeta {
+      MetaV1.ObjectMeta((try? JSONValue(parsing: bytes))?["metadata"] ?? .null)
+    }
+    let isSmall = value.count - old.valueCount <= Self.smallBytes
+    if old.key.hasPrefix(Self.nodes) || isSmall && Self.exemptSubresources.contains(subresource) {
+      self = .exempt
+    } else if old.key.hasPrefix(Self.leases) {
+      self = value.count <= Self.smallBytes ? .exempt : .upkeep
+    } else if case let new = metadata(value), new.deletionTimestamp != nil {
+      let removesFinalizer = new.finalizers.count < metadata(old.value).finalizers.count
+      self = isSmall && removesFinalizer ? .exempt : .upkeep
+    } else {
+      self = subresource == "status" ? .upkeep : .ordinary
     }
   }
 }

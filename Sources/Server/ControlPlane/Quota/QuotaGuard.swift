@@ -14,8 +14,9 @@ import Synchronization
 final class QuotaGuard: Sendable {
   private struct State {
     var quota: StoreQuota
-    /// Empty until the usage nears a limit.
-    var largest: String = ""
+    /// Nil until the usage nears a limit.
+    var largest: LargestResource?
+    var writer: String?
     /// The memory of the objects when `largest` was determined.
     var surveyedBytes: Int = 0
     var lastRejection: ContinuousClock.Instant?
@@ -48,7 +49,7 @@ final class QuotaGuard: Sendable {
     guard let excess = quota.rejection(of: transaction, usage: usage, in: store.base.current())
     else { return nil }
     state.withLock { $0.lastRejection = .now }
-    let largest = await survey(usage)
+    let largest = await survey(usage, for: transaction.provenance.user)
     return "\(excess.limit) is reached (\(excess.used) in use)\(largest); \(excess.remedy)"
   }
 
@@ -113,7 +114,7 @@ final class QuotaGuard: Sendable {
 
   /// Returns the clause that names the largest resource. It is determined again only after the
   /// objects have changed by a twentieth, which keeps its cost in proportion to the writes.
-  private func survey(_ usage: KeyspaceUsage) async -> String {
+  private func survey(_ usage: KeyspaceUsage, for user: String? = nil) async -> String {
     let isDue = state.withLock { state in
       let isDue = abs(usage.memoryBytes - state.surveyedBytes) > state.surveyedBytes / 20
       if isDue { state.surveyedBytes = usage.memoryBytes }
@@ -122,9 +123,9 @@ final class QuotaGuard: Sendable {
     if isDue {
       let snapshot = store.base.current()
       let largest = await OwnThread.value { LargestResource(in: snapshot) }
-      let text = await largest?.description(history: history)
-      state.withLock { $0.largest = text.map { "; \($0)" } ?? "" }
+      let writer = await largest?.writer(history: history)
+      state.withLock { ($0.largest, $0.writer) = (largest, writer) }
     }
-    return state.withLock { $0.largest }
+    return state.withLock { $0.largest?.clause(writer: $0.writer, for: user) ?? "" }
   }
 }

@@ -4,8 +4,6 @@ import Keyspace
 struct StoreQuota: Sendable, Hashable {
   /// The share of each limit from which the servers warn.
   static let warningPercent: Int = 80
-  /// The share up to which they accept writes of the class `replacement`.
-  static let replacementPercent: Int = 125
 
   /// `quota.objects`, `quota.bytes`, and the default that replaces an unset `quota.bytes`.
   var limits: KeyspaceUsage
@@ -53,10 +51,8 @@ struct StoreQuota: Sendable, Hashable {
     let most = Self.growth(of: transaction) { _ in nil }
     guard excess(of: usage, adding: most) != nil else { return nil }
     let growth = Self.growth(of: transaction, present: state.get)
-    switch QuotaClass(transaction, in: state) {
-    case .exempt: return nil
-    case .replacement: return excess(of: usage, adding: growth, percent: Self.replacementPercent)
-    case .ordinary: return excess(of: usage, adding: growth)
+    return QuotaClass(transaction, in: state).percent.flatMap {
+      excess(of: usage, adding: growth, percent: $0)
     }
   }
 
