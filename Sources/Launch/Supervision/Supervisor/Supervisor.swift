@@ -11,11 +11,13 @@ public final class Supervisor: Sendable {
   private let home: TaffrailHome
   private let write: @Sendable (String) -> Void
   private let start = ContinuousClock.now
-  /// Guards the three below; signalled when the next deadline may have changed.
+  /// Guards the four below; signalled when the next deadline may have changed.
   private let condition = NSCondition()
   nonisolated(unsafe) private var state = SupervisorState()
   nonisolated(unsafe) private var waiters: [CheckedContinuation<Void, Never>] = []
   nonisolated(unsafe) private var restarts: [String: ProcessRestarts] = [:]
+  /// The cgroup's count of OOM kills through which each is attributed to an exit.
+  nonisolated(unsafe) private var attributedKills: Int = 0
 
   /// - Parameter log: takes the lines of the supervisor's own log.
   public init(home: TaffrailHome, log: @escaping @Sendable (String) -> Void = plainLog) {
@@ -126,9 +128,11 @@ public final class Supervisor: Sendable {
     let cgroup = MemoryCgroup()
     let kills = cgroup.outOfMemoryKills
     return { [self] ending in
-      let isOutOfMemory = ending == Self.killed && cgroup.outOfMemoryKills > kills
-      let reason = isOutOfMemory ? ProcessRestarts.outOfMemory : ending
       condition.withLock {
+        let known = max(kills, attributedKills)
+        let isOutOfMemory = ending == Self.killed && cgroup.outOfMemoryKills > known
+        if isOutOfMemory { attributedKills = known + 1 }
+        let reason = isOutOfMemory ? ProcessRestarts.outOfMemory : ending
         let count = (restarts[name]?.count ?? 0) + 1
         restarts[name] = ProcessRestarts(
           count: count, lastSeconds: Int64(Date().timeIntervalSince1970), lastReason: reason)
