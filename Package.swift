@@ -485,7 +485,8 @@ let modules: [Target] = [
       "CSeccomp", "CZlib", "ChildProcesses", "ClusterConfiguration", "ClusterTools", "ControlPlane",
       "EtcdStore", "EventLog", "EventStore", "JSONDocument", "Keyspace", "KubernetesClient",
       "KubernetesCore", "KubernetesRules", "KubernetesSchema", "Linearizability", "Raft",
-      "ServiceProxy", "StoreSimulation", logging, nio, nioLocks, nioPosix, nioSSL, protobuf,
+      "ServiceProxy", "StoreSimulation", logging, nio, nioHTTP1, nioLocks, nioPosix, nioSSL,
+      protobuf,
     ]),
 
   module(
@@ -650,8 +651,8 @@ let testTargets: [Target] = [
   tests(
     "Launch/HostAgentTests",
     [
-      "ChildProcesses", "ClusterConfiguration", "HostAgent", "HostEnrollment", "KubernetesCore",
-      "NodeSettings", "Supervision", "TestSupport", argumentParser,
+      "ChildProcesses", "ClusterConfiguration", "HTTPServing", "HostAgent", "HostEnrollment",
+      "KubernetesCore", "NodeSettings", "Raft", "Supervision", "TestSupport", argumentParser, nio,
     ]),
   tests(
     "Launch/LocalClusterTests",

@@ -372,6 +372,7 @@ sampled_tests=(
   planReportsOutagesAndPassesSafeChangesAtThePublishedRates
   noWriteDisappearsWithoutConsent everyPrintedUndoHealsItsHistoryAndLosesNothing
   aRecordingOfUpstreamEqualsItsSourceAndServesEveryView inferenceAgreesWithTheLogOfTheSource
+  everyBurstEnds
 )
 
 # any_of WORD...: prints a regular expression that matches each word.

@@ -70,14 +70,19 @@ public struct HostJoin: Sendable {
       try confirm(loss.question)
     }
     let network = discovered.network ?? NetworkRequirements()
-    if let directory, let former = await FormerEnrollment(in: home, on: machine, server: server) {
+    // A spare copy may have replaced the file since the first read.
+    let former = directory == nil ? nil : try? HostConfiguration.load(home: home)
+    let action = await action(
+      for: former, isConfigured: directory != nil, on: machine, asking: server)
+    if case .reenroll(let standing) = action, let former, let directory {
       let client = EnrollmentClient(servers: [server], authority: discovered.certificate)
-      try await enrollAgain(after: former, on: machine, network: network, client, directory)
+      try await enrollAgain(
+        after: former, standing, on: machine, network: network, client, directory)
       return try await HostStart(host: ConfiguredHost(home: home), progress: progress)
         .run(starts: options.starts)
     }
     let host = try await progress.step("Checking this host") {
-      guard directory == nil else {
+      guard action == .enroll else {
         let host = try repeatedConfiguration(on: machine, families: network.families)
         let given = ClusterView.Server(
           id: 0, name: "", address: server.host, apiPort: server.port, peerPort: 0)
@@ -89,7 +94,7 @@ public struct HostJoin: Sendable {
         host, isServer: isServer, starts: options.starts, network: network, home: home)
       return host
     }
-    for note in try options.notes(for: host, isRepeated: directory != nil) {
+    for note in try options.notes(for: host, isRepeated: action == .repair) {
       progress.note(note)
     }
     try await host.requireExternalAddressSupport(
@@ -99,7 +104,7 @@ public struct HostJoin: Sendable {
     let retired = try await progress.step(title) {
       let client = EnrollmentClient(servers: [server], authority: discovered.certificate)
       var retired: [String] = []
-      if let directory {
+      if action == .repair, let directory {
         retired = try await repeatEnrollment(host, with: discovered, client, directory)
         Self.removeStaging(in: home)
       } else {
@@ -191,49 +196,39 @@ public struct HostJoin: Sendable {
     request.clusterID = (try? home.clusterIdentifier()).map { ClusterIdentity(id: $0).id }
     request.certificate = try? AtomicFile.read(
       NodeCredentials(host: host, home: home).client.certificate)
-    if let before, before.host.server != host.server {
-      return try await move(before, with: target, request, directory)
-    }
-    if let before, before.host.address != host.address || !before.cluster.includes(target.cluster) {
-      // The leader checks that nothing responds at an address that changes hands.
+    let plan = RepairPlan(
+      before: before.map { .init(host: $0.host, cluster: $0.cluster, view: $0.view) }, host: host,
+      hasSecret: hadSecret)
+    let hasAddress = before.map { Machine.current.hasAddress($0.host.address) } ?? false
+    switch plan.step(joining: target, servers: knownServers, hasFormerAddress: hasAddress) {
+    case .rejectOnlyServer:
+      throw OperationError("this is the only server; change its address with `taffrail init`")
+    case .move(let others, let canStartAlone):
+      guard let before else { preconditionFailure("only a configured host moves") }
+      return try await move(
+        before, through: others, canStartAlone: canStartAlone, request, directory)
+    case .stopThenJoin:
       return try await HostPause.perform(home: home) {
         try install(
           await client.join(request, retrySeconds: retrySeconds), for: host, in: directory)
       }
-    }
-    let response = try await client.join(request, retrySeconds: retrySeconds)
-    if let before, hadSecret, before.host == host, response.serverID == host.serverID,
-      before.cluster.id == response.clusterID, before.view.servers == response.view.servers,
-      response.view.history.flatMap({ before.view.history?.position(of: $0) }) ?? .current
-        == .current
-    {
-      return try install(response, for: host, in: directory)
-    }
-    return try await HostPause.perform(home: home) {
-      try install(response, for: host, in: directory)
+    case .join:
+      let response = try await client.join(request, retrySeconds: retrySeconds)
+      guard plan.needsRestart(after: response) else {
+        return try install(response, for: host, in: directory)
+      }
+      return try await HostPause.perform(home: home) {
+        try install(response, for: host, in: directory)
+      }
     }
   }
 
-  /// Changes a server's address. The server is stopped meanwhile, so the change is committed only
-  /// if the other voters form a quorum without it.
-  ///
-  /// A server that has lost its address is down in any case. Without a quorum it starts at the new
-  /// one, where its peers find it when it connects, and then registers it.
+  /// Changes a server's address while it is stopped; see `RepairPlan.Step.move`.
   private func move(
-    _ before: ConfiguredHost, with target: AuthorityResponse, _ request: JoinRequest,
-    _ directory: HostDirectory
+    _ before: ConfiguredHost, through others: [HostPort], canStartAlone: Bool,
+    _ request: JoinRequest, _ directory: HostDirectory
   ) async throws -> [String] {
-    let isLost = !Machine.current.hasAddress(before.host.address)
-    let canStartAlone =
-      isLost && target.followsMovedHosts && before.cluster.includes(target.cluster)
-      && before.host.ports == request.host.ports
-    let others = knownServers.filter {
-      $0 != before.host.server?.apiAddress || isLost && $0 == server
-    }
-    guard !others.isEmpty else {
-      throw OperationError("this is the only server; change its address with `taffrail init`")
-    }
-    return try await HostPause.perform(home: home) {
+    try await HostPause.perform(home: home) {
       do {
         let response = try await EnrollmentClient(servers: others, authority: before.authority)
           .join(request, retrySeconds: canStartAlone ? max(10, waitSeconds) : retrySeconds)

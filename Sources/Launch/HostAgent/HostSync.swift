@@ -3,6 +3,7 @@ import ClusterConfiguration
 import ComponentHealth
 import Foundation
 import HostEnrollment
+import KubernetesCore
 import Supervision
 
 /// Returns the time of the newest write in a replica's directory, in milliseconds since 1970.
@@ -11,11 +12,7 @@ public typealias LastWriteReader = @Sendable (_ directory: String) -> UInt64?
 /// Keeps a running host current: the proxy's servers, `cluster.json` and a worker's certificates.
 /// It also notices when a known server belongs to a successor of the host's cluster.
 final class HostSync {
-  static let intervalMilliseconds: Int = 2_000
   static let timeoutSeconds: Int64 = 3
-  /// The interval of the first attempts, while the host's own server starts.
-  static let startupIntervalMilliseconds: Int = 250
-  private static let startupAttempts: Int = 40
   /// How often a server asks the others whether the cluster still has its host.
   private static let standingInterval: Duration = .seconds(30)
   /// Leaves the operator time to restart one host after another.
@@ -73,11 +70,12 @@ final class HostSync {
   func run() async -> SessionEnd {
     followServers()
     defer { healthChecks?.cancel() }
-    var startupAttempts = Self.startupAttempts
+    var pacer = SyncPacer()
     var lastError: Int?
     while !Task.isCancelled {
       if let response = await rejoinSuccessor() { return .admitted(response) }
       await informOutdatedServers()
+      var outcome: RetryPolicy.Failure?
       do {
         try refreshAuthority()
         try await sync()
@@ -88,7 +86,7 @@ final class HostSync {
         }
         isFirstSync = false
         if lastError != nil { log("in sync with the cluster again") }
-        (startupAttempts, lastError) = (0, nil)
+        lastError = nil
         health.set(nil, of: .sync)
         if await isDisownedByOtherServers() { return .disowned }
       } catch {
@@ -96,19 +94,13 @@ final class HostSync {
         // A successor's rejection has the more exact remedy.
         health.set(rejoinError == nil ? failure(ofSync: error) : nil, of: .sync)
         let code = (error as? EnrollmentError)?.code ?? 0
-        if startupAttempts > 0 {
-          startupAttempts -= 1
-        } else if code != lastError, !Task.isCancelled {
+        outcome = client.lastFailure
+        if !pacer.isStarting, code != lastError, !Task.isCancelled {
           log("cannot sync with the cluster; retrying: \(error)")
           lastError = code
         }
       }
-      if startupAttempts > 0 {
-        try? await Task.sleep(
-          for: .milliseconds(Self.startupIntervalMilliseconds * proxy.pace.factor))
-      } else {
-        await proxy.pace.sleep(milliseconds: Self.intervalMilliseconds)
-      }
+      await pacer.pause(after: outcome, pace: proxy.pace, jitter: .random(in: 0..<1)).wait()
     }
     return .restart
   }

@@ -1,6 +1,5 @@
 import ClusterConfiguration
 import HostEnrollment
-import KubernetesCore
 import Supervision
 import Synchronization
 
@@ -12,7 +11,6 @@ final class HostWatch: ServerWatch {
     var request: ServerWatchRequest?
     /// The enrollment of the certificates at the last sync.
     var enrollment: EnrollmentID?
-    var retry: RetryPolicy = RetryPolicy()
   }
 
   private let proxy: EndpointProxy
@@ -42,7 +40,7 @@ final class HostWatch: ServerWatch {
     }
     guard let attempt else { return client.disconnect() }
     client.timeoutSeconds = proxy.pace.timeout(HostSync.timeoutSeconds)
-    let response = try await send(request, with: client)
+    let response = try await client.sendPeriodic(request)
     // An earlier build does not compare the cluster in the request.
     guard request.cluster?.includes(response.view.cluster) != false else {
       client.skipCurrentServer()
@@ -65,22 +63,6 @@ final class HostWatch: ServerWatch {
       return state.schedule.isCurrent(at: .now - start)
     }
     if isCurrent, !repeats { client.disconnect() }
-  }
-
-  /// Pauses before it throws the error of an overloaded server.
-  private func send(_ request: HostRequest, with client: EnrollmentClient) async throws
-    -> HostResponse
-  {
-    do {
-      let response = try await client.sendPeriodic(request)
-      state.withLock { $0.retry.reset() }
-      return response
-    } catch  where client.lastFailure != .unreachable {
-      var retry = state.withLock { $0.retry }
-      await proxy.pace.backOff(&retry, after: client.lastFailure)
-      state.withLock { $0.retry = retry }
-      throw error
-    }
   }
 
   /// Makes the proxy inspect all servers until a sync succeeds.

@@ -84,16 +84,16 @@ public struct SimulatedHosts: Sendable {
     let client = EnrollmentClient(servers: servers.shuffled(), authority: server.authority)
     var request = HostRequest(.sync, name: host.name, secret: secret(of: host))
     request.cluster = server.cluster
-    var hasSynced = false
+    var (pacer, hasSynced) = (SyncPacer(), false)
     while !Task.isCancelled {
+      var failure: RetryPolicy.Failure?
       do {
         try await watch.sync(request, with: client) { request.attest($0.view) }
-        if !hasSynced { didSync() }
-        hasSynced = true
-      } catch let error as EnrollmentError where error.code == 503 {}
-      await proxy.pace.sleep(
-        milliseconds: hasSynced
-          ? HostSync.intervalMilliseconds : HostSync.startupIntervalMilliseconds)
+        if !exchange(&hasSynced, with: true) { didSync() }
+      } catch let error as EnrollmentError where error.code == 429 || error.code >= 500 {
+        failure = client.lastFailure
+      }
+      await pacer.pause(after: failure, pace: proxy.pace, jitter: .random(in: 0..<1)).wait()
     }
   }
 }

@@ -42,16 +42,25 @@ import Testing
   }
 
   @Test func silenceIsReportedWhenPollingWouldReportIt() {
-    #expect(transcript([0: true]) == ["0 ready +0", "1000 silent", "1900 silent", "2800 silent"])
+    #expect(
+      transcript([0: true]).starts(with: [
+        "0 ready +0", "1000 silent", "1900 silent", "2800 silent",
+      ]))
     #expect(
       transcript([0: true], interval: 10_000, timeout: 3_000)
-        == ["0 ready +0", "13000 silent", "16400 silent", "19800 silent"])
-    #expect(transcript([:]) == ["1000 silent"])
+        .starts(with: ["0 ready +0", "13000 silent", "16400 silent", "19800 silent"]))
+    #expect(transcript([:]).first == "1000 silent")
+  }
+
+  @Test func aSilentWatchIsKeptAsLongAsAPoll() {
+    #expect(transcript([:]).last == "20800 silent")
+    #expect(transcript([0: true, 20_000: true]).contains("20000 ready +19500"))
+    #expect(transcript([0: true, 21_000: true]).last == "20800 silent")
   }
 
   @Test func onlyReadinessCountsWhenItComesLate() {
     #expect(
-      transcript([0: true, 1_200: true, 1_700: false, 2_800: false]) == [
+      transcript([0: true, 1_200: true, 1_700: false, 2_800: false]).prefix(7) == [
         "0 ready +0", "1000 silent", "1200 ready +700", "1700 unready +0", "2700 silent",
         "3600 silent", "4500 silent",
       ])

@@ -4,58 +4,50 @@ import Foundation
 import HostEnrollment
 import Supervision
 
-/// An enrollment in a host's files for which its machine may not act.
-struct FormerEnrollment: Sendable {
-  var host: HostConfiguration
-  var standing: HostStanding
-  /// Nil if the file is lost.
-  var secret: String?
-
-  /// Returns nil if the host is enrolled, or if its files do not tell.
-  init?(in home: TaffrailHome, on machine: Machine, server: HostPort) async {
-    guard let host = try? HostConfiguration.load(home: home) else { return nil }
-    self.host = host
-    standing = HostStanding(of: host, home: home, on: machine)
-    secret = try? AtomicFile.read(home.hostSecretFile)
-    guard standing == .enrolled || standing == .disowned else { return }
-    // After an interrupted enrollment, the server may already accept the new secret.
-    let isInterrupted = FileManager.default.fileExists(atPath: HostJoin.staging(in: home).path)
-    if let configured = try? ConfiguredHost(home: home), standing == .enrolled || !isInterrupted {
-      standing = await configured.standing(accordingTo: [server], since: nil) ?? standing
-    }
-    guard standing == .disowned else { return nil }
-  }
-}
-
 extension HostJoin {
   /// Covers the server's check that the former machine has stopped.
   private static let moveSeconds: Int = 60
 
+  /// Reads the host's files, and asks `server` if they leave its standing open.
+  ///
+  /// - Parameter host: The description in the files; nil if it is lost.
+  func action(
+    for host: HostConfiguration?, isConfigured: Bool, on machine: Machine, asking server: HostPort
+  ) async -> JoinAction {
+    let files: JoinAction.Files =
+      host.map {
+        .host(
+          HostStanding(of: $0, home: home, on: machine),
+          isInterrupted: FileManager.default.fileExists(atPath: staging.path))
+      } ?? (isConfigured ? .incomplete : .absent)
+    let configured = files.needsVerdict ? try? ConfiguredHost(home: home) : nil
+    return await JoinAction(files, verdict: configured?.standing(accordingTo: [server], since: nil))
+  }
+
   /// Joins with a new secret and new keys, and keeps the volumes. A copy that keeps its name takes
   /// the place of the original. A rejection changes nothing.
   func enrollAgain(
-    after former: FormerEnrollment, on machine: Machine, network: NetworkRequirements,
-    _ client: EnrollmentClient, _ directory: HostDirectory
+    after former: HostConfiguration, _ standing: HostStanding, on machine: Machine,
+    network: NetworkRequirements, _ client: EnrollmentClient, _ directory: HostDirectory
   ) async throws {
     guard token != nil else { throw tokenRequired(because: "this machine needs a new enrollment") }
-    // A moved disk keeps its hostname, so a new one marks a new host.
-    let isRenamed = MachineRecord(home: home).hostname.map { $0 != machine.name } ?? false
+    let plan = ReenrollmentPlan(
+      former: former, standing: standing, isServer: isServer, givenName: options.common.name,
+      hostname: machine.name, recordedHostname: MachineRecord(home: home).hostname)
     var options = options
-    options.common.name = isRenamed ? options.chosenName : options.common.name ?? former.host.name
-    let keepsNode =
-      options.common.name == former.host.name && isServer == (former.host.serverID != nil)
+    options.common.name = plan.name
     var host =
-      keepsNode
+      plan.keepsNode
       ? try options.updating(
-        former.host, isServer: isServer, on: machine, families: network.families, hasMoved: true)
+        former, isServer: isServer, on: machine, families: network.families, hasMoved: true)
       : try options.resolve(on: machine, families: network.families)
-    host.serverID = isServer ? former.host.serverID : nil
+    host.serverID = isServer ? former.serverID : nil
     for note in try options.notes(for: host, isRepeated: false) { progress.note(note) }
     try await host.requireExternalAddressSupport(of: knownServers, authority: client.authority)
 
     var retired: [String] = []
     try await HostPause.perform(home: home) {
-      if !keepsNode {
+      if !plan.keepsNode {
         try await progress.step("Checking this host") {
           try await Preflight.check(
             host, isServer: isServer, starts: options.starts, network: network, home: home)
@@ -63,10 +55,10 @@ extension HostJoin {
       }
       let title = "Joining as the \(isServer ? "server" : "worker") \(host.name) at "
       let response = try await progress.step(title + host.addresses.clusterList) {
-        try await request(host, on: machine, after: former, client)
+        try await request(host, on: machine, plan, client)
       }
-      if !keepsNode {
-        try await NodeTeardown(host: former.host, home: home)
+      if !plan.keepsNode {
+        try await NodeTeardown(host: former, home: home)
           .removeAll(progress: progress, command: "taffrail join")
       }
       // Keeps the host stopped if the command is interrupted from here on.
@@ -81,17 +73,17 @@ extension HostJoin {
     _ = try? await client.send(ConfiguredHost(home: home).request(.status), retrySeconds: 5)
     for path in retired { progress.note(HostData.obsoleteNote(path)) }
     let volumes = HostData(home: home).volumes.count
-    if host.name != former.host.name, volumes > 0 {
+    if !plan.keepsName, volumes > 0 {
       progress.note(
-        "Kept \(volumes) \(volumes == 1 ? "volume" : "volumes") of \(former.host.name) in "
+        "Kept \(volumes) \(volumes == 1 ? "volume" : "volumes") of \(former.name) in "
           + "\(home.volumesFolder), which no pod of \(host.name) uses.")
-    } else if host.name == former.host.name, case .copy = former.standing {
+    } else if plan.replacesOriginal {
       progress.note("This machine is now \(host.name). The cluster rejects the previous one.")
     }
   }
 
   /// Holds the new secret and keys until they are installed, for a repeated command.
-  fileprivate static func staging(in home: TaffrailHome) -> TaffrailHome {
+  private static func staging(in home: TaffrailHome) -> TaffrailHome {
     TaffrailHome(path: "\(home.pkiFolder)/next")
   }
 
@@ -103,7 +95,7 @@ extension HostJoin {
   private var staging: TaffrailHome { Self.staging(in: home) }
 
   private func request(
-    _ host: HostConfiguration, on machine: Machine, after former: FormerEnrollment,
+    _ host: HostConfiguration, on machine: Machine, _ plan: ReenrollmentPlan,
     _ client: EnrollmentClient
   ) async throws -> JoinResponse {
     // A staged secret that was copied from another machine may be that machine's by now.
@@ -117,16 +109,14 @@ extension HostJoin {
       host: host, isServer: isServer, routes: [],
       keys: isServer ? nil : try NodeCredentials(host: host, home: staging).ensureKeys())
     // After a restore, the cluster can also have the enrollment of a disowned host again.
-    let keepsName = host.name == former.host.name
-    let isMove = if case .copy = former.standing { keepsName } else { false }
-    if keepsName { request.formerSecret = former.secret }
+    if plan.keepsName { request.formerSecret = try? AtomicFile.read(home.hostSecretFile) }
     do {
       return try await client.join(
-        request, retrySeconds: max(retrySeconds, keepsName ? Self.moveSeconds : 0))
+        request, retrySeconds: max(retrySeconds, plan.keepsName ? Self.moveSeconds : 0))
     } catch let error as EnrollmentError where error.code < 500 {
       try? FileManager.default.removeItem(atPath: staging.path)
       throw error
-    } catch  where isMove && isServer {
+    } catch  where plan.replacesOriginal && isServer {
       throw OperationError(
         "\(error). The other servers must form a quorum without this one. If they have moved too, "
           + "and all keep their addresses, delete \(MachineRecord.path(in: home)) on each instead")

@@ -1,7 +1,6 @@
 import ClusterConfiguration
 import Glibc
 import HTTPRelay
-import KubernetesCore
 import NIOCore
 import NIOHTTP1
 import Outbound
@@ -60,101 +59,68 @@ final class HealthCheck: Sendable {
     inspected: @Sendable (ServerInspection.Standing) -> Void = { _ in },
     report: @Sendable (BackendTable.CheckResult, Int64, BackendTable.Duty) -> Void
   ) async {
-    var lastInspection: NIODeadline?
-    // The own server has this host's clock, and changes its cluster only by a restart.
-    var isOwnMember = false
-    var backoff = WatchBackoff()
-    var retry = RetryPolicy()
+    var schedule = CheckSchedule(isOwnServer: address == ownServer, isOnServerHost: ownServer != nil)
     while !Task.isCancelled {
-      if let reader, await skipCheck(reader, &backoff, silence, pace: currentPace, report: report) {
-        continue
-      }
-      let pace = currentPace()
-      var begin = NIODeadline.now()
-      var result: BackendTable.CheckResult = .ready
-      if let inspection, needsInspection(after: isOwnMember ? begin : lastInspection, pace) {
-        isOwnMember = false
-        let response = await silence.run(isNewConnection: !isConnected) {
-          await get(inspection.path)
+      let (pace, request) = (currentPace(), reader?.watch.request)
+      let step = schedule.next(
+        duty: reader?.duty() ?? .poll, canWatch: request != nil, isConnected: isConnected,
+        pace: pace, now: now)
+      switch step {
+      case .rest:
+        disconnect()
+        // Only a check of its own shows a server to be prompt, and so lets another count as hung.
+        report(.ready, .max, .rest)
+        await pace.rest.wait()
+      case .watch:
+        guard let reader, let request else { preconditionFailure("a watch needs a request") }
+        let monitor = await reader.run(request, silence: silence) {
+          disconnect()
+          report($0, $1, .watch)
         }
-        switch response.result {
-        case .ready:
-          let standing = inspection.evaluate(address, response.body)
-          inspected(standing)
-          isOwnMember = address == ownServer && standing == .member
-          begin = .now()
-          lastInspection = begin
-        case .notReady: break
-        case .refused, .silent: result = response.result
+        await schedule.watchEnded(monitor, pace: currentPace(), jitter: .random(in: 0..<1)).wait()
+      case .poll(let inspects):
+        let (result, elapsed) = await poll(after: inspects ? inspection : nil, silence: silence) {
+          inspected($0)
+          schedule.inspected($0, now: now)
         }
-      }
-      if result == .ready {
-        result = await silence.run(isNewConnection: !isConnected) { await check() }
-      }
-      // Cancellation closes the connection, which says nothing about the server.
-      if Task.isCancelled { break }
-      let elapsed = (NIODeadline.now() - begin).nanoseconds / 1_000_000
-      let hasTimedOut = result == .silent
-      // Only readiness counts when it comes late: a server without a quorum must still be given up.
-      if result == .notReady, elapsed > usualTimeout() { result = .silent }
-      if result == .refused { lastInspection = nil }
-      backoff.checked(result)
-      report(result, elapsed, .poll)
-      // The next check needs a new connection.
-      if hasTimedOut { await pace.backOff(&retry, after: .overloaded()) } else { retry.reset() }
-      if let tick = pace.tick(after: result, onServerHost: ownServer != nil) {
-        for _ in 0..<PollingPace.standbyTicks {
-          await Tick.next(tick)
+        // Cancellation closes the connection, which says nothing about the server.
+        if Task.isCancelled { break }
+        report(schedule.polled(result, isLate: elapsed > usualTimeout()), elapsed, .poll)
+        let pause = schedule.pause(
+          silentChecks: silentChecks(), pace: pace, jitter: .random(in: 0..<1))
+        for _ in 0..<(pause.tick == nil ? 1 : PollingPace.standbyTicks) {
+          await pause.wait()
           guard isOnStandby(), isConnected else { break }
         }
-        continue
       }
-      let pause = pace.pause(
-        .random(in: Self.pauseMilliseconds), afterSilent: silentChecks(),
-        onServerHost: ownServer != nil)
-      try? await Task.sleep(for: .milliseconds(pause))
     }
     disconnect()
   }
+
+  private var now: Int64 { Int64(NIODeadline.now().uptimeNanoseconds / 1_000_000) }
 
   private var isConnected: Bool { kept.withLock { $0?.isConnected } == true }
 
   private func disconnect() { kept.withLock { $0.take() }?.cancel() }
 
-  /// Relies on heartbeats until the server's duty may have changed.
-  ///
-  /// - Returns: False if a check is due now.
-  private func skipCheck(
-    _ reader: HeartbeatReader, _ backoff: inout WatchBackoff, _ silence: SilenceTimer,
-    pace: () -> PollingPace, report: (BackendTable.CheckResult, Int64, BackendTable.Duty) -> Void
-  ) async -> Bool {
-    switch reader.duty() {
-    case .poll: return false
-    case .rest:
-      disconnect()
-      // Only a check of its own shows a server to be prompt, and so lets another count as hung.
-      report(.ready, .max, .rest)
-      await pace().rest()
-      return true
-    case .watch:
-      guard backoff.allowsWatch, let request = reader.watch.request else { return false }
-      let monitor = await reader.run(request, silence: silence) {
-        disconnect()
-        report($0, $1, .watch)
+  /// Returns the server's readiness and its milliseconds, without those of a successful inspection.
+  private func poll(
+    after inspection: ServerInspection?, silence: SilenceTimer,
+    inspected: (ServerInspection.Standing) -> Void
+  ) async -> (BackendTable.CheckResult, Int64) {
+    var begin = now
+    if let inspection {
+      let response = await silence.run(isNewConnection: !isConnected) { await get(inspection.path) }
+      switch response.result {
+      case .ready:
+        inspected(inspection.evaluate(address, response.body))
+        begin = now
+      case .notReady: break
+      case .refused, .silent: return (response.result, now - begin)
       }
-      backoff.ended(hadHeartbeat: monitor?.hasHeartbeat == true)
-      guard let monitor else { return true }
-      // All watches of a server end together, so the hosts of a large cluster spread their checks.
-      let spread = monitor.isLost ? 0 : Self.pauseMilliseconds.lowerBound * (pace().factor - 1)
-      try? await Task.sleep(for: .milliseconds(Int.random(in: 0...spread)))
-      return true
     }
-  }
-
-  private func needsInspection(after last: NIODeadline?, _ pace: PollingPace) -> Bool {
-    let interval = ServerInspection.intervalMilliseconds * Int64(pace.factor)
-    guard let last, NIODeadline.now() < last + .milliseconds(interval) else { return true }
-    return !isConnected
+    let result = await silence.run(isNewConnection: !isConnected) { await check() }
+    return (result, now - begin)
   }
 
   /// One question; always answered within the timeout.

@@ -9,6 +9,9 @@ struct HeartbeatMonitor: Sendable {
 
   private(set) var hasHeartbeat: Bool = false
   private(set) var silentChecks: Int = 0
+  /// Whether polling must take over. The connection stays as long as that of a poll does, so that a
+  /// late heartbeat costs a busy server no TLS handshake.
+  private(set) var isLost: Bool = false
   /// The time at which `expire` next reports silence.
   private(set) var deadline: Int64
   /// The time for which the next heartbeat was promised.
@@ -18,10 +21,6 @@ struct HeartbeatMonitor: Sendable {
     expected = now + Self.firstInterval
     deadline = expected + timeout
   }
-
-  /// Whether polling must take over. Until then the connection stays, so that a late heartbeat
-  /// costs a busy server no TLS handshake.
-  var isLost: Bool { silentChecks >= (hasHeartbeat ? BackendTable.hungAfterChecks : 1) }
 
   /// Returns the delay of a heartbeat, or nil if it does not count. Only readiness counts when it
   /// comes late: a server without a quorum must still be given up.
@@ -37,6 +36,7 @@ struct HeartbeatMonitor: Sendable {
   mutating func expire(now: Int64, timeout: Int64) -> Bool {
     guard now >= deadline else { return false }
     silentChecks += 1
+    isLost = now - expected > ServerLatency.maximum
     deadline = now + Self.pause + timeout
     return true
   }

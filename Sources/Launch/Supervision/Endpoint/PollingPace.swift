@@ -34,31 +34,36 @@ public struct PollingPace: Sendable, Hashable {
     return .milliseconds(onServerHost ? 1_000 : 500)
   }
 
-  /// Sleeps between two periodic requests. Only the hosts of a small cluster align their timers,
-  /// because those of a large one may have booted together.
-  public func sleep(milliseconds usual: Int) async {
-    guard factor > 1 else {
-      _ = await Tick.next(.milliseconds(usual))
-      return
-    }
-    try? await Task.sleep(for: .milliseconds(usual * factor))
+  /// Returns the pause between two periodic requests. Only the hosts of a small cluster align their
+  /// timers, because those of a large one may have booted together.
+  ///
+  /// - Parameter isAligned: False for a pause of at least `usual`.
+  public func pause(every usual: Int, isAligned: Bool = true) -> PollingPause {
+    factor == 1 && isAligned
+      ? PollingPause(tick: .milliseconds(usual)) : PollingPause(milliseconds: Int64(usual * factor))
   }
 
-  /// The longest pause that an overload adds between two requests. A small cluster adds none.
-  var overloadLimitMilliseconds: Int64 {
-    min(Int64(factor - 1) * 2_000, RetryPolicy.overloadMilliseconds.upperBound)
+  /// Returns the milliseconds that a result adds to the next pause. Only an overload adds any, and
+  /// only in a cluster whose checks cost much.
+  ///
+  /// - Parameter failure: Nil after a success.
+  public func backoff(
+    _ retry: inout RetryPolicy, after failure: RetryPolicy.Failure?, jitter: Double
+  )
+    -> Int64
+  {
+    if failure == nil { retry.reset() }
+    guard let failure, failure != .unreachable else { return 0 }
+    retry.overloadLimitMilliseconds = min(
+      Int64(factor - 1) * 2_000, RetryPolicy.overloadMilliseconds.upperBound)
+    return retry.next(after: failure, jitter: jitter)
   }
 
-  /// Sleeps for the pause that an overload adds.
-  public func backOff(_ retry: inout RetryPolicy, after failure: RetryPolicy.Failure) async {
-    retry.overloadLimitMilliseconds = overloadLimitMilliseconds
-    try? await retry.wait(after: failure)
-  }
-
-  /// Sleeps while a server needs no checks, for less than the time between two silent ones.
-  func rest() async {
-    guard factor > 1 else { return await sleep(milliseconds: Int(HealthCheck.timeoutMilliseconds)) }
-    try? await Task.sleep(for: .milliseconds(timeout(HealthCheck.timeoutMilliseconds)))
+  /// The pause while a server needs no checks, which is less than the time between two silent ones.
+  var rest: PollingPause {
+    factor == 1
+      ? pause(every: Int(HealthCheck.timeoutMilliseconds))
+      : PollingPause(milliseconds: timeout(HealthCheck.timeoutMilliseconds))
   }
 
   /// Returns the timeout of a request. An expiry can cost a TLS handshake, which a busy server of
