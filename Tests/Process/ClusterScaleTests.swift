@@ -36,13 +36,16 @@ import Testing
     try await runTaffrail(command + ["\(Int32.max)"]).expect("is not running", status: 1)
   }
 
-  @Test func theWriteBenchmarkRunsAndRemovesItsFiles() async throws {
+  @Test(.serialized, arguments: [false, true])
+  func theWriteBenchmarkRunsAndRemovesItsFiles(usesWebhook: Bool) async throws {
     let directory = try TemporaryDirectory()
     let end = try await runTaffrail(
-      ["bench", "writes", "--setups", "one,three", "--rounds", "1", "--seconds", "0.2"],
+      ["bench", "writes", "--setups", "one,three", "--rounds", "1", "--seconds", "0.2"]
+        + (usesWebhook ? ["--webhook"] : []),
       environment: ["TMPDIR": directory.path])
     end.expect(status: 0)
     #expect(end.output.contains("CPU of server-3") && end.output.contains("CPU of endpoint"))
+    #expect(end.output.contains("connections to the webhook") == usesWebhook)
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path).isEmpty)
   }
 

@@ -20,7 +20,7 @@ struct BenchCommand: AsyncParsableCommand {
       BenchGrowthCommand.self, BenchLogCommand.self, BenchEnvtestCommand.self,
       BenchImportCommand.self, BenchIdleCommand.self, BenchRecordCommand.self,
       BenchPlanCommand.self, BenchNodesCommand.self, BenchResumeCommand.self, BenchPodsCommand.self,
-      BenchSlowCommand.self, StoreReplica.self,
+      BenchSlowCommand.self, BenchRecoveryCommand.self, StoreReplica.self,
     ], defaultSubcommand: Run.self)
 
   func validate() {

@@ -22,6 +22,8 @@ struct BenchWritesCommand: AsyncParsableCommand {
   var seconds: Double = 5
   @Option(help: "Number of concurrent clients, each with its own connection.")
   var clients: Int = 32
+  @Flag(help: "Send every create through a validating webhook that allows it.")
+  var webhook: Bool = false
   @Option(help: "The taffrail executable to measure (default: this one).")
   var binary: String?
   @Option(help: "Also write the results to this file, as JSON.")
@@ -46,6 +48,7 @@ struct BenchWritesCommand: AsyncParsableCommand {
       ) { FileHandle.standardError.write(Data("  \($0)\n".utf8)) }
       bench.setups = try selection()
       (bench.rounds, bench.seconds, bench.clients) = (rounds, seconds, clients)
+      bench.usesWebhook = webhook
       do { try await bench.run() } catch {
         try bench.report.publish(targets: bench.targets, jsonPath: json)
         throw error

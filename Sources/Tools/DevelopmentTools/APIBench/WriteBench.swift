@@ -3,6 +3,7 @@ import EtcdStore
 import Foundation
 import KubernetesClient
 import KubernetesCore
+import Synchronization
 
 /// Compares the creation of distinct pods on Taffrail and on Kubernetes, with one and three servers.
 ///
@@ -47,6 +48,7 @@ public struct WriteBench: Sendable {
     var latency: LatencySummary
     /// Microseconds of CPU per create, in the same order in every round of a set-up.
     var cpu: [(process: String, microseconds: Double)]
+    var webhookConnections: Int = 0
   }
 
   public var setups: Set<Setup> = Set(Setup.allCases)
@@ -55,6 +57,8 @@ public struct WriteBench: Sendable {
   public var seconds: Double = 5
   /// Concurrent requests, each on its own connection.
   public var clients: Int = 32
+  /// Whether every create passes a `BenchWebhook`.
+  public var usesWebhook: Bool = false
 
   private var results: [Setup: [Round]] = [:]
   private let binary: String
@@ -92,10 +96,13 @@ public struct WriteBench: Sendable {
       func add(_ name: String, _ unit: String, _ value: (Round) -> Double) {
         report.add(setup.part, name, LatencySummary.median(rounds.map(value)), unit)
       }
-      let name = "create distinct pods, \(clients) clients"
+      let name = "create distinct pods\(route), \(clients) clients"
       add(name, "requests/s") { $0.latency.perSecond }
       add("\(name), p50", "ms") { $0.latency.p50Milliseconds }
       add("\(name), p99", "ms") { $0.latency.p99Milliseconds }
+      if usesWebhook {
+        add("connections to the webhook", "connections") { Double($0.webhookConnections) }
+      }
       for (index, cpu) in first.cpu.enumerated() {
         add("CPU of \(cpu.process)", "µs/create") { $0.cpu[index].microseconds }
       }
@@ -108,9 +115,12 @@ public struct WriteBench: Sendable {
     [(Setup.one, Setup.oneUpstream), (.three, .threeUpstream)].compactMap { own, peer in
       guard let rate = rate(of: own), let base = self.rate(of: peer), base > 0 else { return nil }
       return BenchTarget(
-        name: "creates, \(own.part) / upstream", value: rate / base, bound: .atLeast(5))
+        name: "creates\(route), \(own.part) / upstream", value: rate / base,
+        bound: .atLeast(usesWebhook ? 3 : 5))
     }
   }
+
+  private var route: String { usesWebhook ? " through a webhook" : "" }
 
   private func rate(of setup: Setup) -> Double? {
     results[setup].map { LatencySummary.median($0.map(\.latency.perSecond)) }
@@ -120,11 +130,19 @@ public struct WriteBench: Sendable {
     try await HollowCluster.run(setup.controlPlane, nodes: 0, binary: binary, directory: directory)
     { cluster, client, _ in
       try await prepare(cluster, client)
+      let webhook = usesWebhook ? try await BenchWebhook(directory: directory + "/webhook") : nil
+      defer { webhook?.close() }
+      if let webhook {
+        _ = try await client.create(
+          GroupVersionResource(
+            group: "admissionregistration.k8s.io", resource: "validatingwebhookconfigurations"),
+          namespace: nil, object: webhook.configuration)
+      }
       let kubeconfig = try KubeConfiguration.load(path: cluster.kubeconfigPath)
       let generator = try LoadGenerator(
         kubeconfig: kubeconfig, servers: [(kubeconfig.host, kubeconfig.port)])
       do {
-        let round = try await createPods(setup, cluster, generator.connect(clients))
+        let round = try await createPods(setup, cluster, generator.connect(clients), webhook)
         await generator.shutDown()
         return round
       } catch {
@@ -161,7 +179,8 @@ public struct WriteBench: Sendable {
   }
 
   private func createPods(
-    _ setup: Setup, _ cluster: HollowCluster, _ connections: LoadGenerator.Connections
+    _ setup: Setup, _ cluster: HollowCluster, _ connections: LoadGenerator.Connections,
+    _ webhook: BenchWebhook?
   ) async throws -> Round {
     let objects = BenchObjects(namespace: "default")
     func create(from first: Int, seconds: Double) async throws -> LatencySummary {
@@ -178,9 +197,17 @@ public struct WriteBench: Sendable {
       [("the control plane", CPUMeter(processes.map(\.pid)))]
       + processes.map { ($0.name, CPUMeter([$0.pid])) }
       + [("the load generator", CPUMeter([getpid()]))]
+    webhook?.counts.reviews.store(0, ordering: .relaxed)
     let latency = try await create(from: warmUp.count, seconds: seconds)
     let cpu = meters.map { ($0, $1.serverSeconds * 1e6 / Double(latency.count)) }
     try await connections.close()
-    return Round(latency: latency, cpu: cpu)
+    if let reviews = webhook?.counts.reviews.load(ordering: .relaxed), reviews < latency.count {
+      throw HollowCluster.Failure(
+        description: "the webhook saw \(reviews) of \(latency.count) creates; raise --seconds, so "
+          + "that the servers load its configuration during the warm-up")
+    }
+    return Round(
+      latency: latency, cpu: cpu,
+      webhookConnections: webhook?.counts.connections.load(ordering: .relaxed) ?? 0)
   }
 }

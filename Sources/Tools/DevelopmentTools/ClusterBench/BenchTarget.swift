@@ -12,11 +12,13 @@ public struct BenchTarget: Sendable {
   public var name: String
   public var value: Double
   public var bound: Bound
+  /// False if the measurement ended early, so that its value proves nothing.
+  public var isFinished: Bool = true
 
   var isMet: Bool {
     switch bound {
-    case .atLeast(let limit): value >= limit
-    case .atMost(let limit): value <= limit
+    case .atLeast(let limit): isFinished && value >= limit
+    case .atMost(let limit): isFinished && value <= limit
     }
   }
 
@@ -26,6 +28,6 @@ public struct BenchTarget: Sendable {
       case .atLeast(let limit): "at least \(figure(limit))"
       case .atMost(let limit): "at most \(figure(limit))"
       }
-    return [name, figure(value), text, isMet ? "yes" : "NO"]
+    return [name, figure(value), text, isMet ? "yes" : isFinished ? "NO" : "NO (unfinished)"]
   }
 }

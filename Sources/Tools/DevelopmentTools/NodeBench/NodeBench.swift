@@ -1,8 +1,3 @@
-import ClusterConfiguration
-import ClusterTools
-import Foundation
-import KubernetesClient
-
 /// Measures three servers under hollow nodes that have the API traffic of real kubelets.
 public struct NodeBench: Sendable {
   /// The parts of a run that can be skipped.
@@ -31,6 +26,8 @@ public struct NodeBench: Sendable {
     }
   }
 
+  private static let targetNodes: Int = 3_000
+
   public private(set) var report: BenchReport = BenchReport()
   public private(set) var targets: [BenchTarget] = []
   /// The number of nodes that ever stopped being Ready.
@@ -48,36 +45,27 @@ public struct NodeBench: Sendable {
 
   /// Runs all phases. After an error, `report` has the results of those that finished.
   public mutating func run(_ size: Size) async throws {
-    let (binary, directory, progress) = (binary, directory, progress)
-    try await HollowCluster.run(.hosts, nodes: 0, binary: binary, directory: directory) {
-      cluster, client, readiness in
-      let clients = try ClusterClients(
-        configuration: ClusterConfiguration.load(path: directory + "/cluster.conf"),
-        home: TaffrailHome(path: directory + "/home"), userAgent: "taffrail-bench")
-      let fleet = NodeFleet(
-        binary: binary, directory: directory, joinRate: size.joinRate, groupSize: size.groupSize)
-      let workload = NodeBenchWorkload(
-        BenchWorkload(deployments: size.deployments, replicas: size.replicas), client: client)
-      let leases = LeaseRenewals(client: client)
-      let watches = [
-        Task { await readiness.run() }, Task { await workload.run() }, Task { await leases.run() },
-      ]
-      let run = NodeBenchRun(
-        size: size, cluster: cluster, fleet: fleet, client: client, clients: clients,
-        workload: workload, readiness: readiness, leases: leases, progress: progress)
+    try await NodeBenchRun.start(size, binary: binary, directory: directory, progress: progress) {
+      run in
+      var isFinished = false
       defer {
-        turnedNotReady = readiness.turnedNotReady
-        report = run.report
+        (turnedNotReady, report) = (run.readiness.turnedNotReady, run.report)
         targets =
           [
             BenchTarget(
-              name: "nodes that turned NotReady", value: Double(turnedNotReady), bound: .atMost(0))
+              name: "nodes that turned NotReady", value: Double(turnedNotReady), bound: .atMost(0),
+              isFinished: isFinished)
           ] + run.targets
-        for watch in watches { watch.cancel() }
-        fleet.stop()
-        clients.shutDown()
+        if size.nodes >= Self.targetNodes, size.skipped.isSubset(of: [.costs]) {
+          targets.append(
+            BenchTarget(
+              name: "nodes that pass every phase",
+              value: isFinished && turnedNotReady == 0 ? Double(size.nodes) : 0,
+              bound: .atLeast(Double(Self.targetNodes)), isFinished: isFinished))
+        }
       }
       try await run.runPhases()
+      isFinished = true
     }
   }
 }

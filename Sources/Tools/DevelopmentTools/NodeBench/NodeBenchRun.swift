@@ -16,10 +16,10 @@ final class NodeBenchRun {
   var report: BenchReport = BenchReport()
   var targets: [BenchTarget] = []
 
-  private let cluster: HollowCluster
-  private let clients: ClusterClients
-  private let readiness: NodeReadiness
-  private let leases: LeaseRenewals
+  let cluster: HollowCluster
+  let clients: ClusterClients
+  let readiness: NodeReadiness
+  let leases: LeaseRenewals
   private var serverLedger: CPULedger = CPULedger()
   private var otherLedger: CPULedger = CPULedger()
   /// Names the present phase in the error of a stall.
@@ -87,8 +87,8 @@ final class NodeBenchRun {
   /// Returns the number of open watches on the servers that respond.
   func watches() async -> Int { await sum(of: "apiserver_longrunning_requests") }
 
-  /// Returns the sum of a gauge with labels over the servers that respond.
-  private func sum(of metric: String) async -> Int {
+  /// Returns the sum of a metric with labels over the servers that respond.
+  func sum(of metric: String) async -> Int {
     var count = 0
     for client in clients.servers.compactMap(\.reachableClient) {
       let body = (try? await client.raw(method: "GET", path: "/metrics").body) ?? []
@@ -101,7 +101,7 @@ final class NodeBenchRun {
     return count
   }
 
-  private func addNodes(_ total: Int) async throws {
+  func addNodes(_ total: Int) async throws {
     while fleet.count < total {
       try await fleet.addGroup(upTo: total)
       try await waitForSimulator(of: fleet.groupCount - 1)
@@ -201,7 +201,13 @@ final class NodeBenchRun {
     _ = leases.takeLongestGap()
     let (start, before) = (ContinuousClock.now, sampleCPU())
     var label = name + " (unfinished)"
+    let notReady = readiness.turnedNotReady
     defer {
+      targets.append(
+        BenchTarget(
+          name: "\(name): nodes that turned NotReady",
+          value: Double(readiness.turnedNotReady - notReady), bound: .atMost(0),
+          isFinished: label == name))
       let usage = addUsage(of: label, since: start, before)
       let gap = leases.takeLongestGap() / .seconds(1)
       if gap > 0 { report.add(label, "longest time between Lease renewals", gap, "s") }
