@@ -5,7 +5,7 @@ import KubernetesCore
 /// Times are milliseconds, and each `jitter` is from 0 to 1.
 struct CheckSchedule: Sendable {
   enum Step: Sendable, Hashable {
-    /// Reports the server as ready, and waits for `PollingPace.rest`.
+    /// Reports the server as ready, and waits for another duty.
     case rest
     /// Follows its heartbeats. `watchEnded` must follow.
     case watch

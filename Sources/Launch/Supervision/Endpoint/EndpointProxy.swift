@@ -44,6 +44,7 @@ public final class EndpointProxy: Sendable {
       (OpenFileLimit.raise() - EndpointProxy.reservedDescriptors) / 2))
   private let saturation: SaturationLog
   private let start = NIODeadline.now()
+  private let resting: RestingChecks
   private let checkTimeoutMilliseconds: Int64
   private let inspection: ServerInspection?
   private let currentPace: Mutex<PollingPace> = Mutex(PollingPace())
@@ -76,6 +77,10 @@ public final class EndpointProxy: Sendable {
       backends, preferred: preferred, requiresInspection: inspection != nil, affinity: affinity)
     table.usualTimeout = checkTimeoutMilliseconds
     self.table = NIOLockedValueBox(table)
+    resting = RestingChecks { [table = self.table, start] index in
+      let now = (NIODeadline.now() - start).nanoseconds / 1_000_000
+      return table.withLockedValue { $0.duty(index, nowMilliseconds: now) } == .rest
+    }
   }
 
   /// Replaces the servers for new connections. Restart `checkServers` afterwards.
@@ -191,8 +196,11 @@ public final class EndpointProxy: Sendable {
   {
     HeartbeatReader(watch: watch, address: address, eventLoop: group.next()) { [self] in
       table.withLockedValue { $0.duty(index, nowMilliseconds: now) }
+    } rest: { [self] in
+      await resting.wait(index)
     } heard: { [self] heartbeat in
-      table.withLockedValue { table in
+      defer { resting.review() }
+      return table.withLockedValue { table in
         table.heard(index, heartbeat, nowMilliseconds: now)
         // An election is no reason to reconnect.
         return table.isInUse(index) && !table.isSlow(index) || !heartbeat.isReady
@@ -211,6 +219,7 @@ public final class EndpointProxy: Sendable {
         table.checked(index, result, milliseconds: milliseconds, reads: reads, source: source)
       )
     }
+    resting.review()
     if last != result {
       switch result {
       case .ready: changed("\(address) is ready")
@@ -227,6 +236,7 @@ public final class EndpointProxy: Sendable {
     changed: (String) -> Void
   ) {
     let (last, closes) = table.withLockedValue { ($0.standing(index), $0.inspected(index, standing)) }
+    resting.review()
     if closes { closeConnections(to: index) }
     guard standing != last ?? .member else { return }
     switch standing {
@@ -324,6 +334,7 @@ public final class EndpointProxy: Sendable {
         case .success(let server):
           guard isPaired.set() else { return server.close(promise: nil) }
           table.withLockedValue { $0.connected(index) }
+          resting.review()
           let key = ObjectIdentifier(server)
           relayed.withLockedValue { $0[index, default: [:]][key] = server }
           server.closeFuture.whenComplete { [table, relayed] _ in

@@ -70,7 +70,9 @@ final class HealthCheck: Sendable {
         disconnect()
         // Only a check of its own shows a server to be prompt, and so lets another count as hung.
         report(.ready, .max, .rest)
-        await pace.rest.wait()
+        let start = now
+        await reader?.rest()
+        await currentPace().rest.remainder(after: now - start).wait()
       case .watch:
         guard let reader, let request else { preconditionFailure("a watch needs a request") }
         let monitor = await reader.run(request, silence: silence) {

@@ -19,6 +19,8 @@ struct HeartbeatReader: Sendable {
   let eventLoop: any EventLoop
   /// See `BackendTable.duty`.
   let duty: @Sendable () -> BackendTable.Duty
+  /// Returns when the duty is no longer `rest`.
+  let rest: @Sendable () async -> Void
   /// Receives each heartbeat after its result, and returns whether the watch is still needed.
   let heard: @Sendable (ServerHeartbeat) -> Bool
 

@@ -59,7 +59,8 @@ public struct PollingPace: Sendable, Hashable {
     return retry.next(after: failure, jitter: jitter)
   }
 
-  /// The pause while a server needs no checks, which is less than the time between two silent ones.
+  /// The period over which hosts spread their first checks of a server that has needed none. It is
+  /// less than the time between two silent checks.
   var rest: PollingPause {
     factor == 1
       ? pause(every: Int(HealthCheck.timeoutMilliseconds))
