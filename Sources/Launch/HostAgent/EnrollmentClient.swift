@@ -12,6 +12,7 @@ final class EnrollmentClient {
   static let serverName: String = "kubernetes"
   /// Exceeds a server's own limit for a request. A hung server fails sooner, in the TLS handshake.
   static let longestTimeoutSeconds: Int64 = 70
+  static let usualHandshakeSeconds: Int64 = 3
 
   /// The first is the one that responded last.
   private var servers: [HostPort]
@@ -20,6 +21,8 @@ final class EnrollmentClient {
   var timeoutSeconds: Int64 {
     didSet { if timeoutSeconds != oldValue { timeout = Self.timeout(seconds: timeoutSeconds) } }
   }
+  /// Applies from the next connection on.
+  var handshakeTimeoutSeconds: Int64 = EnrollmentClient.usualHandshakeSeconds
   /// In milliseconds.
   private var timeout: AdaptiveTimeout
   private var connection: (server: HostPort, client: HTTPSClient)?
@@ -146,13 +149,15 @@ final class EnrollmentClient {
   private func client(for server: HostPort) throws -> HTTPSClient {
     if let connection, connection.server == server { return connection.client }
     connection?.client.shutDown()
+    var options = HTTPSClient.Options(
+      userAgent: "taffrail-host", maximumConnections: 1, requestTimeoutSeconds: timeoutSeconds,
+      retryBudgetMilliseconds: 0)
+    options.handshakeTimeoutSeconds = handshakeTimeoutSeconds
     let client = try HTTPSClient(
       configuration: KubeConfiguration(
         server: "https://\(server)", certificateAuthority: Array(authority.utf8),
         tlsServerName: Self.serverName),
-      options: .init(
-        userAgent: "taffrail-host", maximumConnections: 1, requestTimeoutSeconds: timeoutSeconds,
-        retryBudgetMilliseconds: 0))
+      options: options)
     connection = (server, client)
     return client
   }

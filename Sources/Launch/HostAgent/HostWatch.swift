@@ -40,6 +40,7 @@ final class HostWatch: ServerWatch {
     }
     guard let attempt else { return client.disconnect() }
     client.timeoutSeconds = proxy.pace.timeout(HostSync.timeoutSeconds)
+    client.handshakeTimeoutSeconds = proxy.pace.timeout(EnrollmentClient.usualHandshakeSeconds)
     let response = try await client.sendPeriodic(request)
     // An earlier build does not compare the cluster in the request.
     guard request.cluster?.includes(response.view.cluster) != false else {
