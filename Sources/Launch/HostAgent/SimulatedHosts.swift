@@ -22,9 +22,9 @@ public struct SimulatedHosts: Sendable {
 
   /// Starts `rate` hosts per second, and runs until cancelled. The first run stores their records.
   ///
-  /// - Parameter synced: Called when every host has synced once.
+  /// - Parameter synced: Receives the number of hosts that have synced once, whenever it grows.
   /// - Throws: If the cluster rejects a host.
-  public func run(administrator: KubeConfiguration, rate: Int, synced: () -> Void) async throws {
+  public func run(administrator: KubeConfiguration, rate: Int, synced: (Int) -> Void) async throws {
     try await enroll(administrator)
     let (firstSyncs, first) = AsyncThrowingStream.makeStream(
       of: Void.self, bufferingPolicy: .bufferingOldest(hosts.count))
@@ -38,7 +38,7 @@ public struct SimulatedHosts: Sendable {
       var count = 0
       for try await _ in firstSyncs {
         count += 1
-        if count == hosts.count { synced() }
+        synced(count)
       }
     }
   }

@@ -67,9 +67,7 @@ public final class HollowKubelets: Sendable {
     await withDiscardingTaskGroup { group in
       group.addTask {
         await reporter.register()
-        if !Task.isCancelled, self.isLast(self.registered) {
-          self.logger.info("registered \(self.nodes.count) hollow nodes")
-        }
+        self.count(self.registered, "nodes", summary: "registered")
         await reporter.run()
       }
       group.addTask { await informers.run() }
@@ -81,14 +79,24 @@ public final class HollowKubelets: Sendable {
       ] {
         try? await informer.waitForSync()
       }
-      if !Task.isCancelled, isLast(synced) {
-        logger.info("synced the informers of \(nodes.count) hollow nodes")
-      }
+      count(synced, "informers", summary: "synced the informers of")
     }
   }
 
-  /// Counts a node, and returns whether all are counted.
-  private func isLast(_ counter: borrowing Atomic<Int>) -> Bool {
-    counter.add(1, ordering: .relaxed).newValue == nodes.count
+  private func count(_ counter: borrowing Atomic<Int>, _ step: String, summary: String) {
+    guard !Task.isCancelled else { return }
+    let count = counter.add(1, ordering: .relaxed).newValue
+    Self.logProgress(step, summary: summary, count: count, of: nodes.count)
+  }
+
+  /// Logs the progress of a step of the nodes' start. Scripts wait for the line of the last node, so
+  /// no earlier line contains `summary`.
+  public static func logProgress(_ step: String, summary: String, count: Int, of total: Int) {
+    let logger = Logger(label: "taffrail.hollow")
+    if count == total {
+      logger.info("\(summary) \(count) hollow nodes")
+    } else if count.isMultiple(of: 25) {
+      logger.info("\(step): \(count) of \(total)")
+    }
   }
 }

@@ -237,7 +237,10 @@ struct KubeletCommand: AsyncParsableCommand {
             hosts, serverHome: TaffrailHome(path: hostsOf), directory: root
           ).run(
             administrator: KubeConfiguration.load(path: node.kubeconfig), rate: joinRate
-          ) { Logger(label: "taffrail.hollow").info("synced the hosts of \(hollow) hollow nodes") }
+          ) {
+            HollowKubelets.logProgress(
+              "hosts", summary: "synced the hosts of", count: $0, of: hollow)
+          }
         }
       }
     }

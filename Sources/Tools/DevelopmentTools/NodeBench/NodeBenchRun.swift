@@ -115,7 +115,7 @@ final class NodeBenchRun {
 
   private func waitForSimulator(of group: Int) async throws {
     try await wait(for: "the nodes of group \(group + 1) to register and sync") {
-      try fleet.isRunning() ? 0 : 1
+      fleet.pendingSteps(ofGroup: group)
     }
   }
 

@@ -90,17 +90,24 @@ final class NodeFleet {
     try start(index)
   }
 
-  /// Returns whether every node has registered and filled its informers since its last start.
-  ///
-  /// - Throws: If a process has exited.
-  func isRunning() throws -> Bool {
-    try checkProcesses()
-    return groups.allSatisfy { group in
-      let text = log(group.log)
-      return ["registered", "synced the informers of", "synced the hosts of"].allSatisfy {
-        text.contains("\($0) \(group.count) hollow nodes")
-      }
+  /// Returns how many steps the nodes of a group lack since its last start.
+  func pendingSteps(ofGroup index: Int) -> Int {
+    Self.pendingSteps(ofNodes: groups[index].count, log: log(groups[index].log))
+  }
+
+  /// Each node registers, fills its informers and syncs its host.
+  static func pendingSteps(ofNodes count: Int, log: String) -> Int {
+    let steps: [(progress: String, summary: String)] = [
+      ("nodes: ", "registered"), ("informers: ", "synced the informers of"),
+      ("hosts: ", "synced the hosts of"),
+    ]
+    var pending = 0
+    for step in steps where !log.contains("\(step.summary) \(count) hollow nodes") {
+      let counts: [Int] = log.components(separatedBy: step.progress).dropFirst()
+        .compactMap { Int($0.prefix { $0.isNumber }) }
+      pending += max(1, count - (counts.max() ?? 0))
     }
+    return pending
   }
 
   /// Throws with the end of its log if a process has exited.
