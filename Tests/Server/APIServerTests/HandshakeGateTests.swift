@@ -32,12 +32,12 @@ import Testing
   }
 
   @Test func aLoopReadsItsSocketsBetweenHandshakes() throws {
-    let burst = try Burst(10)
+    let burst = try Burst(34)
     #expect(try burst.takeStarted() == [])
     burst.loop.run()
-    #expect(try burst.takeStarted() == Array(0..<8))
+    #expect(try burst.takeStarted() == Array(0..<32))
     burst.loop.advanceTime(by: .milliseconds(1))
-    #expect(try burst.takeStarted() == [8, 9])
+    #expect(try burst.takeStarted() == [32, 33])
     try burst.channels[0].writeInbound(ByteBuffer(string: "hello"))
     #expect(try burst.takeStarted() == [0])
   }

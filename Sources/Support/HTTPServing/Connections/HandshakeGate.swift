@@ -70,7 +70,7 @@ final class HandshakeGate {
     }
   }
 
-  static let handshakesPerPass: Int = 8
+  static let handshakesPerPass: Int = 32
   /// A loop reads its sockets only when no task is due.
   private static let pause: TimeAmount = .microseconds(50)
 
