@@ -98,6 +98,17 @@ import Testing
     #expect(table.checked(order[2], .ready) == [order[0]])
   }
 
+  @Test(arguments: [(3, BackendTable.Duty.watch), (3_000, .rest)])
+  func inALargeClusterOneLateHeartbeatStartsNoOtherWatch(hosts: Int, duty: BackendTable.Duty) {
+    var (table, order) = healthyTable()
+    table.usualTimeout = PollingPace(hosts: hosts).timeout(HealthCheck.timeoutMilliseconds)
+    table.heard(order[0], heartbeat(peers: [order[1], order[2]]), nowMilliseconds: 0)
+    for expected in [duty, .watch] {
+      _ = table.checked(order[0], .silent)
+      #expect(table.duty(order[1], nowMilliseconds: 0) == expected)
+    }
+  }
+
   @Test func eachHostKeepsToOneServerAndTheHostsSpreadEvenly() {
     var counts: [[Int]: Int] = [:]
     for seed in UInt64(0)..<1_200 {

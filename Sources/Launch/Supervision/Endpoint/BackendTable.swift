@@ -180,7 +180,15 @@ public struct BackendTable: Sendable {
   /// because the path from this host can fail while its peers still reach it.
   func isInUse(_ index: Int) -> Bool {
     backends[index].connections > 0
-      || members.filter { isHealthy($0) && !isSlow($0) }.min { weight($0) < weight($1) } == index
+      || members.filter { (isHealthy($0) || isOnlyLate($0)) && !isSlow($0) }
+        .min { weight($0) < weight($1) } == index
+  }
+
+  /// Whether a server of a large cluster has missed just one heartbeat. All its hosts notice that,
+  /// and a watch of another server would cost each of them two handshakes and a sync.
+  private func isOnlyLate(_ index: Int) -> Bool {
+    usualTimeout > HealthCheck.timeoutMilliseconds && backends[index].silentChecks == 1
+      && !backends[index].peers.addresses.isEmpty
   }
 
   func duty(_ index: Int, nowMilliseconds now: Int64) -> Duty {
