@@ -739,7 +739,7 @@ let testTargets: [Target] = [
     ]),
   tests(
     "Tools/DevelopmentToolsTests",
-    ["ChildProcesses", "DevelopmentTools", "JSONDocument", "TestSupport", nio]),
+    ["ChildProcesses", "DevelopmentTools", "JSONDocument", "KubernetesCore", "TestSupport", nio]),
   tests("Tools/LinearizabilityTests", ["Linearizability"]),
   tests("Tools/StoreSimulationTests", ["EventLog", "StoreSimulation"]),
   tests("Tools/TestAssetsTests", ["APIServer", "ClusterConfiguration", "TestAssets"]),

@@ -56,9 +56,11 @@ final class HollowCluster {
     defer { cluster.stop() }
     try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     try await cluster.start(controlPlane)
+    var options = HTTPSClient.Options(userAgent: "taffrail-bench", requestTimeoutSeconds: 120)
+    // As patient as a kubelet, because a gap in these watches would count as one of the nodes.
+    (options.handshakeTimeoutSeconds, options.silenceTimeoutSeconds) = (30, 50)
     let client = try HTTPSClient(
-      configuration: KubeConfiguration.load(path: cluster.kubeconfigPath),
-      options: .init(userAgent: "taffrail-bench", requestTimeoutSeconds: 120))
+      configuration: KubeConfiguration.load(path: cluster.kubeconfigPath), options: options)
     defer { client.shutDown() }
     try await cluster.wait(for: "the API server") {
       (try? await client.raw(method: "GET", path: "/readyz").status) == 200

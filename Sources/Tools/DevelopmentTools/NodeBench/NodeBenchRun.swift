@@ -67,6 +67,7 @@ final class NodeBenchRun {
       // A node that has fallen silent must not pass because the run ends first.
       phaseName = "last renewals"
       try await waitForRenewals()
+      try await verifyReadiness()
     } else {
       try await phase("restart of all nodes", restartNodes)
     }
@@ -217,7 +218,16 @@ final class NodeBenchRun {
           + "\(readiness.turnedNotReady) nodes turned NotReady")
     }
     try await body()
+    try await verifyReadiness()
     label = name
+  }
+
+  /// Lists the nodes, because a watch of busy servers can lag, or skip changes by a relist.
+  func verifyReadiness() async throws {
+    let nodes = try await NodeBenchWorkload.retrying {
+      try await client.list(.nodes, namespace: nil, options: ListOptions())
+    }
+    readiness.verify(nodes.items)
   }
 
   /// Reports the time and the CPU since `start`, and returns them as text.
