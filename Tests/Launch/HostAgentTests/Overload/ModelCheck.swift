@@ -1,3 +1,4 @@
+@testable import HostAgent
 @testable import Supervision
 
 /// Drives a `CheckSchedule` as `HealthCheck` does, against a `ModelServer`.
