@@ -45,7 +45,11 @@ import Testing
       (write("configmaps/a/old", Self.terminating), 124),
       (write("pods/a/old", large, verb: "create", through: "binding"), 99),
       (write("endpointslices.discovery.k8s.io/a/new", by: Self.controller), 149),
-      (write("pods/a/new", Self.owned, by: Self.controller), 149),
+      (write("pods/b/new", Self.owned, by: Self.controller), 149),
+      (write("pods/a/new", Self.owned, by: Self.controller), 124),
+      (write("pods/b/new", String(repeating: "x", count: 40_000), by: Self.controller), 124),
+      (write("pods/a/old", #"{"spec":{"suspend":true}}"#), 124),
+      (write("pods/a/old", #"{"spec":\#(large)}"#), 99),
       (write(lease + "new", by: "system:node:n"), 149),
       (write("configmaps/a/old", "{}"), 200), (write("configmaps/a/old", verb: "delete"), 200),
       (write("configmaps/a/held", Self.terminating), 200), (write(lease + "old"), 200),
@@ -116,6 +120,13 @@ import Testing
     #expect(update(&shrunk, &state, used: 100) == 96)
     var enlarged = MemoryQuota(member: 1, memory: 1_024 << 20)
     #expect(update(&enlarged, &state, used: 100) == 224)
+  }
+
+  @Test func afterAMoveToASmallerServerTheObjectsMayOnlyShrink() {
+    var (state, quota) = (KeyspaceState(), MemoryQuota(member: 1, memory: 512 << 20))
+    #expect(update(&quota, &state, used: 20) == 96)
+    var moved = MemoryQuota(member: 1, memory: 192 << 20)
+    #expect([20, 25, 18, 10].map { update(&moved, &state, used: $0) } == [20, 20, 18, 16])
   }
 
   @Test func theSmallestMemberDecidesAndTheRecordsSettle() {

@@ -2,8 +2,9 @@ import Keyspace
 
 /// Derives the default quota from the memory of a cluster's servers. Pure.
 ///
-/// A quota rejects writes only once the objects have been below it. A cluster that is above it at
-/// its upgrade, or after a move to smaller servers, thus keeps the limit that it had.
+/// A quota rejects writes only once the objects have been below one. A cluster that is above it at
+/// its upgrade thus has no limit. After a move to smaller servers, the limit follows the objects
+/// down to the new default, so that replacement pods keep their reserve.
 struct MemoryQuota: Sendable {
   private static let enforcedKey: Key = Key("cluster/memory/enforced")
 
@@ -29,11 +30,12 @@ struct MemoryQuota: Sendable {
     derivedBytes = StoreQuota.defaultBytes(
       memory: others.compactMap { number(report($0)) }.reduce(memory, min))
     let earlier = enforcedBytes > 0 ? enforcedBytes : number(Self.enforcedKey)
-    enforcedBytes = used <= derivedBytes ? derivedBytes : earlier.map { max($0, derivedBytes) } ?? 0
+    enforcedBytes =
+      used <= derivedBytes ? derivedBytes : earlier.map { max(min($0, used), derivedBytes) } ?? 0
     var records: [(key: Key, value: Int)] = others.isEmpty ? [] : [(report(member), memory)]
-    // Exempt writes can pass the limit, which must then outlast a restart. Only one server writes
-    // it, because the others may have another limit.
-    if enforcedBytes > 0, used > enforcedBytes / 2,
+    // The limit must outlast a restart at which the objects may exceed the default. Only one server
+    // writes it, because the others may have another limit.
+    if enforcedBytes > 0, used > min(enforcedBytes / 2, StoreQuota.defaultBytes(memory: 0)),
       number(Self.enforcedKey).map({ $0 != enforcedBytes && member == members.min() }) ?? true
     {
       records.append((Self.enforcedKey, enforcedBytes))

@@ -16,6 +16,7 @@ enum QuotaClass: Sendable, Hashable {
 
   /// The most that a user's exempt write may add, and the largest Lease that counts as a heartbeat.
   private static let smallBytes: Int = 4 << 10
+  private static let largePodBytes: Int = 32 << 10
   /// The subresources whose writes happen once per object, or need an administrator's permissions.
   private static let exemptSubresources: Set<String> = [
     "approval", "binding", "eviction", "finalize", "scale",
@@ -62,13 +63,25 @@ enum QuotaClass: Sendable, Hashable {
       // Freeing space needs the controller manager, whose Lease comes with a fence.
       self = .exempt
     } else if isComponent, Self.supporting.contains(where: key.hasPrefix) {
-      self = .replacement
+      self = Self.isRunaway(key, bytes: value.count, in: state) ? .upkeep : .replacement
     } else {
       let isUpkeep =
         key.hasPrefix(Self.leases)
         || key.hasPrefix(Self.pods) && (try? JSONValue(parsing: value))?.meta.controller != nil
       self = isUpkeep ? .upkeep : .ordinary
     }
+  }
+
+  /// Returns whether a new pod is large, or its namespace has most of all pods. One workload that
+  /// scales up must not use the reserve of the others.
+  private static func isRunaway(_ key: Key, bytes: Int, in state: any KeyspaceReader) -> Bool {
+    guard key.hasPrefix(pods), let end = key.bytes.lastIndex(of: UInt8(ascii: "/")) else {
+      return false
+    }
+    let namespace = Key(bytes: Array(key.bytes[...end]))
+    return bytes > largePodBytes
+      || 2 * state.count(from: namespace, to: namespace.prefixEnd)
+        > state.count(from: pods, to: pods.prefixEnd)
   }
 
   /// Classifies a user's update.
@@ -85,7 +98,9 @@ enum QuotaClass: Sendable, Hashable {
       let removesFinalizer = new.finalizers.count < metadata(old.value).finalizers.count
       self = isSmall && removesFinalizer ? .exempt : .upkeep
     } else {
-      self = subresource == "status" ? .upkeep : .ordinary
+      // A small change of a spec can stop the workload that fills the store.
+      let controlsWorkload = isSmall && (try? JSONValue(parsing: value))?["spec"] != nil
+      self = subresource == "status" || controlsWorkload ? .upkeep : .ordinary
     }
   }
 }
