@@ -1,3 +1,4 @@
+import ArgumentParser
 import DevelopmentTools
 import Foundation
 import JSONDocument
@@ -14,6 +15,9 @@ extension BenchReport {
       print(ColumnText.render(header: BenchTarget.header, rows: targets.map(\.cells)))
     }
     guard let jsonPath else { return }
-    try (json.text + "\n").write(toFile: jsonPath, atomically: true, encoding: .utf8)
+    do { try (json.text + "\n").write(toFile: jsonPath, atomically: true, encoding: .utf8) } catch {
+      throw ValidationError(
+        "--json: cannot write \(jsonPath); check that its directory exists and is writable")
+    }
   }
 }

@@ -31,9 +31,11 @@ struct LoopbackHosts {
         server.apiAddress.host, "--api-port", "\(server.apiAddress.port)", "--peer-port",
         "\(server.peerAddress.port)", "--proxy-port", "\(proxyPort)",
       ]
-      let options = ChildProcess.Options(
+      var options = ChildProcess.Options(
         output: .appended(toFile: home + ".log"),
         environment: ["TAFFRAIL_HOME": home, "TAFFRAIL_TOKEN": token])
+      // A Ctrl-C would make the later SIGTERM a second signal, which leaves the server running.
+      options.hasOwnSession = true
       func log() -> String { (try? AtomicFile.read(home + ".log")) ?? "" }
       func failure() -> HollowCluster.Failure {
         HollowCluster.Failure(description: "cannot set up server \(server.id):\n\(log())")
