@@ -10,7 +10,7 @@ import Testing
     let directory = try TemporaryDirectory()
     let cache = HostCountCache(directory: directory.path)
     let steps: [(count: Int, factor: Int, file: String?)] = [
-      (3, 1, nil), (1_000, 20, "1000"), (1_001, 20, "1000"), (3, 1, "3"),
+      (3, 1, nil), (1_000, 20, "1000"), (999, 20, "1000"), (3, 1, "3"),
     ]
     for step in steps {
       #expect(cache.record(step.count).factor == step.factor)

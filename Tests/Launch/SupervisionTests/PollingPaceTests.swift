@@ -4,8 +4,8 @@ import Testing
 
 @Suite struct PollingPaceTests {
   @Test(arguments: [
-    (hosts: -1, pause: 400, timeout: 500), (hosts: 99, pause: 400, timeout: 500),
-    (hosts: 100, pause: 800, timeout: 1_000), (hosts: 1_000, pause: 8_000, timeout: 3_000),
+    (hosts: -1, pause: 400, timeout: 500), (hosts: 25, pause: 400, timeout: 500),
+    (hosts: 26, pause: 800, timeout: 1_000), (hosts: 1_000, pause: 8_000, timeout: 3_000),
     (hosts: Int.max, pause: 10_000, timeout: 3_000),
   ])
   func largeClustersAreCheckedLessOften(test: (hosts: Int, pause: Int, timeout: Int)) {

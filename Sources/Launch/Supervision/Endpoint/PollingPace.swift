@@ -6,6 +6,9 @@ import KubernetesCore
 /// keeps their sum at that of 50 hosts, until checks are ten seconds apart.
 public struct PollingPace: Sendable, Hashable {
   private static let hostsAtUsualPace: Int = 50
+  /// The handshakes of more hosts can keep a slow server from meeting the usual timeout, and each
+  /// expiry would then cause further ones.
+  private static let largestSmallCluster: Int = 25
   /// A hung server is then known before a kubelet gives up its heartbeat and reconnects.
   private static let largestFactor: Int = 25
   private static let largestTimeoutFactor: Int = 6
@@ -18,7 +21,9 @@ public struct PollingPace: Sendable, Hashable {
   public let factor: Int
 
   public init(hosts: Int = 1) {
-    factor = min(max(hosts / Self.hostsAtUsualPace, 1), Self.largestFactor)
+    let least = hosts > Self.largestSmallCluster ? 2 : 1
+    let share = (max(hosts, 1) - 1) / Self.hostsAtUsualPace + 1
+    factor = min(max(share, least), Self.largestFactor)
   }
 
   /// Returns the pause before the next check. A server that falls silent is checked at the usual

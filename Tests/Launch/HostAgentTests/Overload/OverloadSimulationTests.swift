@@ -60,9 +60,9 @@ import Testing
     }
   }
 
-  /// Hosts poll most often below 100. The largest size takes minutes.
+  /// The small sizes are the edges of `PollingPace`. The largest size takes minutes.
   private static let sizes: [Int] =
-    [99, 200, 2_000]
+    [10, 20, 25, 26, 50, 75, 100, 150, 200, 2_000]
     + (ProcessInfo.processInfo.environment["TAFFRAIL_TEST_EVERY_CASE"] == nil ? [] : [20_000])
 
   /// The servers have twice the CPU that they need at rest.
