@@ -9,8 +9,10 @@ final class IdleConnections<Route: Hashable & Sendable>: Sendable {
     var expiry: Scheduled<Void>
   }
 
-  /// The limits of client-go.
-  private static var maximumPerRoute: Int { 25 }
+  /// More than client-go's 25, because the writes of one commit return together, and so do the next
+  /// calls of their clients.
+  private static var maximumPerRoute: Int { 100 }
+  /// As in client-go.
   private static var lifetime: TimeAmount { .seconds(90) }
   private static var maximumRoutes: Int { 256 }
 
