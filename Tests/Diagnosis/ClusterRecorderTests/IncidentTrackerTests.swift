@@ -146,6 +146,18 @@ struct IncidentTrackerTests {
     #expect(page.open.count == 1 && page.closed.isEmpty)
     for _ in 0..<2 { page.adopt(closed: trackers[0].closed, through: 5) }
     #expect(page.open.isEmpty && page.closed.map(\.id) == ["services/a/web@1"])
+
+    var journal = IncidentJournal()
+    (journal.closed, journal.position) = (trackers[0].closed, Self.moment(9))
+    let adopted = ["a", "b"].map { namespace in
+      var resumed = journal
+      resumed.closed = []
+      var follower = FindingFollower(
+        .init(namespace: namespace, gate: FindingGate()), resuming: resumed)
+      _ = follower.adoptPast(of: journal)
+      return follower.closed.count
+    }
+    #expect(adopted == [1, 0])
   }
 
   @Test func aPendingFaultIsKeptAtOnceAndFoundByAnyOfItsRevisions() {

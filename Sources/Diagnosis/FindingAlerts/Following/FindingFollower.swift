@@ -104,7 +104,9 @@ public struct FindingFollower {
   /// them all.
   public mutating func adoptPast(of journal: IncidentJournal) -> Bool {
     let revision = position?.revision ?? 0
-    tracker.adopt(closed: journal.closed, through: revision)
+    tracker.adopt(
+      closed: journal.closed.filter { $0.concerns(namespace: options.namespace) }, through: revision
+    )
     return journal.position?.revision ?? 0 <= revision
   }
 

@@ -77,6 +77,11 @@ public struct Incident: Sendable, Equatable {
     [root.subject] + Set(findings.map(\.subject)).subtracting([root.subject]).sorted()
   }
 
+  /// - Parameter namespace: Nil for the whole cluster.
+  func concerns(namespace: String?) -> Bool {
+    subjects.contains { $0.namespace == namespace ?? $0.namespace }
+  }
+
   /// The most urgent come first, then larger and newer incidents.
   public static func isWorse(_ left: Incident, than right: Incident) -> Bool {
     func rank(_ incident: Incident) -> (Int, Int, Int64, String) {

@@ -62,9 +62,7 @@ public struct IncidentJournal: Sendable, Equatable, Codable {
       revision: moment.revision,
       time: Int64(clamping: moment.timeMilliseconds ?? moment.oldestMilliseconds ?? 0))
     for var incident in closed + open
-    where incident.start.revision <= moment.revision
-      && incident.subjects.contains(where: { $0.namespace == namespace ?? $0.namespace })
-    {
+    where incident.start.revision <= moment.revision && incident.concerns(namespace: namespace) {
       if incident.end?.revision ?? .max > moment.revision {
         (incident.end, incident.ending) = (nil, nil)
       }
