@@ -59,8 +59,8 @@ func name(of path: String) -> String { String(path.split(separator: "/").last ??
 /// Modules that do no work per request or per stored object. Without optimization they compile in
 /// about a third of the time. `tools/build/swift-frontend` has the same list for dependencies.
 let unoptimizedModules: Set<String> = [
-  "ClusterConfiguration", "ClusterMessages", "ClusterTools", "CommandSandbox", "Commands",
-  "ComponentHealth", "ContainerRuntime", "FindingAlerts", "GitHistory", "HostAgent",
+  "ChangeTrial", "ClusterConfiguration", "ClusterMessages", "ClusterTools", "CommandSandbox",
+  "Commands", "ComponentHealth", "ContainerRuntime", "FindingAlerts", "GitHistory", "HostAgent",
   "HostEnrollment", "LocalCluster", "NodeSettings", "PluginProtocols", "TestAssets", "TimelineUI",
   "taffrail",
 ]
@@ -381,7 +381,7 @@ let modules: [Target] = [
     [
       "ChildProcesses", "ClusterChecks", "ClusterFork", "CommandSandbox", "ControlPlane",
       "JSONDocument", "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore",
-      "KubernetesSchema", "LogHistory", "LogTools", "PastCluster", "UserText",
+      "KubernetesSchema", "LogHistory", "LogTools", "PastCluster", "UserText", logging,
     ]),
   module(
     "Diagnosis/ClusterFork",
@@ -453,6 +453,14 @@ let modules: [Target] = [
       "MetricFamilies", "PastCluster", "RecordedLog", "UserText",
     ]),
   module(
+    "Diagnosis/ChangeTrial",
+    [
+      "APIServer", "CauseSearch", "ChangeOwners", "ChangePlan", "ChildProcesses", "ClusterChecks",
+      "ClusterConfiguration", "ClusterFork", "FindingAlerts", "HTTPRelay", "HTTPServing",
+      "JSONDocument", "Keyspace", "KubernetesClient", "KubernetesCore", "LogHistory", "LogRevert",
+      "LogTools", "Outbound", "PastCluster", "RecordedLog", logging, nio, nioHTTP1, nioPosix, nioSSL,
+    ]),
+  module(
     "Diagnosis/TimelineUI",
     [
       "CTimelinePage", "ChangeOwners", "ClusterChecks", "ClusterConfiguration",
@@ -492,7 +500,7 @@ let modules: [Target] = [
   module(
     "Tools/Commands",
     [
-      "CauseSearch", "ChangeOwners", "ChangePlan", "ChildProcesses", "ClusterBackups",
+      "CauseSearch", "ChangeOwners", "ChangePlan", "ChangeTrial", "ChildProcesses", "ClusterBackups",
       "ClusterChecks", "ClusterConfiguration", "ClusterFork", "ClusterImport", "ClusterMessages",
       "ClusterReader", "ClusterRecorder", "ClusterTools", "ConnectionSupport", "ContainerRuntime",
       "ControlPlane", "DevelopmentTools", "EtcdStore", "EventStore", "FindingAlerts", "GitHistory",
@@ -687,6 +695,9 @@ let testTargets: [Target] = [
       "KubernetesSchema",
     ]),
   tests(
+    "Diagnosis/ChangeTrialTests",
+    ["ChangeTrial", "ClusterChecks", "JSONDocument", "Keyspace", "LogHistory", nioHTTP1]),
+  tests(
     "Diagnosis/ClusterChecksTests",
     [
       "ClusterChecks", "JSONDocument", "Keyspace", "KubernetesCore", "Raft", "TestSupport",
@@ -758,7 +769,7 @@ let testTargets: [Target] = [
     ],
     exclude: [
       "Clients", "Corpus", "Incidents", "KubectlTour", "Monitoring", "Outbound", "Owners",
-      "Recorder", "Releases", "TimelinePage", "Twin",
+      "Recorder", "Releases", "TimelinePage", "Try", "Twin",
     ]),
   tests(
     "EndToEnd",

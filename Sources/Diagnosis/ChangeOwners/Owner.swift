@@ -21,6 +21,10 @@ protocol Owner: Sendable {
     of write: Change, by revision: OwnerRevision, restored: Set<Key>, in history: OwnerHistory
   ) async throws -> Healing?
 
+  /// Returns the way in which the owner would undo another client's write; nil if it would not.
+  func correction(of write: Change, by owner: OwnerName, in history: OwnerHistory) async throws
+    -> Healing?
+
   /// Returns the owner's own way to undo a revision; nil if a revert is the way.
   func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
     -> UndoProposal?
@@ -35,6 +39,12 @@ extension Owner {
   func lastAgreement(of owner: OwnerName, at revision: Revision, in history: OwnerHistory)
     async throws -> String?
   { nil }
+
+  func correction(of write: Change, by owner: OwnerName, in history: OwnerHistory) async throws
+    -> Healing?
+  {
+    try await healing(of: write, by: OwnerRevision(owner: owner), restored: [], in: history)
+  }
 
   func runs(among writes: [Change]) -> [OwnerRun] { [] }
 }

@@ -83,6 +83,21 @@ extension Ownership {
     return found.sorted { $0.owner.description < $1.owner.description }
   }
 
+  /// Returns the owners that would put back the state before some writes, each with one of those.
+  package func corrections(of writes: [Change]) async throws -> [(write: Change, healing: Healing)]
+  {
+    var (found, seen): ([(write: Change, healing: Healing)], Set<OwnerName>) = ([], [])
+    for write in writes.requests where write.event.previousRevision > 0 {
+      guard let (owner, claim) = write.claim, claim.isAuthor != true, !seen.contains(claim.owner),
+        write.event.key.resourceName != "pods",
+        let healing = try await owner.correction(of: write, by: claim.owner, in: history)
+      else { continue }
+      seen.insert(claim.owner)
+      found.append((write, healing))
+    }
+    return found
+  }
+
   /// Whether the owner's source has come to agree with a repair, which takes no write.
   private func isAdopted(_ repair: Change, before write: Change) async throws -> Bool {
     guard let name = try await origin(of: write)?.nearest.owner, let owner = write.claim?.owner,

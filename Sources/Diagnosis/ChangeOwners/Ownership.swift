@@ -130,7 +130,7 @@ extension Change {
 
 extension [Change] {
   /// The first change of each transaction. The server adds the others, such as a Service's IPAddress.
-  var requests: [Change] {
+  package var requests: [Change] {
     indices.filter { $0 == 0 || self[$0 - 1].event.revision != self[$0].event.revision }.map {
       self[$0]
     }

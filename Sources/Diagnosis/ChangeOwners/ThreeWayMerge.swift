@@ -11,12 +11,14 @@ package struct ThreeWayMerge {
     "labels", "annotations", "data", "binaryData", "nodeSelector", "matchLabels",
   ]
 
-  /// The merged object. A field in conflict has the value of `target`.
+  /// The merged object. A field in conflict has the value of `target`, unless `keepsCurrent` is set.
   package private(set) var result: JSONValue = .null
   /// The paths that `target` and `current` both changed, to different values.
   package private(set) var conflicts: [String] = []
+  private let keepsCurrent: Bool
 
-  package init(base: JSONValue, target: JSONValue, current: JSONValue) {
+  package init(base: JSONValue, target: JSONValue, current: JSONValue, keepsCurrent: Bool = false) {
+    self.keepsCurrent = keepsCurrent
     result = merge(base, target, current, key: "", path: "") ?? .null
   }
 
@@ -25,7 +27,7 @@ package struct ThreeWayMerge {
   ) -> JSONValue? {
     if base == target || current == target { return current }
     if current == base { return target }
-    if key == Self.lastApplied { return Self.mergeLastApplied(base, target, current) }
+    if key == Self.lastApplied { return mergeLastApplied(base, target, current) }
     let absent: JSONValue? = Self.optionalMaps.contains(key) ? .object(JSONObject()) : nil
     switch (base ?? absent, target ?? absent, current ?? absent) {
     case (.object(let base)?, .object(let target)?, .object(var merged)?):
@@ -39,7 +41,7 @@ package struct ThreeWayMerge {
       return .array(mergeNamed(base, target, current, path: path))
     default:
       conflicts.append(path)
-      return target
+      return keepsCurrent ? current : target
     }
   }
 
@@ -67,14 +69,15 @@ package struct ThreeWayMerge {
 
   /// Every `kubectl apply` rewrites this annotation, so it merges as the object that it holds. Its
   /// conflicts repeat those of the object itself and are not reported.
-  private static func mergeLastApplied(
+  private func mergeLastApplied(
     _ base: JSONValue?, _ target: JSONValue?, _ current: JSONValue?
   ) -> JSONValue? {
     let objects = [base, target, current].compactMap { value in
       value?.stringValue.flatMap { try? JSONValue(parsing: $0) }
     }
     guard objects.count == 3 else { return current }
-    let merge = ThreeWayMerge(base: objects[0], target: objects[1], current: objects[2])
+    let merge = ThreeWayMerge(
+      base: objects[0], target: objects[1], current: objects[2], keepsCurrent: keepsCurrent)
     return .string(merge.result.text + "\n")
   }
 

@@ -87,12 +87,12 @@ extension Keyspace.Event {
   private static let bookkeeping: [Key] = [Key("events/"), Key("ipaddresses.networking.k8s.io/")]
 
   /// Whether a client of the fork made the write, and not a controller or the API server.
-  var isFromClient: Bool {
+  package var isFromClient: Bool {
     provenance.agent != Fork.componentAgent && provenance.user != "system:apiserver"
   }
 
   /// Whether the key is internal, an Event or the allocation of a Service's address.
-  var isBookkeeping: Bool {
+  package var isBookkeeping: Bool {
     Self.bookkeeping.contains(where: key.hasPrefix) || LoggedEvent.isInternal(key)
   }
 }

@@ -3,7 +3,7 @@
 
 extension Finding {
   /// Whether a client that waits for the change to complete would wait in vain.
-  var blocksCompletion: Bool {
+  package var blocksCompletion: Bool {
     kind.has(.blocksCompletion) || severity == .harm && kind.has(.blocksCompletionIfHarm)
   }
 }

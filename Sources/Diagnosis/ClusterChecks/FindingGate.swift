@@ -74,6 +74,11 @@ public struct FindingGate: Sendable {
     self.standing = standing
   }
 
+  /// Returns a gate with the same acceptances and another threshold.
+  package func failing(from threshold: Threshold) -> FindingGate {
+    FindingGate(threshold: threshold, acceptances: acceptances, standing: standing)
+  }
+
   public func accepts(_ finding: Finding) -> Bool {
     finding.isAccepted || (acceptances + standing).contains { $0.matches(finding) }
   }

@@ -3,6 +3,7 @@ import ControlPlane
 import Keyspace
 import KubernetesClient
 import KubernetesCore
+import LogHistory
 import LogTools
 import Logging
 import PastCluster
@@ -112,6 +113,13 @@ public struct Fork: Sendable {
       before: ForkSnapshot(seed.store.base), after: gaps.after, writes: gaps.writes,
       denials: recorder.denials, notSimulated: gaps.phrases, coverage: seed.checkedCoverage,
       webhookCalls: recorder.webhookCalls, foreign: seed.foreign)
+  }
+
+  /// Returns the history so far, which starts at the copied state.
+  public func history() -> any LogSource {
+    StoreLogSource(
+      store: ForkHistory(base: seed.store.base, events: seed.store.journal.events),
+      access: UnrestrictedAccess(showsSecrets: true))
   }
 
   /// The parts of the cluster that this fork does not run whatever is written, as phrases.

@@ -6,6 +6,9 @@ import PastCluster
 
 /// Plans a revert, predicts its effects in a fork, and compares the cluster with its target.
 public struct Reverter: Sendable {
+  /// Whether a plan leaves out what is in conflict, and what only a controller can restore, in place
+  /// of failing. It also replaces an immutable object that nobody else has changed.
+  package var isUnattended: Bool = false
   private let reader: RevertReader
   private let logger: Logger
 
@@ -22,8 +25,8 @@ public struct Reverter: Sendable {
   /// - Parameter overwrites: Overwrites later changes and replaces immutable objects, instead of
   ///   reporting conflicts.
   public func plan(_ request: RevertRequest, overwrites: Bool) async throws -> RevertPlan {
-    var input = try await reader.input(for: request)
-    input.overwrites = overwrites
+    var input = try await input(for: request)
+    (input.overwrites, input.skipsConflicts) = (overwrites, isUnattended)
     try await reader.addUnloggedContents(to: &input)
     var plan: RevertPlan
     (plan, input.immutableFields) = try await predict(input)
@@ -39,7 +42,7 @@ public struct Reverter: Sendable {
 
   /// Returns a plan whose `differences` and `tolerated` compare the cluster with the target.
   public func compare(_ request: RevertRequest) async throws -> RevertPlan {
-    var input = try await reader.input(for: request)
+    var input = try await input(for: request)
     (input.overwrites, input.isComparison) = (true, true)
     return RevertPlanner.plan(input)
   }
@@ -47,6 +50,14 @@ public struct Reverter: Sendable {
   /// Returns the workloads whose pods still hold a value or token that `request` has undone.
   public func staleWorkloads(after request: RevertRequest) async throws -> [StaleWorkload] {
     try await reader.staleWorkloads(after: reader.input(for: request))
+  }
+
+  private func input(for request: RevertRequest) async throws -> RevertInput {
+    var input = try await reader.input(for: request)
+    for index in input.subjects.indices where isUnattended && input.subjects[index].role == .named {
+      input.subjects[index].role = .member
+    }
+    return input
   }
 
   private func predict(_ input: RevertInput) async throws

@@ -36,7 +36,7 @@ public struct PastServer: Sendable {
     _ state: PastState, store: any EventStore, name: String, namespace: String,
     redactionAdvice: String, logger: Logger, configure: (inout APIServerConfiguration) -> Void
   ) async throws -> PastServer {
-    let directory = try makePrivateDirectory(name)
+    let directory = try PrivateDirectory.create(name)
     var started: APIServer?
     do {
       let pki = try StandalonePKI.ensure(directory: "\(directory)/pki", hosts: [])
@@ -72,15 +72,5 @@ public struct PastServer: Sendable {
   public func stop() async {
     try? FileManager.default.removeItem(atPath: directory)
     await api.shutdown()
-  }
-
-  private static func makePrivateDirectory(_ name: String) throws -> String {
-    let parent = FileManager.default.temporaryDirectory.path
-    var template = Array("\(parent)/\(name)-XXXXXX".utf8CString)
-    guard mkdtemp(&template) != nil else {
-      throw LogToolError(
-        "cannot create a directory in \(parent): \(String(cString: strerror(errno))); set TMPDIR")
-    }
-    return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 }

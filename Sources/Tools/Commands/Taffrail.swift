@@ -10,8 +10,8 @@ package struct Taffrail: AsyncParsableCommand {
     discussion: """
       To form a cluster, run `taffrail init` on the first host and `taffrail join` on the others. \
       `taffrail check` finds what is broken, `why` names the change behind it, and `revert` undoes \
-      that change. `plan` shows what a change would break before you make it. `record` gives \
-      any other Kubernetes cluster the log that they need.
+      that change. `plan` shows what a change would break before you make it, and `try` undoes \
+      one that does harm. `record` gives any other Kubernetes cluster the log that they need.
       """,
     version: ExecutableBuild.current.versionLine,
     // Internal and development commands, which the help does not show.
@@ -27,8 +27,8 @@ package struct Taffrail: AsyncParsableCommand {
         name: "Diagnosis and change",
         subcommands: [
           ClusterCommand.Status.self, CheckCommand.self, LogCommand.Why.self,
-          LogCommand.Revert.self, PlanCommand.self, LogCommand.self, UICommand.self,
-          ForkCommand.self,
+          LogCommand.Revert.self, PlanCommand.self, TryCommand.self, LogCommand.self,
+          UICommand.self, ForkCommand.self,
         ]),
       CommandGroup(
         name: "Recording, backup and migration",
@@ -50,7 +50,7 @@ package struct Taffrail: AsyncParsableCommand {
 
   /// Runs a command line, without the program's name, and exits on an error.
   package static func run(_ arguments: [String]) async {
-    if [PlanCommand.name, CheckCommand.name].contains(arguments.first) {
+    if [PlanCommand.name, TryCommand.name, CheckCommand.name].contains(arguments.first) {
       return await runGate(separatingShortOptions(arguments))
     }
     // Building the parser for all subcommands would take a tenth of envtest's start time.

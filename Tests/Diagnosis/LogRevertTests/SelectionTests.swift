@@ -71,8 +71,32 @@ struct SelectionTests {
     func version(_ a: Int, _ b: Int) -> JSONValue {
       json("{'metadata':{'uid':'u'},'data':{'a':\(a),'b':\(b)}}")
     }
-    let net = NetWrite([(version(1, 1), version(2, 1)), (version(2, 9), version(3, 9))])
+    let net = NetWrite(
+      [(version(1, 1), version(2, 1)), (version(2, 9), version(3, 9))], resource: "configmaps")
     #expect(net.before == version(1, 9) && net.after == version(3, 9))
+    #expect(net.interference == nil)
+    let crossed = NetWrite(
+      [(version(1, 1), version(2, 2)), (version(7, 2), version(7, 3))], resource: "configmaps")
+    #expect(crossed.before == version(1, 1) && crossed.interference?.fields == ["data.a"])
+    #expect(crossed.interference?.before == version(7, 1))
+    let created = NetWrite(
+      [(nil, version(1, 1)), (version(7, 1), version(7, 2))], resource: "configmaps")
+    #expect(created.before == nil && created.interference?.fields == ["data.a"])
+    let deleted = NetWrite(
+      [(version(1, 1), version(2, 1)), (version(2, 9), nil)], resource: "configmaps")
+    #expect(deleted.before == version(1, 9) && deleted.interference == nil)
+  }
+
+  @Test func aListOfRevisionsIsReadAsItIsPrinted() {
+    #expect(WriteSelection.text(of: [17, 12, 15, 16]) == "12,15-17")
+    guard case .revisions(let ranges) = WriteSelection(revisions: "12,15-17") else {
+      Issue.record("the list was rejected")
+      return
+    }
+    #expect(ranges == [12...12, 15...17])
+    for text in ["", "0", "1,", "3-2", "1-2-3", "a", "-1"] {
+      #expect(WriteSelection(revisions: text) == nil, "\(text)")
+    }
   }
 
   @Test func listsEveryDifferenceWithoutValues() {

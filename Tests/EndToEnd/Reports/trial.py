@@ -15,6 +15,7 @@ import re
 import sys
 import time
 
+from Harness.client import CONNECTION_ERRORS
 from Harness.wait import Timeout, until
 from manifests import apply
 from scores import place
@@ -261,7 +262,7 @@ class Trial:
             return held
 
         try:
-            until(step, streak, lambda count: count == times, pause=1)
+            until(step, streak, lambda count: count == times, tolerate=CONNECTION_ERRORS, pause=1)
         except Timeout:
             raise Unproved(step) from None
 

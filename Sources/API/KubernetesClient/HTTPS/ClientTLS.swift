@@ -12,6 +12,7 @@ final class ClientTLS: Sendable {
   private let configuration: KubeConfiguration
   /// The instance for the latest certificate of a credential plugin.
   private let issued: Mutex<ClientTLS?> = Mutex(nil)
+  private let http1: Mutex<TLSClient?> = Mutex(nil)
 
   /// Returns the credentials of `configuration`, following its kubeconfig file if it has one.
   ///
@@ -50,6 +51,15 @@ final class ClientTLS: Sendable {
     }
   }
 
+  /// Returns a client with the same credentials that does not offer HTTP/2.
+  func http1Client() throws -> TLSClient {
+    try http1.withLock { cached in
+      let client = try cached ?? Self.client(of: configuration, protocols: ["http/1.1"])
+      cached = client
+      return client
+    }
+  }
+
   /// Returns this instance if the credentials are the same, which keeps its connections in use.
   private func replaced(by latest: KubeConfiguration) throws -> ClientTLS {
     Self.credentials(of: latest) == Self.credentials(of: configuration)
@@ -63,14 +73,20 @@ final class ClientTLS: Sendable {
   private init(_ configuration: KubeConfiguration) throws {
     try configuration.checkCredentials()
     self.configuration = configuration
+    client = try Self.client(of: configuration, protocols: ["h2", "http/1.1"])
+  }
+
+  private static func client(of configuration: KubeConfiguration, protocols: [String]) throws
+    -> TLSClient
+  {
     let anchors = configuration.certificateAuthority.map(TLSClientContext.Trust.bundle) ?? .system
     do {
       // A server that is busy streaming does not acknowledge a close, so do not wait for it.
       let context = try TLSClientContext(
         trust: configuration.skipsVerification ? .insecure : anchors,
         certificate: configuration.clientCertificate ?? [], key: configuration.clientKey ?? [],
-        applicationProtocols: ["h2", "http/1.1"], shutdownTimeout: .milliseconds(100))
-      client = TLSClient(context: context, serverName: configuration.tlsServerName)
+        applicationProtocols: protocols, shutdownTimeout: .milliseconds(100))
+      return TLSClient(context: context, serverName: configuration.tlsServerName)
     } catch {
       throw KubeConfigurationError(
         "the certificates for \(configuration.server) cannot be used: \(error)")

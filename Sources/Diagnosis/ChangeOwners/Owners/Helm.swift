@@ -77,6 +77,16 @@ struct Helm: Owner {
         "still has the change, and puts it back with its next upgrade, also with --reuse-values")
   }
 
+  func correction(of write: Change, by owner: OwnerName, in history: OwnerHistory) async throws
+    -> Healing?
+  {
+    // A program that runs Helm as a library writes the release's objects while its record is pending.
+    guard write.helm?.record == nil,
+      try await revision(of: owner, at: write, in: history)?.isActive != true
+    else { return nil }
+    return Healing(owner: owner, effect: "may put it back with its next upgrade")
+  }
+
   func undo(_ revision: OwnerRevision, at write: Change, in history: OwnerHistory) async throws
     -> UndoProposal?
   {

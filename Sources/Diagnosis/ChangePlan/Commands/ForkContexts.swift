@@ -17,15 +17,14 @@ public struct ForkContexts: Sendable {
   public init() {}
 
   /// - Parameters:
-  ///   - kubeconfig: The file that selects `cluster`, if it is not a default one.
   ///   - context: The context that selects `cluster`, if it is not the current one.
   ///   - namespace: Replaces the namespace of every context.
   public init(
-    of cluster: KubeConfiguration, kubeconfig: String?, context: String?, namespace: String?,
+    of cluster: KubeConfiguration, context: String?, namespace: String?,
     environment: [String: String]
   ) {
     let files = KubeconfigFiles(
-      (kubeconfig.map { [$0] } ?? []) + KubeconfigFiles.defaultPaths(environment: environment))
+      (cluster.selection?.paths ?? []) + KubeconfigFiles.defaultPaths(environment: environment))
     paths = files.paths
     for name in files.contextNames {
       guard let other = try? KubeConfiguration.load(paths: paths, context: name),
@@ -46,10 +45,11 @@ public struct ForkContexts: Sendable {
       "server": .string("https://127.0.0.1:\(port)"),
       "certificate-authority-data": encoded(fork.certificateAuthority),
     ]
-    let user: JSONValue = [
-      "client-certificate-data": encoded(fork.clientCertificate),
-      "client-key-data": encoded(fork.clientKey),
-    ]
+    let user: JSONValue =
+      fork.token.map { ["token": .string($0)] } ?? [
+        "client-certificate-data": encoded(fork.clientCertificate),
+        "client-key-data": encoded(fork.clientKey),
+      ]
     let all = namespaces.merging([current: fork.namespace]) { $1 }.sorted { $0.key < $1.key }
     let contexts = all.map { context, namespace -> JSONValue in
       let entry: JSONValue = ["cluster": name, "user": name, "namespace": .string(namespace)]

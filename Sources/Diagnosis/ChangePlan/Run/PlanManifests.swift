@@ -10,8 +10,8 @@ import UserText
 
 /// The objects of `taffrail plan -f`, read and applied as `kubectl apply` does.
 public struct PlanManifests: Sendable {
-  struct Failure: Sendable {
-    var message: String
+  package struct Failure: Sendable {
+    package var message: String
     /// Whether admission or validation rejected the object.
     var isDenial: Bool
   }
@@ -46,20 +46,21 @@ public struct PlanManifests: Sendable {
   ///
   /// - Parameters:
   ///   - namespace: The value of `-n`, which an object's own namespace must match.
-  ///   - settle: Called after a Namespace or CRD is created, before the objects that need it.
-  func apply(with client: HTTPSClient, namespace: String?, settle: () async -> Void) async throws
-    -> [Failure]
-  {
+  ///   - settle: Gets the Namespaces or CRDs that were applied, before the objects that need them.
+  package func apply(
+    with client: HTTPSClient, namespace: String?, settle: ([JSONValue]) async -> Void
+  ) async throws -> [Failure] {
     var resolver = ManifestResolver(client: client)
     var failures: [Failure] = []
     var unsettled: GroupVersionResource?
+    var prerequisites: [JSONValue] = []
     for manifest in manifests {
       try Task.checkCancellation()
       if let previous = unsettled,
         (try? await resolver.resource(of: manifest))?.resource != previous
       {
-        await settle()
-        (resolver, unsettled) = (ManifestResolver(client: client), nil)
+        await settle(prerequisites)
+        (resolver, unsettled, prerequisites) = (ManifestResolver(client: client), nil, [])
       }
       do {
         let (resource, isNamespaced) = try await resolver.resource(of: manifest)
@@ -73,6 +74,7 @@ public struct PlanManifests: Sendable {
         try await Self.apply(object, as: resource, with: client)
         if ["namespaces", "customresourcedefinitions"].contains(resource.resource) {
           unsettled = resource
+          prerequisites.append(object)
         }
       } catch let status as APIStatus {
         failures.append(

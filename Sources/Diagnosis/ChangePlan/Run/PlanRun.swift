@@ -1,16 +1,18 @@
 import ChildProcesses
+import ClusterChecks
 import ClusterFork
 import CommandSandbox
 import Foundation
 import KubernetesClient
 import LogTools
+import Logging
+import PastCluster
 
 /// Makes one change in a fork and waits for it to settle, within a time limit.
 public struct PlanRun {
   public typealias Result = (outcome: ForkOutcome, ending: PlanReport.Ending)
 
   private static let observationInterval: Duration = .milliseconds(200)
-  private static let terminationGraceMilliseconds: Int32 = 2_000
 
   private let fork: Fork
   private let deadline: ContinuousClock.Instant
@@ -22,6 +24,43 @@ public struct PlanRun {
     deadline = .now + timeLimit
   }
 
+  /// Makes a change in a new fork of `past`, and passes the report to `inspect` while the fork runs.
+  ///
+  /// - Parameters:
+  ///   - namespace: The default namespace of the change.
+  ///   - note: Receives the error of each object that was not applied.
+  public static func plan<Value>(
+    _ change: ProposedChange, on past: PastState, namespace: String, gate: FindingGate,
+    timeLimit: (duration: Duration, text: String), note: (String) -> Void,
+    inspect: (PlanReport, Fork) async throws -> Value
+  ) async throws -> Value {
+    var logger = Logger(label: "taffrail.plan") { StreamLogHandler.standardError(label: $0) }
+    logger.logLevel = .critical
+    let fork = try await Fork.start(
+      past, options: ForkOptions(namespace: change.namespace ?? namespace), logger: logger)
+    do {
+      let run = PlanRun(fork, timeLimit: timeLimit.duration, timeLimitText: timeLimit.text)
+      let (outcome, ending) =
+        switch change.content {
+        case .command(let command, let contexts, let isolation):
+          try await run.execute(
+            command, input: change.input, contexts: contexts, isolation: isolation)
+        case .manifests(let manifests):
+          try await run.apply(manifests, namespace: change.namespace, report: note)
+        }
+      try Task.checkCancellation()
+      let report = PlanReport(
+        Consequences(outcome), ending: ending, revision: past.revision,
+        isolation: change.isolation, gate: gate)
+      let value = try await inspect(report, fork)
+      await fork.stop()
+      return value
+    } catch {
+      await fork.stop()
+      throw error
+    }
+  }
+
   /// - Parameter report: Receives the error of each object that was not applied.
   public func apply(_ manifests: PlanManifests, namespace: String?, report: (String) -> Void)
     async throws -> Result
@@ -29,7 +68,7 @@ public struct PlanRun {
     let client = try HTTPSClient(
       configuration: fork.configuration, options: .init(userAgent: "taffrail-plan"))
     defer { client.shutDown() }
-    let failures = try await manifests.apply(with: client, namespace: namespace) {
+    let failures = try await manifests.apply(with: client, namespace: namespace) { _ in
       _ = await fork.settle(timeout: deadline - .now)
     }
     guard let first = failures.first(where: { !$0.isDenial }) ?? failures.first else {
@@ -41,43 +80,32 @@ public struct PlanRun {
   }
 
   /// Runs a command against the fork. A blocked connection ends it.
-  public func execute(_ command: [String], contexts: ForkContexts, isolation: Isolation)
-    async throws -> Result
-  {
+  public func execute(
+    _ command: [String], input: ChildProcess.Stream = .inherited, contexts: ForkContexts,
+    isolation: Isolation
+  ) async throws -> Result {
     let endpoint = try ForkEndpoint(forwardingTo: fork.configuration.port)
     defer { endpoint.stop() }
     // Next to the fork's own kubeconfig, so that stopping the fork removes the files.
     let directory = URL(fileURLWithPath: fork.kubeconfig).deletingLastPathComponent().path
-    let kubeconfig = contexts.kubeconfig(for: fork.configuration, port: endpoint.port)
-    try AtomicFile.write(kubeconfig.text, to: directory + "/command-kubeconfig", mode: 0o600)
-    let options = ChildProcess.Options(
-      input: .inherited, output: .descriptor(STDERR_FILENO),
-      environment: CommandIsolation.overrides(
-        of: ProcessInfo.processInfo.environment, kubeconfig: directory + "/command-kubeconfig",
-        cacheDirectory: directory + "/cache"), hasOwnSession: true)
-    var sandbox: Sandbox?
-    if isolation == .enforced {
-      Sandbox.adoptOrphans()
-      sandbox = try await Sandbox(
-        command, options, forkPort: endpoint.port, kubeconfigs: contexts.paths)
-    }
-    defer { sandbox?.stop() }
-    let process = try sandbox?.process ?? ChildProcess.start(command, options)
+    let running = try await ConfinedCommand(
+      command, input: input, contexts: contexts, isolation: isolation, server: fork.configuration,
+      port: endpoint.port, directory: directory)
     var result: Result
     do {
       let client = try HTTPSClient(
         configuration: fork.configuration, options: .init(userAgent: "taffrail-plan"))
       defer { client.shutDown() }
-      result = try await wait(for: process, named: command[0], at: endpoint, in: sandbox, client)
+      result = try await wait(for: running, named: command[0], at: endpoint, client)
       var activity = ClientActivity()
       activity.observe(metrics: try await Self.metrics(client), elapsed: .zero)
       result.outcome.listedByClient = activity.listed
-      await stop(process)
+      await running.stop()
     } catch {
-      await stop(process)
+      await running.stop()
       throw error
     }
-    if let blocked = sandbox?.blocked {
+    if let blocked = running.blocked {
       result.ending = .failed(blocked.description)
     } else if result.ending == .completed, !endpoint.wasContacted {
       result.ending = .failed(
@@ -89,15 +117,16 @@ public struct PlanRun {
 
   /// The outcome is taken before the command is stopped, because helm writes when it is signalled.
   private func wait(
-    for process: ChildProcess, named name: String, at endpoint: ForkEndpoint, in sandbox: Sandbox?,
+    for command: ConfinedCommand, named name: String, at endpoint: ForkEndpoint,
     _ client: HTTPSClient
   ) async throws -> Result {
+    let process = command.process
     var detector = StallDetector()
     var activity = ClientActivity()
     var observed = ContinuousClock.now
     while process.isRunning {
       try await Task.sleep(for: .milliseconds(10))
-      guard sandbox?.blocked == nil else { return (fork.outcome(), .stopped) }
+      guard command.blocked == nil else { return (fork.outcome(), .stopped) }
       guard .now < deadline else {
         return (
           fork.outcome(),
@@ -135,15 +164,5 @@ public struct PlanRun {
       )
     }
     return (fork.outcome(), ending)
-  }
-
-  /// Ends the command and whatever it started in its process group.
-  private func stop(_ process: ChildProcess) async {
-    guard kill(-process.pid, SIGTERM) == 0 else { return }
-    await OwnThread.value {
-      _ = process.wait(timeoutMilliseconds: Self.terminationGraceMilliseconds)
-      kill(-process.pid, SIGKILL)
-      process.wait()
-    }
   }
 }

@@ -28,6 +28,8 @@ extension Finding.Kind {
     case repeatsStatus
     /// Follows from a clock, so the write at which it appears is no cause and its undo no remedy.
     case causedByTime
+    /// Reports a loss that no revert takes back.
+    case destroysData
     /// Cuts off clients.
     case outage
     /// May end by itself once the workloads have new, ready pods.

@@ -9,13 +9,13 @@ extension Finding.Kind {
           A claim is deleted. Its data is lost or retained, depending on the reclaim policy.
           """,
         remedy: "Keep the claim, or set its volume's reclaim policy to `Retain` first.",
-        traits: [.blocksCompletionIfHarm, .restatedByRevert])
+        traits: [.blocksCompletionIfHarm, .restatedByRevert, .destroysData])
     case .volumeDeleted:
       Definition(
         scope: .change, severities: [.harm, .warning],
         meaning: "A PersistentVolume is deleted.",
         remedy: "Keep the volume, or back up its data first.",
-        traits: [.blocksCompletionIfHarm, .restatedByRevert])
+        traits: [.blocksCompletionIfHarm, .restatedByRevert, .destroysData])
     case .dataLeftBehind:
       Definition(
         scope: .change, severities: [.harm, .warning],
@@ -27,7 +27,7 @@ extension Finding.Kind {
         scope: .change, severities: [.harm],
         meaning: "A CRD's schema drops fields of stored objects.",
         remedy: "Keep the fields in the schema until the objects are migrated.",
-        traits: [])
+        traits: [.destroysData])
     case .serviceWithoutEndpoints:
       Definition(
         scope: .state, severities: [.harm, .warning],

@@ -75,6 +75,8 @@ public struct ClusterState: Sendable {
     StateReader(self).object(subject)?.meta.creationTimestamp
   }
 
+  package func object(_ subject: Subject) -> JSONValue? { StateReader(self).object(subject) }
+
   package func objects(in collection: Subject) -> [JSONValue] {
     StateReader(self).list(collection).map(\.value)
   }

@@ -145,7 +145,7 @@ struct CauseLookup: Sendable {
     alert.change = request
     alert.origin = try? await Ownership(in: source).origin(of: request)
     // No revert brings data or a status back, and an owner would repeat the change.
-    guard ![.claimDeleted, .volumeDeleted, .fieldsPruned].contains(finding.kind),
+    guard !finding.kind.has(.destroysData),
       write.isExternal, write.provenance.subresource != "status", alert.origin?.author != .owner
     else { return alert }
     let flags = source.revertFlags(for: target)

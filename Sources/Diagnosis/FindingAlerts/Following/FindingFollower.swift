@@ -38,6 +38,8 @@ public struct FindingFollower {
   /// The time before which changes may not have been judged.
   public private(set) var completeSince: Int64?
   public var interest: SearchInterest = SearchInterest()
+  /// Selects the findings from which incidents are made.
+  package var counts: @Sendable (Finding) -> Bool = { _ in true }
   private let options: Options
   private var composer: AlertComposer
   private var tracker: IncidentTracker
@@ -57,6 +59,10 @@ public struct FindingFollower {
     tracker.pending + tracker.brief.filter { !$0.search.seeksEnd || $0.explanation != nil }
   }
   public var scope: CheckedScope? { state?.scope }
+  /// The state at `position`, with all of its findings and those that the gate fails.
+  package var present: (state: ClusterState, findings: [Finding], failing: [Finding])? {
+    state.map { ($0.checks.state, $0.checks.findings, $0.failing(options.gate)) }
+  }
   /// Whether a search that `messages` has started is still to be taken in.
   public var isSearching: Bool { composer.isSearching }
   /// Whether an incident of `interest` has yet to get its first search.
@@ -232,11 +238,11 @@ public struct FindingFollower {
       ending: { checks.ending(of: $0, gate) }, isInstallation: checks.isInstallation,
       beginning: beginning)
     var next = tracker
-    if next.update(state?.failing(gate) ?? [], at: now, context) {
+    if next.update(state?.failing(gate).filter(counts) ?? [], at: now, context) {
       // The finding that explains the new incidents may be missing.
       state?.settle(at: now)
       next = tracker
-      next.update(state?.failing(gate) ?? [], at: now, context)
+      next.update(state?.failing(gate).filter(counts) ?? [], at: now, context)
     }
     tracker = next
     let edits = changes.filter { $0.isEdit && !$0.isByAutoscaler }

@@ -16,6 +16,8 @@ public struct RevertExecutor: Sendable {
     public var conflict: RevertPlan.Remark?
     var rejected: [Rejection] = []
 
+    /// Whether a step failed only because the server was unavailable.
+    package var wasUnavailable: Bool { rejected.contains { $0.status.code == 503 } }
     /// The steps that the API rejected.
     public var failures: [RevertPlan.Remark] { rejected.map(\.remark) }
   }

@@ -30,6 +30,8 @@ struct RevertSubject: Sendable {
   var target: JSONValue?
   /// Nil if the object does not exist.
   var current: JSONValue?
+  /// Set if `target` lacks another client's edit between the writes of `scope`.
+  var interference: NetWrite.Interference?
   /// Why one of the versions lacks its Secret values. Such a subject is never written.
   var withheldReason: String?
   /// The cluster's resource version of `current`, if a recording lacks its values.
@@ -65,6 +67,8 @@ struct RevertInput: Sendable {
   var services: [JSONValue] = []
   /// Whether the plan overwrites later changes instead of reporting conflicts.
   var overwrites: Bool = false
+  /// Whether the plan leaves out the objects and fields that are in conflict, and restores the rest.
+  var skipsConflicts: Bool = false
   /// Whether the plan only lists differences. It then tolerates a new cluster IP.
   var isComparison: Bool = false
   /// Whether an owner would make the writes, and so the plan must not adapt them.

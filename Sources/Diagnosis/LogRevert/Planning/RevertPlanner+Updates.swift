@@ -27,9 +27,11 @@ extension RevertPlanner {
     }
     guard hasOneVersion(subject, [written, target, current]) else { return }
     let merge = ThreeWayMerge(
-      base: fields(written), target: fields(target), current: fields(current))
-    guard merge.conflicts.isEmpty || input.overwrites else {
-      return conflict(subject, "a later write changed \(Self.list(merge.conflicts))")
+      base: fields(written), target: fields(target), current: fields(current),
+      keepsCurrent: !input.overwrites)
+    if !merge.conflicts.isEmpty, !input.overwrites {
+      conflict(subject, "a later write changed \(Self.list(merge.conflicts))")
+      guard input.skipsConflicts else { return }
     }
     update(subject, current, from: fields(current), to: merge.result)
   }
@@ -149,7 +151,7 @@ extension RevertPlanner {
     if let error = input.rejectedReplacements[subject.reference] {
       return skip(subject, "\(cause), and a fork rejected its replacement: \(error)")
     }
-    guard input.overwrites else {
+    guard input.overwrites || input.skipsConflicts && isAsWritten(subject) else {
       return conflict(subject, "\(cause); --overwrite deletes the object and creates it again")
     }
     recreate(subject, current, as: object, because: cause)

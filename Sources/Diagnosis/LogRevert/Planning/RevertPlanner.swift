@@ -82,6 +82,13 @@ struct RevertPlanner {
     var subject = original
     subject.current = presentVersion(of: original)
     if subject.current == nil { subject.terminating = original.current }
+    if let edit = subject.interference, !input.overwrites,
+      subject.current.map(subject.content) != subject.target.map(subject.content)
+    {
+      conflict(subject, "a write in between changed \(Self.list(edit.fields))")
+      guard input.skipsConflicts, let before = edit.before else { return }
+      subject.target = before
+    }
     if case .write(let written?) = subject.scope, let target = subject.target,
       written.meta.uid == target.meta.uid
     {
@@ -318,6 +325,7 @@ struct RevertPlanner {
   }
 
   mutating func conflict(_ subject: RevertSubject, _ text: String) {
+    guard !input.skipsConflicts else { return skip(subject, text) }
     plan.conflicts.append(RevertPlan.Remark(reference: subject.reference, text: text))
   }
 

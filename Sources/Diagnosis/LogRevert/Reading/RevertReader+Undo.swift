@@ -20,12 +20,14 @@ extension RevertReader {
     input.targetRevision =
       writes.values.joined().map(\.event.revision).min() ?? changes.first?.event.revision ?? .max
     for (key, changes) in writes.sorted(by: { $0.key < $1.key }) {
-      let net = NetWrite(changes.map { ($0.previous?.object, $0.event.object) })
+      let net = NetWrite(
+        changes.map { ($0.previous?.object, $0.event.object) }, resource: key.resourceName)
       guard let reference = ObjectReference(key: key), net.before != nil || net.after != nil
       else { continue }
       let current = try await source.lastChange(of: key, notAfter: .max)?.event
       var subject = Self.subject(reference, target: changes[0].previous, current: current)
       (subject.target, subject.scope) = (net.before, .write(net.after))
+      subject.interference = net.interference
       subject.role = writes.count == 1 ? .named : .member
       let first = changes[0].event
       subject.isWrittenBySystem =
@@ -38,7 +40,7 @@ extension RevertReader {
             + "read it; choose a change from `taffrail log changes`")
       }
       subject.withheldReason =
-        subject.withheldReason ?? changes.compactMap { Self.withheldReason(of: $0.event) }.first
+        subject.withheldReason ?? changes.compactMap(\.event.withheldReason).first
       input.subjects.append(subject)
     }
     try await addDependentsAndContents(to: &input)

@@ -154,15 +154,18 @@ struct RevertReader: Sendable {
   {
     RevertSubject(
       reference: reference, scope: .allChanges, target: target?.object, current: current?.object,
-      withheldReason: [target, current].lazy.compactMap { $0.flatMap(withheldReason) }.first,
+      withheldReason: [target, current].lazy.compactMap { $0?.withheldReason }.first,
       unseenVersion: current?.isRedacted == true
         ? current?.evidence.map { String($0.sourceVersion) } : nil)
   }
+}
 
-  static func withheldReason(of event: LoggedEvent) -> String? {
-    if let reason = event.unreadableReason { return "its values cannot be decrypted: \(reason)" }
-    guard event.isRedacted else { return nil }
-    if event.evidence != nil { return "its values were not recorded; see `record --secret-values`" }
+extension LoggedEvent {
+  /// The reason why a revert cannot write this version of a Secret; nil if it can.
+  package var withheldReason: String? {
+    if let unreadableReason { return "its values cannot be decrypted: \(unreadableReason)" }
+    guard isRedacted else { return nil }
+    if evidence != nil { return "its values were not recorded; see `record --secret-values`" }
     return "you may not read its past values; that needs the ClusterRole "
       + "taffrail:history-secret-reader and permission to get and list Secrets"
   }

@@ -155,29 +155,6 @@ extension BackendExchange {
       to: stream, changing: { ByteBuffer(bytes: page.rewrite($0)) },
       ending: { ByteBuffer(bytes: page.finish()) })
   }
-
-  /// - Parameters:
-  ///   - change: what becomes of a piece.
-  ///   - end: what follows the last one.
-  func forward(
-    to stream: ResponseStream, changing change: @escaping @Sendable (ByteBuffer) -> ByteBuffer,
-    ending end: @escaping @Sendable () -> ByteBuffer?
-  ) {
-    stream.onClose { self.cancel() }
-    take { part in
-      switch part {
-      case .bytes(let bytes):
-        stream.write(change(bytes))
-        self.hold()
-        if !stream.callWhenTaken({ self.release() }) { self.release() }
-      case .end:
-        if let rest = end(), rest.readableBytes > 0 { stream.write(rest) }
-        stream.finish()
-      // The client must not take a part for the whole.
-      case .broken: stream.abort()
-      }
-    }
-  }
 }
 
 /// The state of a page whose links are rewritten.

@@ -4,7 +4,7 @@ import Foundation
 import LogTools
 import UserText
 
-/// The flags with which `check` and `plan` pass intended findings.
+/// The flags with which `check`, `plan` and `try` pass intended findings.
 struct AcceptOptions: ParsableArguments {
   private static let defaultFile: String = ".taffrail-accept"
 

@@ -20,6 +20,8 @@ extension LogCommand {
         taffrail revert --change <change> [<options>]
         taffrail revert --to <time> --namespace <namespace> [<options>]
         taffrail revert --to <time> (TYPE/NAME | [TYPE[,TYPE]] --selector <selector>) [<options>]
+        taffrail revert --to <time> (--user <name> | --session <id>) [<options>]
+        taffrail revert --writes <revisions> [<options>]
         """,
       discussion: """
         Tries a plan in a fork, shows it with its consequences, and asks before it writes through \

@@ -1,12 +1,9 @@
 import ArgumentParser
 import ChangePlan
-import ClusterFork
 import Foundation
 import JSONDocument
 import KubernetesClient
-import KubernetesCore
 import LogTools
-import Logging
 import PastCluster
 
 /// `taffrail plan`.
@@ -39,18 +36,7 @@ struct PlanCommand: AsyncParsableCommand {
       """)
 
   @OptionGroup var state: StateOptions
-  @Option(
-    name: [.customShort("f"), .customLong("filename")],
-    help: ArgumentHelp(
-      "A manifest file or directory to apply, or - for standard input. Repeatable.",
-      valueName: "file"))
-  var files: [String] = []
-  @Flag(name: [.customShort("R"), .long], help: "Also apply the subdirectories of -f.")
-  var recursive: Bool = false
-  @Option(
-    name: [.customShort("n"), .long],
-    help: "The default namespace of the files or the command (default: the context's).")
-  var namespace: String?
+  @OptionGroup var proposal: ChangeOptions
   @Option(name: [.customShort("o"), .long], help: "Output format.")
   var output: Format = .text
   @Option(help: ArgumentHelp("The least severity that exits with 2.", valueName: "severity"))
@@ -58,46 +44,23 @@ struct PlanCommand: AsyncParsableCommand {
   @OptionGroup var accepted: AcceptOptions
   @Option(help: ArgumentHelp("Time limit for the change to settle.", valueName: "duration"))
   var timeout: String = "5m"
-  @Flag(help: "Do not restrict the command's connections. It can then change the real cluster.")
-  var noIsolation: Bool = false
-  @Argument(parsing: .postTerminator, help: "The command to run against the fork.")
-  var command: [String] = []
 
-  func validate() throws {
-    guard files.isEmpty != command.isEmpty else {
-      throw ValidationError("name the change either with -f FILE or with -- COMMAND")
-    }
-    guard !recursive || !files.isEmpty else { throw ValidationError("--recursive needs -f") }
-    if let namespace { try LogCommand.validate(namespace: namespace) }
-    _ = try timeLimit()
-    guard !noIsolation || files.isEmpty else {
-      throw ValidationError("--no-isolation needs a command")
-    }
-  }
+  func validate() throws { _ = try ChangeOptions.duration(timeout, of: "--timeout") }
 
   func run() async throws {
     let gate = try accepted.gate(threshold: failOn)
-    let contexts = command.isEmpty ? ForkContexts() : forkContexts()
-    do {
-      try CommandIsolation.check(
-        command, environment: command.isEmpty ? [:] : ProcessInfo.processInfo.environment,
-        contexts: contexts.names)
-    } catch {
-      throw ValidationError(TerminalText.escaped(error.description))
-    }
-    let manifests = try PlanManifests(paths: files, isRecursive: recursive)
-    for warning in manifests.warnings {
-      LogOutput.note(TerminalText.escaped("warning: \(warning)"))
-    }
+    let change = try await proposal.change(on: forkedCluster(), context: state.log.cluster.context)
     // Helm keeps its releases in Secrets. Values that the caller may not read stay redacted.
     let (past, contextNamespace) = try await state.load(
-      namespace: nil, showsSecrets: true, scope: namespace)
+      namespace: nil, showsSecrets: true, scope: proposal.namespace)
     for note in past.notes { LogOutput.note(TerminalText.escaped(note)) }
 
     let stop = await ServingOptions.stopSignal()
     let planning = Task {
-      try await plan(
-        manifests, on: past, namespace: contextNamespace, contexts: contexts, gate: gate)
+      try await PlanRun.plan(
+        change, on: past, namespace: contextNamespace, gate: gate,
+        timeLimit: (ChangeOptions.duration(timeout, of: "--timeout"), timeout), note: LogOutput.note
+      ) { report, _ in report }
     }
     Task.detached {
       await stop.value
@@ -118,7 +81,9 @@ struct PlanCommand: AsyncParsableCommand {
     }
     let lacksSecrets =
       !past.redactedNamespaces.isEmpty || past.withheldResources.contains("secrets")
-    if lacksSecrets, report.exitStatus != 0, command.contains(where: { $0.contains("helm") }) {
+    if lacksSecrets, report.exitStatus != 0,
+      proposal.command.contains(where: { $0.contains("helm") })
+    {
       LogOutput.note(
         "Helm stores releases in Secrets, and you may not read all of their values. Ask for "
           + (past.foreign == nil ? "the ClusterRole taffrail:history-secret-reader, and for " : "")
@@ -127,57 +92,14 @@ struct PlanCommand: AsyncParsableCommand {
     if report.exitStatus != 0 { throw ExitCode(report.exitStatus) }
   }
 
-  /// The contexts of the cluster that is forked. A backup or data directory has none.
-  private func forkContexts() -> ForkContexts {
-    let cluster = state.log.cluster
-    guard state.backup == nil, state.log.data == nil,
-      let resolved = try? LogOptions.resolve(cluster)
-    else { return ForkContexts() }
-    let (forked, path): (KubeConfiguration?, String?) =
-      switch resolved {
-      case .remote(let configuration): (configuration, cluster.kubeconfig)
-      case .local(_, let home): (try? .load(path: home.kubeconfig), home.kubeconfig)
-      }
-    guard let forked else { return ForkContexts() }
-    return ForkContexts(
-      of: forked, kubeconfig: path, context: cluster.context, namespace: namespace,
-      environment: ProcessInfo.processInfo.environment)
-  }
-
-  private func plan(
-    _ manifests: PlanManifests, on past: PastState, namespace fallback: String,
-    contexts: ForkContexts, gate: FindingGate
-  ) async throws -> PlanReport {
-    let isolation = command.isEmpty ? nil : await Isolation(isDisabled: noIsolation)
-    if let warning = isolation?.warning { LogOutput.note(warning) }
-    var logger = Logger(label: "taffrail.plan") { StreamLogHandler.standardError(label: $0) }
-    logger.logLevel = .critical
-    let fork = try await Fork.start(
-      past, options: ForkOptions(namespace: namespace ?? fallback), logger: logger)
-    do {
-      let run = try PlanRun(fork, timeLimit: timeLimit(), timeLimitText: timeout)
-      let (outcome, ending) =
-        if let isolation {
-          try await run.execute(command, contexts: contexts, isolation: isolation)
-        } else {
-          try await run.apply(manifests, namespace: namespace, report: LogOutput.note)
-        }
-      try Task.checkCancellation()
-      await fork.stop()
-      return PlanReport(
-        Consequences(outcome), ending: ending, revision: past.revision, isolation: isolation,
-        gate: gate)
-    } catch {
-      await fork.stop()
-      throw error
+  /// Nil for a backup or a data directory.
+  private func forkedCluster() -> KubeConfiguration? {
+    guard state.backup == nil, state.log.data == nil else { return nil }
+    return switch try? LogOptions.resolve(state.log.cluster) {
+    case .remote(let configuration): configuration
+    case .local(_, let home): try? .load(path: home.kubeconfig)
+    case nil: nil
     }
-  }
-
-  private func timeLimit() throws -> Duration {
-    guard let nanoseconds = GoDuration(parsing: timeout)?.nanoseconds, nanoseconds > 0 else {
-      throw ValidationError("--timeout takes a positive duration, such as 90s or 5m")
-    }
-    return .nanoseconds(nanoseconds)
   }
 }
 

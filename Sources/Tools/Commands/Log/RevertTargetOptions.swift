@@ -38,6 +38,7 @@ struct RevertTargetOptions: ParsableArguments {
     name: .shortAndLong,
     help: "The namespace to restore, even a deleted one, or that of the selected objects.")
   var namespace: String?
+  @OptionGroup var author: RevertAuthorOptions
 
   /// The namespace that the arguments name, with `-n` or in a path.
   var namedNamespace: String? {
@@ -49,6 +50,17 @@ struct RevertTargetOptions: ParsableArguments {
 
   func validate() throws {
     if let namespace { try LogCommand.validate(namespace: namespace) }
+    if author.isSet {
+      guard arguments.isEmpty, change == nil, selector == nil else {
+        throw ValidationError(
+          "--user, --session and --writes cannot be combined with an object, a revision, --change "
+            + "or --selector")
+      }
+      guard (to == nil) == (author.writes != nil) else {
+        throw ValidationError("--user and --session need a time with --to, and --writes takes none")
+      }
+      if to == nil { return }
+    }
     guard let to else {
       guard selector == nil, revision != nil || arguments.isEmpty else {
         throw ValidationError("an object or a selector needs a time or revision with --to")
@@ -68,8 +80,8 @@ struct RevertTargetOptions: ParsableArguments {
         "--to \(TimeExpression.text(time)) is in the future; a time without a zone is UTC, and one "
           + "without a date is today")
     }
-    guard namespace != nil || selector != nil || !arguments.isEmpty else {
-      throw ValidationError("--to needs --namespace, an object or --selector")
+    guard namespace != nil || selector != nil || !arguments.isEmpty || author.isSet else {
+      throw ValidationError("--to needs --namespace, an object, --selector or --user")
     }
     if try labels() != nil, arguments.count > 1 || arguments.first?.contains("/") == true {
       throw ValidationError("name either one object or --selector")
@@ -77,6 +89,7 @@ struct RevertTargetOptions: ParsableArguments {
   }
 
   func resolve(in log: OpenedLog) async throws -> Resolved {
+    if author.isSet { return try await author.resolve(after: to, namespace: namespace, in: log) }
     if let to {
       let target = try await Position.resolve(to, in: log.source).revision
       let (selection, subject) = try await LogOutput.checkingNames {

@@ -98,6 +98,12 @@ struct StateOptions: ParsableArguments {
     return (state, opened.contextNamespace)
   }
 
+  /// Reads the present of a running cluster, with the Secret values that the caller may read.
+  static func present(of kubeconfig: KubeConfiguration, scope: String?) async throws -> PastState {
+    try await parse([]).load(namespace: nil, showsSecrets: true, scope: scope, through: kubeconfig)
+      .state
+  }
+
   private static func list(_ kubeconfig: KubeConfiguration, scope: String?, showsSecrets: Bool)
     async throws -> (state: PastState, contextNamespace: String)
   {

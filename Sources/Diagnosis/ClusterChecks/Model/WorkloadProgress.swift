@@ -1,0 +1,105 @@
+import JSONDocument
+import KubernetesCore
+
+/// The state of one workload's pods, as far as a rollout depends on it. Pods on lost nodes count
+/// neither as ready nor as wanted.
+package struct WorkloadProgress: Sendable, Equatable {
+  package var subject: Subject
+  package var template: JSONValue = .null
+  package var desired: Int64 = 1
+  package var ready: Int64 = 0
+  /// Whether all its pods are current and ready, or a Job has ended.
+  package var isComplete: Bool = false
+  /// The message of a Job that has failed; for a CronJob, that of its last Job that has ended.
+  package var failure: String?
+  /// Whether a pod crashes or cannot start.
+  package var hasFailingPod: Bool = false
+  /// Whether its controller has yet to see the spec, or a pod has yet to run.
+  package var isPreparing: Bool = false
+  /// The UIDs of the pods that run without a failure, and have not been ready yet.
+  package var warmingUp: Set<String> = []
+  /// The longest time that one of the ready pods ran before it became ready.
+  package var warmUpSeconds: Int64 = 0
+  /// The longest time that the template lets a container run before it must be ready.
+  package var declaredSeconds: Int64 = 0
+
+  package init(_ subject: Subject) { self.subject = subject }
+
+  package var isJob: Bool { subject.isOne(of: .jobs) }
+}
+
+extension ClusterState {
+  /// Leaves out the subjects that are no workloads, and those that want no pods now.
+  package func progress(of subjects: some Sequence<Subject>) -> [Subject: WorkloadProgress] {
+    let reader = StateReader(self)
+    return Dictionary(subjects.compactMap(reader.progress).map { ($0.subject, $0) }) { $1 }
+  }
+}
+
+extension StateReader {
+  fileprivate func progress(of subject: Subject) -> WorkloadProgress? {
+    guard PodSource.resources.contains(where: { subject.isOne(of: $0) }),
+      let object = object(subject)
+    else { return nil }
+    var progress = WorkloadProgress(subject)
+    if subject.isOne(of: .cronJobs) {
+      (progress.isComplete, progress.failure) = (true, lastFailure(ofCronJob: subject))
+      return progress
+    }
+    let counts = WorkloadCounts(object, as: subject)
+    if progress.isJob, let counts {
+      (progress.template, progress.failure) = (counts.template, counts.failure)
+      progress.isComplete = counts.desired == 0
+      return progress
+    }
+    guard let workload = podSource(subject) else { return nil }
+    let (all, spec) = (allPods(of: workload, includesTerminating: false), workload.spec)
+    let pods = all.filter { stage(ofNode: $0.spec.nodeName) != .lost }
+    let starting = pods.filter { !$0.isReady && $0.failure == nil }
+    progress.template = workload.isPod ? .string(object.meta.uid) : workload.template.json
+    progress.desired = (counts?.desired ?? 1) - Int64(all.count - pods.count)
+    progress.ready = Int64(pods.count(where: \.isReady))
+    progress.isComplete = counts?.isSettled != false && progress.ready >= progress.desired
+    progress.hasFailingPod = pods.contains { $0.failure != nil }
+    progress.isPreparing =
+      counts?.isObserved == false || starting.contains { $0.status.phase != "Running" }
+    progress.warmingUp = Set(starting.filter { $0.status.phase == "Running" }.map(\.metadata.uid))
+    progress.warmUpSeconds = pods.compactMap(\.warmUpSeconds).max() ?? 0
+    progress.declaredSeconds = (spec.containers + spec.initContainers).reduce(0) {
+      max($0, $1.declaredWarmUpSeconds)
+    }
+    return progress
+  }
+
+  private func lastFailure(ofCronJob subject: Subject) -> String? {
+    let jobs = parsed(
+      entries(Subject(.jobs, namespace: subject.namespace), namePrefix: subject.name))
+    let ended = jobs.filter {
+      $0.value.meta.controller?.name == subject.name
+        && WorkloadCounts($0.value, as: $0.subject)?.desired == 0
+    }
+    let last = ended.max {
+      $0.value.meta.creationTimestamp?.seconds ?? 0 < $1.value.meta.creationTimestamp?.seconds ?? 0
+    }
+    return last.flatMap { WorkloadCounts($0.value, as: $0.subject)?.failure }
+  }
+}
+
+extension CoreV1.Pod {
+  fileprivate var warmUpSeconds: Int64? {
+    guard isReady, let since = condition("Ready")?.lastTransitionTime,
+      let start = status.containerStatuses.compactMap(\.state.running.startedAt?.seconds).min()
+    else { return nil }
+    return max(0, since.seconds - start)
+  }
+}
+
+extension CoreV1.Container {
+  fileprivate var declaredWarmUpSeconds: Int64 {
+    let (startup, readiness) = (startupProbe, readinessProbe)
+    let attempts = (startup.periodSeconds ?? 0) * (startup.failureThreshold ?? 0)
+    let successes = (readiness.periodSeconds ?? 0) * (readiness.successThreshold ?? 0)
+    return (startup.initialDelaySeconds ?? 0) + attempts + (readiness.initialDelaySeconds ?? 0)
+      + successes
+  }
+}
