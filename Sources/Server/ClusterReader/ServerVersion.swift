@@ -1,9 +1,10 @@
 import JSONDocument
+import KubernetesCore
 
 /// The response of an API server to `GET /version`.
 public struct ServerVersion: Sendable, Hashable, CustomStringConvertible {
   /// The minor version of Kubernetes that Taffrail implements.
-  public static let ownMinor: Int = 36
+  public static let ownMinor: Int = KubernetesRelease.minor
   /// The first minor version in which every workload, route and policy has its present version.
   public static let oldestMinor: Int = 23
 

@@ -1,4 +1,5 @@
 import ClusterMessages
+import KubernetesCore
 import Synchronization
 
 /// The commit and the optimization of an executable.
@@ -23,7 +24,7 @@ package struct ExecutableBuild: Sendable {
 
   /// The output of `--version`.
   var versionLine: String {
-    "taffrail \(BuildVersion.release) (Kubernetes 1.36, commit \(commit))"
+    "taffrail \(BuildVersion.release) (Kubernetes \(KubernetesRelease.short), commit \(commit))"
       + (isOptimized ? "" : " unoptimized")
   }
 }

@@ -1,4 +1,5 @@
 import JSONDocument
+import KubernetesCore
 import KubernetesSchema
 
 /// The API described as OpenAPI documents, from the catalogue.
@@ -14,7 +15,7 @@ public enum OpenAPI {
     }
   }
 
-  static let info: JSONValue = ["title": "Kubernetes", "version": "v1.36.2"]
+  static let info: JSONValue = ["title": "Kubernetes", "version": .string(KubernetesRelease.tag)]
 
   /// Counted up whenever the documents say more of the same types: clients keep them by their hashes.
   /// The digest makes an edit in `tools/api/descriptions` change the hashes automatically.

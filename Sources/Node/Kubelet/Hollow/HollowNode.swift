@@ -49,7 +49,8 @@ enum HollowNode {
         condition("Ready", "True", "KubeletReady", "hollow node: pods are simulated"),
       ],
       "nodeInfo": [
-        "kubeletVersion": "v1.36.2+taffrail", "kubeProxyVersion": "", "operatingSystem": "linux",
+        "kubeletVersion": .string(KubernetesRelease.reported), "kubeProxyVersion": "",
+        "operatingSystem": "linux",
         "architecture": "amd64", "osImage": "hollow", "kernelVersion": "0",
         "containerRuntimeVersion": "hollow://0", "machineID": .string(name),
         "systemUUID": .string(name), "bootID": .string(name),

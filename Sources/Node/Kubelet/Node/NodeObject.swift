@@ -213,7 +213,7 @@ struct NodeObject: Sendable {
         "bootID": .string(facts.bootID), "kernelVersion": .string(facts.kernelVersion),
         "osImage": .string(facts.operatingSystem),
         "containerRuntimeVersion": .string(runtimeVersion),
-        "kubeletVersion": "v1.36.2+taffrail", "kubeProxyVersion": "",
+        "kubeletVersion": .string(KubernetesRelease.reported), "kubeProxyVersion": "",
         "operatingSystem": "linux", "architecture": .string(Self.architecture),
       ],
       "declaredFeatures": declaredFeatures, "conditions": .array(others + conditions),

@@ -1,6 +1,7 @@
 import Foundation
 import HTTPRelay
 import JSONDocument
+import KubernetesCore
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -52,7 +53,8 @@ struct HTTPGetAction: Sendable {
       ($0["name"]?.stringValue ?? "", $0["value"]?.stringValue ?? "")
     }
     // A header that is given, also an empty one, takes the place of the usual one.
-    let usual = [("User-Agent", "\(agent)/1.36"), ("Accept", "*/*")].filter { name, _ in
+    let usual = [("User-Agent", "\(agent)/\(KubernetesRelease.short)"), ("Accept", "*/*")].filter {
+      name, _ in
       !own.contains { $0.0.lowercased() == name.lowercased() }
     }
     headers =

@@ -211,9 +211,10 @@ struct Discovery: Sendable {
   }
 
   static let version: JSONValue = [
-    "major": "1", "minor": "36", "emulationMajor": "1", "emulationMinor": "36",
-    "minCompatibilityMajor": "1", "minCompatibilityMinor": "35",
-    "gitVersion": "v1.36.2+taffrail", "gitCommit": "", "gitTreeState": "clean",
+    "major": "1", "minor": .string("\(KubernetesRelease.minor)"), "emulationMajor": "1",
+    "emulationMinor": .string("\(KubernetesRelease.minor)"),
+    "minCompatibilityMajor": "1", "minCompatibilityMinor": .string("\(KubernetesRelease.minor - 1)"),
+    "gitVersion": .string(KubernetesRelease.reported), "gitCommit": "", "gitTreeState": "clean",
     "buildDate": "1970-01-01T00:00:00Z", "goVersion": "", "compiler": "gc",
     "platform": .string("linux/\(architecture)"),
   ]
