@@ -44,6 +44,11 @@ struct ToolTests {
     #expect(result.outputText.contains("imports JSONDocument") == (status != 0))
   }
 
+  @Test func theAPIImporterPassesItsTests() throws {
+    let result = try bash(#"cd "$0/tools" && python3 -B -m unittest api_import.tests.test_command"#)
+    #expect(Int(result.exit.status) == 0, "\(result.outputText)")
+  }
+
   @Test func theSeedsFollowFromTheSourcesAlone() throws {
     let directory = try TemporaryDirectory()
     defer { withExtendedLifetime(directory) {} }
