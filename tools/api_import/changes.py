@@ -34,7 +34,7 @@ class Baseline:
         for type_name, field, json_type, *_ in tables.read_imported(directory, "fields.tsv"):
             self.fields.setdefault(type_name, {})[field] = json_type
         self.gates: dict[tuple[str, str], dict[str, feature_gates.State]] = {}
-        for type_name, field, gate, stage, default in tables.read_imported(directory, "feature-gates.tsv"):
+        for type_name, field, gate, stage, default in tables.read_imported(directory, "gated-fields.tsv"):
             self.gates.setdefault((type_name, field), {})[gate] = feature_gates.State(stage, default)
 
 

@@ -1,4 +1,4 @@
-"""Derives feature-gates.tsv from the tags of Go fields and from upstream's list of gates."""
+"""Derives gated-fields.tsv from the tags of Go fields and from upstream's list of gates."""
 
 import re
 from pathlib import Path

@@ -51,7 +51,7 @@ def derive(root: Path, table_directory: Path) -> tables.Tables:
             [kind.group or "-", kind.version, kind.name, type_name.rpartition(".")[0]]
             for kind, type_name in sorted(api.resources.items())
         ],
-        "feature-gates.tsv": feature_gates.rows(api, list(schemas), feature_gates.states(root)),
+        "gated-fields.tsv": feature_gates.rows(api, list(schemas), feature_gates.states(root)),
     }
 
 

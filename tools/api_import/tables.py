@@ -21,7 +21,7 @@ HEADERS = {
         "group", "version", "resource", "column", "type", "format", "priority (>0: only with -o wide)",
     ],
     "upstream-kinds.tsv": ["group", "version", "kind", "package"],
-    "feature-gates.tsv": ["type", "field (JSON name)", "feature gate", "stage", "default"],
+    "gated-fields.tsv": ["type", "field (JSON name)", "feature gate", "stage", "default"],
 }
 
 

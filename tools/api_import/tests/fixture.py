@@ -200,5 +200,5 @@ TABLES = {
         f"toys.k8s.io|v1|Kite|{TOYS}",
         f"toys.k8s.io|v1beta1|Top|{TOYS}beta1",
     ],
-    "feature-gates.tsv": [f"{TOYS}.Kite|tails|KiteTails|Beta|false"],
+    "gated-fields.tsv": [f"{TOYS}.Kite|tails|KiteTails|Beta|false"],
 }
