@@ -1,4 +1,5 @@
 import ChangePlan
+import ChildProcesses
 import JSONDocument
 import KubernetesClient
 import KubernetesCore
@@ -14,17 +15,22 @@ extension Trial {
     switch change.content {
     case .manifests(let manifests): return try await apply(manifests, through: proxy)
     case .command(let words, let contexts, let isolation):
-      let command = try await ConfinedCommand(
-        words, input: change.input, contexts: contexts, isolation: isolation,
-        server: proxy.configuration, port: proxy.configuration.port, directory: proxy.directory)
+      let command: ConfinedCommand
+      do {
+        command = try await ConfinedCommand(
+          words, input: change.input, contexts: contexts, isolation: isolation,
+          server: proxy.configuration, port: proxy.configuration.port, directory: proxy.directory)
+      } catch let error as ChildProcess.StartError {
+        return error.description
+      }
       let deadline = ContinuousClock.now + settings.timeout.duration
-      while command.process.isRunning, command.blocked == nil, .now < deadline, !Task.isCancelled {
+      while command.process.isRunning, command.obstacle == nil, .now < deadline, !Task.isCancelled {
         try? await Task.sleep(for: .milliseconds(10))
       }
       let exit = command.process.isRunning ? nil : command.process.wait()
       await command.stop()
       try Task.checkCancellation()
-      if let reason = command.blocked?.description ?? proxy.application.rejection { return reason }
+      if let reason = command.obstacle ?? proxy.application.rejection { return reason }
       guard let exit else { return "\(words[0]) did not finish within \(settings.timeout.text)" }
       guard exit == .exited(0) else { return "\(words[0]) \(exit)" }
       return proxy.application.wasContacted

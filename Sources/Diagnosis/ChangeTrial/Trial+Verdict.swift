@@ -43,11 +43,10 @@ extension Trial {
     guard observer.unread.isEmpty else {
       throw LogToolError(
         "the change cannot be watched without reading \(observer.unread.joined(separator: ", ")), "
-          + "so nothing was written; run it as a user who may list them, or pass -n")
+          + "so nothing was written; select a namespace in which you may list them with -n")
     }
     let writes = TrialWrites(after: observer.start, needsNotes: history.isRecording)
-    let limits = UndoLimits(
-      history: history, start: observer.start, plan: plan?.consequences.writes ?? [])
+    let limits = UndoLimits(for: self, client: client, start: observer.start)
     let announcer = Announcer(
       flags: try await history.kept().commandFlags + settings.cluster.flags, say: say)
     let proxy = try await WriteProxy(
@@ -63,16 +62,21 @@ extension Trial {
         return failure == nil ? .kept : .unresolved
       }
       observer.watch(
-        found.events, accepted: plan?.consequences.findings.filter(settings.gate.accepts) ?? [])
+        found, accepted: plan?.consequences.findings.filter(settings.gate.accepts) ?? [])
       var result = TrialWatch.Result(failure: failure)
       if failure == nil {
         result = try await hold(changes, &observer, watch, warnsOfOwners: !hasWarned)
       }
       guard let reason = result.failure else { return try await keep(changes, result) }
       report("Undoing, because \(reason)\(result.details.isEmpty ? "." : ":")", result.details)
-      let remainders =
-        try await undo(changes, of: writes, with: client)
-        + found.missing.map { "\($0): the recording does not show whether the change wrote it" }
+      var (remainders, hasWritten) = try await undo(changes, of: writes, with: client)
+      remainders += found.missing.map {
+        "\($0): the recording does not show whether the change wrote it"
+      }
+      guard hasWritten || remainders.isEmpty else {
+        report("Not undone:", remainders)
+        return .unresolved
+      }
       observer.restartRollouts()
       say("Checking the recovery.")
       // The back-off of a crashing container is at most as long as its failure has lasted.
@@ -80,10 +84,8 @@ extension Trial {
       let goal = WatchRules.Goal.recover(Int64(patience / .milliseconds(1)))
       return conclude(try await watch.run(&observer, goal: goal), remainders)
     } catch {
-      if writes.needsNotes, let found = try? await Task(operation: { try await read(writes) }).value
-      {
-        announcer.announce(writes.selection(found.0))
-      }
+      let found = try? await Task { try await writes.find(in: history.kept()) }.value
+      announcer.announce(found.flatMap(writes.selection))
       say(Task.isCancelled ? "Interrupted." : "Failed: \(error)")
       say(
         announcer.command.map {
@@ -151,20 +153,21 @@ extension Trial {
     guard undone.isEmpty else {
       report(
         "Not in effect: another writer has put back the former state.",
-        undone.map { "\($0.objectName), last written by \($0.who)" })
+        undone.map { "\($0.objectName); `taffrail log blame` names the writer" })
       return .unresolved
     }
     say(
-      "Kept: the rollouts have ended, no new fault has lasted"
+      "Kept: the rollouts have ended without a new fault"
         + (settings.verification == nil ? "." : ", and the verification passes."))
     return .kept
   }
 
   /// An undo that has begun is finished, also if the task is cancelled.
   private func undo(_ changes: [Change], of writes: TrialWrites, with client: HTTPSClient)
-    async throws -> [String]
+    async throws -> (remainders: [String], hasWritten: Bool)
   {
-    guard !changes.isEmpty else { return [] }
+    guard !changes.isEmpty else { return ([], false) }
+    say("Reverting:")
     let undo = TrialUndo(
       history: history, client: client, cluster: settings.cluster,
       reason: "undo of \(writes.session)", timeout: settings.timeout.duration, say: say)

@@ -44,23 +44,23 @@ public struct Trial: Sendable {
   let settings: Settings
   let history: TrialHistory
   let kubeconfig: KubeConfiguration
+  let present: @Sendable () async throws -> PastState
   let say: @Sendable (String) -> Void
 
-  /// - Parameter say: Receives each line of the report. It may have control characters.
+  /// - Parameters:
+  ///   - present: Reads the cluster for a fork.
+  ///   - say: Receives each line of the report. It may have control characters.
   public init(
     _ change: ProposedChange, settings: Settings, history: TrialHistory,
-    kubeconfig: KubeConfiguration, say: @escaping @Sendable (String) -> Void
+    kubeconfig: KubeConfiguration, present: @escaping @Sendable () async throws -> PastState,
+    say: @escaping @Sendable (String) -> Void
   ) {
     (self.change, self.settings, self.history) = (change, settings, history)
-    (self.kubeconfig, self.say) = (kubeconfig, say)
+    (self.kubeconfig, self.present, self.say) = (kubeconfig, present, say)
   }
 
   /// Throws only while nothing has been written. Cancellation leaves the change as it is.
-  ///
-  /// - Parameter state: Reads the cluster for the plan; nil to go without one.
-  public func run(planningOn state: (@Sendable () async throws -> PastState)?) async throws
-    -> Ending
-  {
+  public func run(plans: Bool) async throws -> Ending {
     let client = try HTTPSClient(
       configuration: kubeconfig, options: .init(userAgent: RevertExecutor.userAgent),
       rules: .clientGo())
@@ -79,9 +79,9 @@ public struct Trial: Sendable {
     }
     var plan: PlanReport?
     var warnings: [String] = []
-    if let state {
-      let (report, preview) = try await self.plan(on: state())
-      if let ending = try await objection(to: report, preview) {
+    if plans {
+      let (report, preview) = try await self.plan(on: present())
+      if let ending = try await objection(to: report, preview, client) {
         say("Nothing was written.")
         return ending
       }
@@ -98,6 +98,7 @@ public struct Trial: Sendable {
   }
 
   private func plan(on state: PastState) async throws -> (PlanReport, UndoPreview?) {
+    for note in state.notes { say(note) }
     if change.isolation != nil {
       say("The command runs twice, first against a fork. --no-plan runs it once, without a plan.")
     }
@@ -111,22 +112,24 @@ public struct Trial: Sendable {
   }
 
   /// Prints the plan, and returns nil if the change may be made.
-  private func objection(to plan: PlanReport, _ preview: UndoPreview?) async throws -> Ending? {
-    for line in plan.lines { say(line) }
-    guard let preview else { return .unresolved }
-    guard preview.losses.isEmpty else {
-      report("Stopped: the change could not be undone without a loss of data.", preview.losses)
+  private func objection(to plan: PlanReport, _ preview: UndoPreview?, _ client: HTTPSClient)
+    async throws -> Ending?
+  {
+    if let losses = preview?.losses, !losses.isEmpty {
+      report("Stopped: the change could not be undone without a loss of data.", losses)
       say("No flag lets `try` destroy data; make this part of the change without it.")
       return .rejected
     }
+    for line in plan.lines { say(line) }
+    guard let preview else { return .unresolved }
     guard plan.exitStatus == 0 else {
       say("Stopped: the plan does not pass.")
       return .rejected
     }
     let start = try await history.read { try await $0.moment(.latest).revision }
-    let limits = UndoLimits(history: history, start: start, plan: [])
+    let limits = UndoLimits(for: self, client: client, start: start)
     var obstacles: [String] = []
-    for write in plan.consequences.writes where write.action != .deletePods {
+    for write in plan.consequences.writes {
       obstacles += [try await limits.obstacle(to: write)].compactMap(\.self)
     }
     guard obstacles.isEmpty else {

@@ -10,19 +10,19 @@ public struct TrialHistory: Sendable {
   }
 
   /// The longest interruption that is waited out.
-  private static let patience: Duration = .seconds(120)
-
+  private let patience: Duration
   private let source: Source
   private let say: @Sendable (String) -> Void
 
   /// Keeps no view of a recording, which would keep its write-ahead log growing.
   ///
   /// - Parameter say: Receives the start of each interruption.
-  public init(_ source: any LogSource, say: @escaping @Sendable (String) -> Void) {
+  public init(_ source: any LogSource, timeout: Duration, say: @escaping @Sendable (String) -> Void)
+  {
     self.source =
       source.recording.map { .recording(RecordingReader($0.files, showsSecrets: true)) }
       ?? .server(source)
-    self.say = say
+    (patience, self.say) = (min(timeout, .seconds(120)), say)
   }
 
   var isRecording: Bool {
@@ -52,7 +52,7 @@ public struct TrialHistory: Sendable {
         let code = (error as? LogToolError)?.kind.rawValue ?? (error as? APIStatus)?.code ?? 0
         guard code >= 503 || code == 429, deadline.map({ .now < $0 }) ?? true else { throw error }
         if deadline == nil { say("Waiting for the cluster: \(error)") }
-        deadline = deadline ?? .now + Self.patience
+        deadline = deadline ?? .now + patience
         try await Task.sleep(for: .milliseconds(500))
       }
     }

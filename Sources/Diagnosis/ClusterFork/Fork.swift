@@ -87,6 +87,22 @@ public struct Fork: Sendable {
     return fork
   }
 
+  /// Passes a new fork to `body`, and stops it afterwards.
+  public static func run<Value>(
+    _ state: PastState, options: ForkOptions = ForkOptions(), logger: Logger,
+    _ body: (Fork) async throws -> Value
+  ) async throws -> Value {
+    let fork = try await start(state, options: options, logger: logger)
+    do {
+      let value = try await body(fork)
+      await fork.stop()
+      return value
+    } catch {
+      await fork.stop()
+      throw error
+    }
+  }
+
   /// Waits until the components have nothing left to do, even after retrying what has failed.
   /// Work that waits for a time, such as a schedule, does not count.
   ///

@@ -54,8 +54,9 @@ public struct Reverter: Sendable {
 
   private func input(for request: RevertRequest) async throws -> RevertInput {
     var input = try await reader.input(for: request)
-    for index in input.subjects.indices where isUnattended && input.subjects[index].role == .named {
-      input.subjects[index].role = .member
+    for index in input.subjects.indices where isUnattended {
+      if input.subjects[index].role == .named { input.subjects[index].role = .member }
+      input.subjects[index].isWrittenBySystem = false
     }
     return input
   }

@@ -25,10 +25,13 @@ struct ProxiedWriteTests {
   }
 
   @Test func aDeletionAsksForADryRunInItsBody() throws {
-    let write = try #require(ProxiedWrite(.DELETE, uri: Self.maps + "/x"))
-    #expect(write.isDryRun(body: Array(#"{"dryRun": ["All"]}"#.utf8)))
-    #expect(write.isDryRun(body: Array("k8s\0".utf8) + [0x2a, 3] + Array("All".utf8)))
-    #expect(!write.isDryRun(body: Array("{}".utf8)) && !write.isDryRun(body: []))
+    var write = try #require(ProxiedWrite(.DELETE, uri: Self.maps + "/x"))
+    let bodies = [#"{"dryRun": ["All"]}"#, "k8s\0*\u{3}All", "{}", ""]
+    let results = bodies.map { body in
+      write.body = Array(body.utf8)
+      return write.isDryRun
+    }
+    #expect(results == [true, true, false, false])
   }
 
   @Test func notesSelectOnlyTheCommandsOwnVersions() throws {

@@ -1,8 +1,8 @@
-import ClusterChecks
 import JSONDocument
 import Testing
 
 @testable import ChangeTrial
+@testable import ClusterChecks
 
 struct RolloutTrackerTests {
   private static let db: Subject = Subject(
@@ -45,6 +45,26 @@ struct RolloutTrackerTests {
     let failed = workload("old", ready: 0) { $0.failure = "BackoffLimitExceeded" }
     #expect(failure(from: nil, to: failed) == 0)
     #expect(failure(from: failed, to: failed) == nil)
+  }
+
+  @Test func theSecondCrashOfReadyPodsCounts() {
+    func failures(before: Set<WorkloadProgress.Crash>, _ looks: (ready: Bool, crash: Int64?)...)
+      -> Int
+    {
+      var tracker = RolloutTracker()
+      for look in looks {
+        let now = workload("new", ready: 1) {
+          $0.readyPods = look.ready ? ["p"] : []
+          $0.crashes = Set([look.crash].compactMap { $0.map { .init(pod: "p", seconds: $0) } })
+        }
+        let old = workload("old", ready: 1) { $0.crashes = before }
+        tracker.observe([Rollout(before: old, now: now, isTouched: true)], at: 0)
+      }
+      return tracker.failures.count
+    }
+    #expect(failures(before: [], (true, nil), (false, 1), (true, 1), (true, 2)) == 1)
+    #expect(failures(before: [], (false, 1), (true, 1), (false, 2), (true, 2)) == 0)
+    #expect(failures(before: [.init(pod: "o", seconds: 0)], (true, nil), (true, 1), (true, 2)) == 0)
   }
 
   @Test func aGapExcusesOthersForAsLongAsItLasted() {

@@ -3,14 +3,15 @@
 
 The leader is killed every half minute, and the same user keeps editing each victim. A case's own proof of health is
 its verification. Needs root, and kubectl and containerd in PATH. The output of each case is kept in
-.build/reports/tries. It exits with 1 if a safe change is undone, another writer's edit is lost, an exit status
-is untrue, or, with the verification, fewer than 19 of 20 immediate outages are prevented or healed.
+.build/reports/tries. It exits with 1 if a safe change is undone, another writer's edit is lost, or an exit status
+is untrue. With the verification, each immediate outage must also be prevented or healed, unless no undo can heal it.
 """
 
 import argparse
 import collections
 import os
 import pathlib
+import re
 import signal
 import statistics
 import subprocess
@@ -32,7 +33,13 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 SETS = {"cases": CASES, "incidents": INCIDENTS, "symptoms": SYMPTOMS}
 CONCURRENCY = 10
 KILL_SECONDS = 30
-TARGET = 19 / 20
+# Their programs corrupt another program's data at once, which no undo of objects takes back. `try` must exit with 1.
+IRREVERSIBLE = {
+    "incidents-dropped-column",
+    "symptoms-cache-collision",
+    "symptoms-poison-pill",
+    "symptoms-staging-tests",
+}
 
 
 class Repeater(threading.Thread):
@@ -120,6 +127,13 @@ class Attempt(Trial):
         sys.stdout.flush()
 
 
+def kill_leader(testbed):
+    """Returns whether there was a leader. The supervisor starts it again."""
+    leader = re.search(r"(?m)^(\d+) .*\bleader\b", run([testbed.binary, "status"])[1])
+    command = f"{testbed.binary} server --config {testbed.directory}/cluster.conf --id {leader and leader[1]}"
+    return run(["pkill", "-KILL", "-xf", command])[0] == 0
+
+
 def outage_seconds(requests):
     """Returns the time from the first failed request to the first of those that all succeed; None without one."""
     failed = [index for index, (_, passed) in enumerate(requests) if not passed]
@@ -145,9 +159,10 @@ def report(results, verifies):
     failures = [f"{each['name']}: {each['error']}" for each in results if not each["proved"]]
     failures += [f"{each['name']}: a safe change was undone" for each in results if each.get("ending") == "undone"]
     failures += [f"{each['name']}: an edit was lost" for each in results if each.get("edit_lost")]
-    immediate = counts["immediate"]
-    if verifies and immediate["prevented"] + immediate["healed"] < TARGET * immediate.total():
-        failures.append("Fewer than 19 of 20 immediate outages were prevented or healed.")
+    for each in results:
+        expected = ["unhealed"] if each["name"] in IRREVERSIBLE else ["prevented", "healed"]
+        if verifies and each["proved"] and kind(each) == "immediate" and each["ending"] not in expected:
+            failures.append(f"{each['name']}: {each['ending']}")
     return failures
 
 
@@ -181,7 +196,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     with (
         Testbed(options.binary, str(out), configuration=ROOT / "cluster.conf") as testbed,
-        Repeater(KILL_SECONDS, lambda: run([options.binary, "cluster", "kill-leader"])[0] == 0) as kills,
+        Repeater(KILL_SECONDS, lambda: kill_leader(testbed)) as kills,
     ):
         pool = ThreadPoolExecutor(CONCURRENCY)
         try:
@@ -194,7 +209,10 @@ def main():
             run(["kubectl", "wait", "--for=delete", f"--timeout={LIMIT}s", *namespaces])
             results.append(Attempt(testbed, case, options).measure())
     print(f"Leaders killed: {sum(passed for _, passed in kills.results)}")
-    if failures := report(results, options.verify):
+    failures = report(results, options.verify)
+    if kills.results and not any(passed for _, passed in kills.results):
+        failures.append("No leader was killed.")
+    if failures:
         sys.exit("\n".join([*failures, f"See the output in {out}."]))
 
 

@@ -18,7 +18,7 @@ from Harness.cluster import Cluster
 from Harness.wait import until
 from kubelet import Kubelet
 from namespaces import Namespace
-from objects import definition, deployment, make, service
+from objects import definition, deployment, make, service, template
 from recording import Recording
 
 CLAIM = make(
@@ -145,15 +145,46 @@ class OnTaffrail(Scenarios, unittest.TestCase):
     def test_standard_input_reaches_both_runs(self):
         ns = self.namespace("piped")
         command = ("taffrail", "try", "-n", ns.name, "--for", "0s", "--", "kubectl", "create", "-f", "-")
-        self.cluster.output(*command, input=json.dumps(make("ConfigMap", "piped", data={"a": "b"})))
-        self.assertEqual(self.data(ns, "piped"), {"a": "b"})
+        self.cluster.output(*command, input=json.dumps(make("ConfigMap", "piped", data={"a": "b" * 200_000})))
+        self.assertEqual(self.data(ns, "piped"), {"a": "b" * 200_000})
+        script = 'read -r line; [ "$line" ]; kubectl create configmap read --from-literal "a=$line"'
+        self.cluster.output(*self.arguments(ns, [], script), input="typed\n")
+        self.assertEqual(self.data(ns, "read"), {"a": "typed"})
+
+    def test_a_job_that_fails_and_vanishes_or_replaces_a_finished_one_is_undone(self):
+        def job(name, **spec):
+            pod = template(name, restartPolicy="Never", schedulingGates=[{"name": "never"}])
+            return make("Job", name, {"template": pod} | spec)
+
+        ns = self.namespace("jobs", job("hook", activeDeadlineSeconds=1))
+        ns.do("wait job/hook --for condition=Failed")
+        brief = job("brief", activeDeadlineSeconds=1, ttlSecondsAfterFinished=0)
+        script = ns.script("create configmap new", brief, "wait job/brief --for delete")
+        self.assertIn("jobs/jobs/brief: has failed", self.attempt(ns, 2, flags=["--no-plan"], script=script))
+        self.attempt(ns, 2, flags=["--no-plan"], script=ns.script("delete job hook", job("hook")) + "\nfalse")
+        self.assertEqual(ns.list("jobs", "batch/v1"), [])
+
+    def test_a_write_that_the_plan_did_not_see_cannot_destroy_data(self):
+        store = deployment("db", kind="StatefulSet", replicas=1)
+        store["spec"] |= {
+            "volumeClaimTemplates": [CLAIM],
+            "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"},
+        }
+        ns = self.namespace("diverging", volume("kept"), store)
+        # A fork has no history.
+        script = (
+            ns.script("create configmap new") + "\nkubectl get --raw /apis/history.taffrail.dev/v1alpha1/moments/latest"
+        )
+        script += " || exit 0\n" + ns.script("scale statefulset db --replicas 0")
+        self.assertRegex(self.attempt(ns, 2, script=script), r"(?s)Plan: harmless.*would destroy data.*\nUndone: ")
+        self.assertNotIn("deletionTimestamp", ns.get("persistentvolumeclaims/data-db-0")["metadata"])
 
     def test_volume_data_is_never_destroyed(self):
         ns = self.namespace("volumes", volume("first"), CLAIM)
         until("the binding", lambda: ns.get("persistentvolumeclaims/data")["status"]["phase"] == "Bound")
         delete = "delete pvc data --wait=false"
         self.assertIn("without a loss of data", self.attempt(ns, 2, delete, flags=["--accept", "claimDeleted"]))
-        self.assertIn("can destroy volume data", self.attempt(ns, 1, delete, flags=["--no-plan"]))
+        self.assertIn("the command would destroy data", self.attempt(ns, 1, delete, flags=["--no-plan"]))
         self.assertNotIn("deletionTimestamp", ns.get("persistentvolumeclaims/data")["metadata"])
         new = [CLAIM | {"metadata": {"name": "new"}}, volume("second"), make("ConfigMap", "new")]
         self.assertRegex(self.attempt(ns, 2, new), r"loss of data.\n  persistentvolumeclaims/volumes/new: in an undo")
@@ -214,6 +245,14 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         output = self.attempt(ns, 1, "delete secret login", flags=[*flags, "--no-plan"])
         self.assertIn("you may not read its past values", output)
 
+    def test_a_user_who_may_only_patch_can_undo_a_patch_and_may_not_create(self):
+        ns = self.namespace("patcher", "create clusterrole patcher --verb create,patch --resource configmaps")
+        flags = ["--kubeconfig", ns.tenant("patcher", "taffrail:history-reader", "view")]
+        script = ns.script("""patch configmap notes -p '{"data": {"a": "bad", "c": "new"}}'""") + "\nfalse"
+        self.attempt(ns, 2, flags=[*flags, "--no-plan"], script=script)
+        self.assertEqual(self.data(ns), {"a": "1", "b": "1"})
+        self.assertIn("needs the permission to delete", self.attempt(ns, 2, "create configmap new", flags=flags))
+
     def test_revert_undoes_one_user(self):
         ns = self.namespace("agent")
         agent, start = f"--kubeconfig {ns.tenant('edit')} ", ns.get("configmaps")["metadata"]["resourceVersion"]
@@ -246,6 +285,14 @@ class OnUpstream(Scenarios, unittest.TestCase):
         self.assertIn("the recording lacks limitranges", self.attempt(ns, 2, make("LimitRange", "x", {"limits": []})))
         self.assertRegex(self.attempt(ns, 2, *steps, flags=["--no-plan"]), r"(?s)its values were not.*\nUndone: ")
         self.assertEqual((ns.get("secrets/login")["data"], ns.get("configmaps/new")["code"]), ({"a": "Yg=="}, 404))
+
+    def test_helm_without_secret_values_can_install_but_not_upgrade(self):
+        ns, chart = Namespace(self.cluster, "blind"), write_chart(self.cluster, "1.0.0")
+        install = f"helm install shop {chart} -n blind"
+        self.attempt(ns, 2, flags=["--no-plan"], script=install + "; false")
+        self.cluster.output(*install.split())
+        output = self.attempt(ns, 1, flags=["--no-plan"], script=f"helm upgrade shop {chart} -n blind --set version=2")
+        self.assertRegex(output, r"its values were not recorded.*Nothing was written")
 
     def test_revert_takes_audited_users_only(self):
         ns = self.namespace("audited")

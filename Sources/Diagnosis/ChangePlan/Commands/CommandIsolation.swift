@@ -36,14 +36,14 @@ public enum CommandIsolation {
           if let value, !value.isEmpty, !value.contains("$"), !contexts.contains(String(value)) {
             throw Violation(
               description: "\(name) would point the command at a real cluster, because \(value) is "
-                + "not a context of the forked one; select the cluster to fork with --kubeconfig "
+                + "not a context of the selected one; select the cluster with --kubeconfig "
                 + "or --context before `--`")
           }
         }
         if clusterFlags.contains(name) || (isKubectl && isServerShorthand(word)) {
           throw Violation(
             description: "\(isServerShorthand(word) ? "-s" : name) would point the command at a "
-              + "real cluster; remove it, and select the cluster to fork with --kubeconfig or "
+              + "real cluster; remove it, and select the cluster with --kubeconfig or "
               + "--context before `--`")
         }
         guard client == nil else { continue }

@@ -9,25 +9,32 @@ package struct ConfinedCommand: Sendable {
 
   package let process: ChildProcess
   private let sandbox: Sandbox?
+  private let input: RepeatableInput?
 
-  /// The first connection that the command was denied.
-  package var blocked: BlockedConnection? { sandbox?.blocked }
+  /// The reason why the command must be stopped, such as a blocked connection.
+  package var obstacle: String? {
+    sandbox?.blocked?.description
+      ?? (input?.isTruncated == true ? RepeatableInput.limitMessage : nil)
+  }
 
   /// The caller must call `stop`.
   ///
   /// - Parameters:
+  ///   - input: Nil for this process's own.
   ///   - server: The credentials for `port`.
   ///   - directory: A private directory for the command's kubeconfig and cache.
   package init(
-    _ command: [String], input: ChildProcess.Stream, contexts: ForkContexts, isolation: Isolation,
+    _ command: [String], input: RepeatableInput?, contexts: ForkContexts, isolation: Isolation,
     server: KubeConfiguration, port: Int, directory: String
   ) async throws {
     let kubeconfig = directory + "/command-kubeconfig"
     try AtomicFile.write(
       contexts.kubeconfig(for: server, port: port).text, to: kubeconfig, mode: 0o600)
-    if case .descriptor(let file) = input { lseek(file, 0, SEEK_SET) }
+    self.input = input
+    let descriptor = try input?.open()
+    defer { _ = descriptor.map(close) }
     let options = ChildProcess.Options(
-      input: input, output: .descriptor(STDERR_FILENO),
+      input: descriptor.map { .descriptor($0) } ?? .inherited, output: .descriptor(STDERR_FILENO),
       environment: CommandIsolation.overrides(
         of: ProcessInfo.processInfo.environment, kubeconfig: kubeconfig,
         cacheDirectory: directory + "/cache"), hasOwnSession: true)

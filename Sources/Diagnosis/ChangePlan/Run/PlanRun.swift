@@ -36,9 +36,8 @@ public struct PlanRun {
   ) async throws -> Value {
     var logger = Logger(label: "taffrail.plan") { StreamLogHandler.standardError(label: $0) }
     logger.logLevel = .critical
-    let fork = try await Fork.start(
-      past, options: ForkOptions(namespace: change.namespace ?? namespace), logger: logger)
-    do {
+    let options = ForkOptions(namespace: change.namespace ?? namespace)
+    return try await Fork.run(past, options: options, logger: logger) { fork in
       let run = PlanRun(fork, timeLimit: timeLimit.duration, timeLimitText: timeLimit.text)
       let (outcome, ending) =
         switch change.content {
@@ -52,12 +51,7 @@ public struct PlanRun {
       let report = PlanReport(
         Consequences(outcome), ending: ending, revision: past.revision,
         isolation: change.isolation, gate: gate)
-      let value = try await inspect(report, fork)
-      await fork.stop()
-      return value
-    } catch {
-      await fork.stop()
-      throw error
+      return try await inspect(report, fork)
     }
   }
 
@@ -81,7 +75,7 @@ public struct PlanRun {
 
   /// Runs a command against the fork. A blocked connection ends it.
   public func execute(
-    _ command: [String], input: ChildProcess.Stream = .inherited, contexts: ForkContexts,
+    _ command: [String], input: RepeatableInput? = nil, contexts: ForkContexts,
     isolation: Isolation
   ) async throws -> Result {
     let endpoint = try ForkEndpoint(forwardingTo: fork.configuration.port)
@@ -105,8 +99,8 @@ public struct PlanRun {
       await running.stop()
       throw error
     }
-    if let blocked = running.blocked {
-      result.ending = .failed(blocked.description)
+    if let obstacle = running.obstacle {
+      result.ending = .failed(obstacle)
     } else if result.ending == .completed, !endpoint.wasContacted {
       result.ending = .failed(
         "\(command[0]) never contacted the fork, so nothing was planned; make it use the "
@@ -126,7 +120,7 @@ public struct PlanRun {
     var observed = ContinuousClock.now
     while process.isRunning {
       try await Task.sleep(for: .milliseconds(10))
-      guard command.blocked == nil else { return (fork.outcome(), .stopped) }
+      guard command.obstacle == nil else { return (fork.outcome(), .stopped) }
       guard .now < deadline else {
         return (
           fork.outcome(),

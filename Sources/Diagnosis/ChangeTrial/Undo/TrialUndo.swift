@@ -31,21 +31,31 @@ struct TrialUndo: Sendable {
 
   /// Writes the former objects, and restarts the pods that hold undone values.
   ///
-  /// - Returns: One line for each reason why the undo is incomplete or will not last.
-  func run(_ changes: [Change]) async throws -> [String] {
+  /// - Returns: One line for each reason why the undo is incomplete or will not last, and whether it
+  ///   had anything to write.
+  func run(_ changes: [Change]) async throws -> (remainders: [String], hasWritten: Bool) {
     var (request, remainders) = (RevertRequest.undo(changes), [String]())
     var plan = try await plan(request)
     if !plan.dataLoss.isEmpty {
       remainders = plan.dataLoss.map { "\($0.reference): is kept, because it may hold data" }
-      request = .undo(Self.withoutStorageCreations(changes))
+      let objects = Dictionary(grouping: changes, by: \.event.key).sorted { $0.key < $1.key }
+      let harmless = try await harmless(among: objects.map(\.value)[...], isKnownToLose: true)
+      let left = Set(objects.map(\.key)).subtracting(harmless.map(\.event.key))
+        .subtracting(plan.dataLoss.map(\.reference.prefix))
+      remainders += left.sorted().compactMap(Subject.init).map {
+        "\($0): its undo would delete data"
+      }
+      guard !harmless.isEmpty else { return (remainders, false) }
+      request = .undo(harmless.sorted { $0.event.revision < $1.event.revision })
       plan = try await self.plan(request)
     }
+    let hasWritten = !plan.steps.isEmpty
     remainders += plan.healings.map { healing in
       "\(healing.owner) \(healing.effect)." + (healing.undo?.command.map { " Run: \($0)" } ?? "")
     }
     for attempt in 1...Self.maximumPlans {
       guard plan.dataLoss.isEmpty else {
-        return plan.dataLoss.map { "the undo was stopped, because it would destroy \($0)" }
+        return (plan.dataLoss.map { "the undo was stopped, because it would destroy \($0)" }, false)
       }
       for remark in plan.skipped + plan.tolerated where attempt == 1 { say("  \(remark)") }
       let failures = try await apply(plan)
@@ -55,18 +65,21 @@ struct TrialUndo: Sendable {
       }
       plan = try await self.plan(request)
     }
-    return try await remainders + restartStalePods(after: request) + differences(from: request)
+    remainders += try await restartStalePods(after: request) + differences(from: request)
+    return (remainders, hasWritten)
   }
 
-  /// Leaves out the writes to the claims, volumes and namespaces that the changes have created.
-  static func withoutStorageCreations(_ changes: [Change]) -> [Change] {
-    let created = changes.map(\.event).filter { event in
-      event.previousRevision == 0
-        && Subject(event.key)?.isOne(of: .persistentVolumeClaims, .persistentVolumes, .namespaces)
-          == true
-    }
-    let kept = Set(created.map(\.key))
-    return changes.filter { !kept.contains($0.event.key) }
+  /// Returns the writes of the objects whose undo destroys no data. It halves their number, so that a
+  /// few such objects cost a few forks.
+  private func harmless(among objects: ArraySlice<[Change]>, isKnownToLose: Bool = false)
+    async throws -> [Change]
+  {
+    let changes = objects.joined().sorted { $0.event.revision < $1.event.revision }
+    if !isKnownToLose, try await plan(.undo(changes)).dataLoss.isEmpty { return changes }
+    guard objects.count > 1 else { return [] }
+    let half = objects.count / 2
+    return try await harmless(among: objects.prefix(half))
+      + harmless(among: objects.dropFirst(half))
   }
 
   private func plan(_ request: RevertRequest) async throws -> RevertPlan {
@@ -114,8 +127,8 @@ struct TrialUndo: Sendable {
 
   private func differences(from request: RevertRequest) async throws -> [String] {
     try await history.read { source in
-      try await Self.reverter(source, client, cluster).compare(request).differences
-        .map(\.description)
+      let comparison = try await Self.reverter(source, client, cluster).compare(request)
+      return (comparison.differences + comparison.lastingDifferences).map(\.description)
     }
   }
 }

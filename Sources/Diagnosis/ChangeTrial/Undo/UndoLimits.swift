@@ -1,6 +1,7 @@
 import ChangePlan
 import ClusterChecks
 import Keyspace
+import KubernetesClient
 import KubernetesCore
 import LogHistory
 import LogRevert
@@ -10,50 +11,72 @@ import RecordedLog
 actor UndoLimits {
   private let history: TrialHistory
   private let start: Revision
-  /// The deletions whose effect on volumes a fork has shown.
-  private var plannedDeletions: Set<Subject> = []
+  private let permissions: UndoPermissions
+  private let data: DataGuard
   private var collections: [Subject: String?] = [:]
 
-  init(history: TrialHistory, start: Revision, plan: [PlannedWrite]) {
-    (self.history, self.start) = (history, start)
-    for write in plan where [.delete, .replace].contains(write.action) {
-      plannedDeletions.formUnion([write.subject, write.subject.collection])
-    }
+  init(for trial: Trial, client: HTTPSClient, start: Revision) {
+    (history, self.start, permissions) = (trial.history, start, UndoPermissions(client: client))
+    data = DataGuard(history: trial.history, start: start, present: trial.present)
   }
 
   /// Returns the reason against a write of the plan, with its object; nil if there is none.
   func obstacle(to write: PlannedWrite) async throws -> String? {
-    try await obstacle(to: write.subject, isCreation: write.action == .create)
+    let undone: [UndoPermissions.Write] =
+      switch write.action {
+      case .create: [.creation]
+      case .update: [.update]
+      case .delete: [.deletion]
+      case .replace: [.deletion, .creation]
+      case .deletePods: []
+      }
+    for each in undone {
+      if let reason = try await obstacle(to: each, of: write.subject) { return reason }
+    }
+    return nil
   }
 
   /// Returns the reason against a request, with its object; nil if there is none.
   func obstacle(to write: ProxiedWrite) async throws -> String? {
     let (subject, target) = (write.subject, write.target)
-    if let reason = try await obstacle(to: subject, isCreation: write.isCreation) { return reason }
+    let kind: UndoPermissions.Write =
+      write.isCreation ? .creation : write.isDeletion ? .deletion : .update
+    // Controllers replace their pods.
+    if kind != .deletion || !subject.isOne(of: .pods),
+      let reason = try await obstacle(to: kind, of: subject)
+    {
+      return reason
+    }
+    // Helm updates the earlier record only after it has changed the release's objects.
+    if write.continuesRelease, let reason = try await obstacle(to: .update, of: subject) {
+      return reason
+    }
     if !target.group.isEmpty, try await isAggregated("\(target.version).\(target.group)") {
       return "\(subject) is served by an aggregated API, whose objects have no history"
     }
-    guard write.isDeletion, !plannedDeletions.contains(subject),
-      subject.isOne(of: .persistentVolumeClaims, .persistentVolumes, .namespaces),
-      try await subject.name.isEmpty ? true : former(subject) != nil
-    else { return nil }
-    return "deleting \(subject) can destroy volume data, and no plan has shown that it does not"
+    return try await data.loss(through: write)
   }
 
-  private func obstacle(to subject: Subject, isCreation: Bool) async throws -> String? {
+  private func obstacle(to write: UndoPermissions.Write, of subject: Subject) async throws
+    -> String?
+  {
     if collections[subject.collection] == nil {
       collections[subject.collection] = .some(try await gap(in: subject.collection))
     }
-    if let gap = collections[subject.collection] ?? nil {
-      return "\(subject) could not be restored: \(gap)"
+    var reason = collections[subject.collection] ?? nil
+    if reason == nil, subject.isOne(of: .secrets), write != .creation {
+      var query = ObjectQuery(revision: start, resource: "secrets", namespace: subject.namespace)
+      query.limit = 1
+      let version =
+        try await subject.name.isEmpty
+        ? history.kept().objects(query).objects.first : former(subject)
+      reason = version?.withheldReason
     }
-    guard subject.isOne(of: .secrets), !isCreation else { return nil }
-    var query = ObjectQuery(revision: start, resource: "secrets", namespace: subject.namespace)
-    query.limit = 1
-    let version =
-      try await subject.name.isEmpty
-      ? history.kept().objects(query).objects.first : former(subject)
-    return version?.withheldReason.map { "\(subject) could not be restored: \($0)" }
+    if reason == nil, let verb = try await permissions.missingVerb(toUndo: write, of: subject) {
+      reason = "that needs the permission to \(verb) \(subject.resource)"
+    }
+    let name = subject.name.isEmpty ? "one of the \(subject.resource)" : subject.description
+    return reason.map { "\(name) could not be restored: \($0)" }
   }
 
   private func gap(in collection: Subject) async throws -> String? {
@@ -68,7 +91,7 @@ actor UndoLimits {
       }
     }
     if let only = source.restrictedNamespace, only != namespace {
-      return "you may read only the history of one namespace, here \(only); select it with -n"
+      return "you may not read the whole cluster's history, so only namespace \(only) can be undone"
     }
     var query = ObjectQuery(resource: collection.resource, namespace: namespace)
     (query.limit, query.fields) = (1, ["metadata.uid"])

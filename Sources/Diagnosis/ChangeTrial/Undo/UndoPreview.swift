@@ -14,9 +14,9 @@ struct UndoPreview: Sendable {
   private(set) var ownerWarnings: [String] = []
 
   init(of report: PlanReport, in fork: Fork, cluster: CommandTarget) async throws {
-    losses = report.consequences.findings.filter {
-      $0.kind.has(.destroysData) && [.harm, .unknown].contains($0.severity)
-    }.map { "\($0.subject): \($0.message)" }
+    losses = report.consequences.findings.filter(\.isLossOfData).map {
+      "\($0.subject): \($0.message)"
+    }
     guard losses.isEmpty else { return }
     let history = fork.history()
     var changes: [Change] = []
@@ -31,7 +31,7 @@ struct UndoPreview: Sendable {
     let plan = try await TrialUndo.reverter(history, client, cluster).plan(
       .undo(changes), overwrites: false)
     losses = plan.dataLoss.map { "\($0.reference): in an undo, \($0.text)" }
-    remainders = plan.skipped.map(\.description)
+    remainders = (plan.skipped + plan.lastingDifferences).map(\.description)
     ownerWarnings = try await Self.ownerWarnings(about: changes, in: history, cluster: cluster)
   }
 

@@ -46,6 +46,10 @@ struct HarmObserver {
   /// Whether each fault whose cause was searched is the change's.
   private var blame: [Finding.Identity: Bool] = [:]
   private var distantSearches: Int = 0
+  /// The Jobs that the change has written, until they are gone.
+  private var jobs: Set<Subject> = []
+  /// The failures of those that are gone.
+  private var vanished: [Finding] = []
 
   /// Reads the present as the state before the change.
   init(reading source: any LogSource, gate: FindingGate) async throws {
@@ -62,13 +66,20 @@ struct HarmObserver {
   }
 
   /// - Parameter accepted: The findings of the plan that the user has accepted.
-  mutating func watch(_ writes: [LoggedEvent], accepted: [Finding]) {
-    (written, revisions) = (Set(writes.compactMap { Subject($0.key) }), Set(writes.map(\.revision)))
+  mutating func watch(_ writes: TrialWrites.Found, accepted: [Finding]) {
+    written = Set(writes.events.compactMap { Subject($0.key) } + writes.missing)
+    revisions = Set(writes.events.map(\.revision))
+    let last = Dictionary(writes.events.map { ($0.key, $0) }) { $1 }.values
+    jobs = Set(last.filter { !$0.isDeletion }.compactMap { Subject($0.key) }).filter {
+      $0.isOne(of: .jobs) && before.progress(of: [$0])[$0]?.failure == nil
+    }
     waived = Set(accepted.filter { $0.blocksCompletion && $0.kind.has(.stallsFork) }.map(\.subject))
   }
 
   /// Awaits the rollouts anew, as those of an undo.
-  mutating func restartRollouts() { (rollouts, scopeExpiry) = (RolloutTracker(), .now) }
+  mutating func restartRollouts() {
+    (rollouts, scopeExpiry, jobs, vanished) = (RolloutTracker(), .now, [], [])
+  }
 
   /// - Parameter time: The milliseconds since the watch began.
   mutating func observe(_ source: any LogSource, at time: Int64) async throws -> Observation {
@@ -88,7 +99,10 @@ struct HarmObserver {
     let lasting = Set(follower.open.flatMap(\.findings).map(\.identity))
     let roots = Set(follower.open.map(\.root.identity))
     let fresh = present.failing.filter(isNew).sorted(by: Finding.isOrdered)
-    let failures = rollouts.failures.filter { gate.fails(on: accepting($0, in: present.state)) }
+    try await readVanishedJobs(besides: workloads, in: source)
+    let failures = (rollouts.failures + vanished).filter {
+      gate.fails(on: accepting($0, in: present.state))
+    }
     let due = failures + fresh.filter { lasting.contains($0.identity) && follower.counts($0) }
     var observation = Observation()
     let distant = due.filter { !scope.includes($0) && roots.contains($0.identity) }
@@ -129,6 +143,21 @@ struct HarmObserver {
     }
   }
 
+  /// A Job with a short `ttlSecondsAfterFinished` can fail and go between two looks.
+  private mutating func readVanishedJobs(
+    besides workloads: [Subject: Rollout], in source: any LogSource
+  ) async throws {
+    for job in jobs where workloads[job] == nil {
+      let last = try await source.lastChange(of: job.key, notAfter: .max)
+      var object = last?.event.object ?? last?.previous?.object
+      object?.meta.deletionTimestamp = nil
+      if let failure = WorkloadCounts(object, as: job)?.failure {
+        vanished.append(Finding(.harm, .jobFailed, job, "has failed: \(failure)"))
+      }
+      jobs.remove(job)
+    }
+  }
+
   private func accepting(_ finding: Finding, in state: ClusterState) -> Finding {
     var finding = finding
     finding.accept(byAnnotationOf: state.object(finding.subject))
@@ -160,7 +189,9 @@ struct HarmObserver {
     if causes.contains(where: { revisions.contains($0.revision) }) {
       blame[finding.identity] = true
     }
-    let isShared = Subject(cause.key).map(written.contains) == true && answer.verdict != .proven
+    let isShared =
+      answer.verdict != .proven && Subject(cause.key).map(written.contains) == true
+      && answer.suspects.contains { revisions.contains($0.change.event.revision) }
     guard isNear, cause.revision > start, cause.isExternal, cause.program != "taffrail-revert",
       !isShared, !causes.contains(where: { revisions.contains($0.revision) })
     else { return [] }

@@ -37,21 +37,22 @@ struct RolloutTracker: Sendable {
 
   /// The workloads whose rollouts have not ended, sorted.
   private(set) var inProgress: [WorkloadProgress] = []
-  /// The Jobs that have failed, and the workloads whose pods take too long.
+  /// The Jobs that have failed, and the workloads whose pods take too long or keep crashing.
   private(set) var failures: [Finding] = []
   /// The workloads that have had a gap so recently that their callers may still fail.
   private(set) var gaps: Set<Subject> = []
   /// Whether one of those served before the change.
   private(set) var interruptsService: Bool = false
   private var entries: [Subject: Entry] = [:]
+  private var crashes: CrashTally = CrashTally()
 
   mutating func observe(_ rollouts: [Rollout], at time: Int64) {
     inProgress = []
     failures = rollouts.filter { $0.before?.failure == nil }.compactMap { rollout in
       rollout.now.failure.map {
-        Finding(.harm, .jobFailed, rollout.now.subject, "a Job has failed: \($0)")
+        Finding(.harm, .jobFailed, rollout.now.subject, "has failed: \($0)")
       }
-    }.sorted(by: Finding.isOrdered)
+    }
     for rollout in rollouts.filter(\.isChanged).sorted(by: { $0.now.subject < $1.now.subject }) {
       var entry = entries[rollout.now.subject] ?? Entry(hadReadyPods: rollout.hadReadyPods)
       observe(rollout, &entry, at: time)
@@ -59,6 +60,10 @@ struct RolloutTracker: Sendable {
     }
     let recent = entries.filter { $0.value.excuseEnd > time }
     (gaps, interruptsService) = (Set(recent.keys), recent.values.contains(where: \.hadReadyPods))
+    crashes.observe(rollouts, gaps: gaps)
+    let present = Set(rollouts.map(\.now.subject))
+    failures += crashes.failures.filter { present.contains($0.subject) }
+    failures.sort(by: Finding.isOrdered)
   }
 
   private mutating func observe(_ rollout: Rollout, _ entry: inout Entry, at time: Int64) {

@@ -19,7 +19,11 @@ struct ProxiedWrite: Sendable {
   /// The field `dryRun` of DeleteOptions in protobuf.
   private static let protobufDryRun: [UInt8] = [0x2a, 3] + Array("All".utf8)
 
+  let method: HTTPMethod
+  let uri: String
   let target: RequestTarget
+  var contentType: String = "application/json"
+  var body: [UInt8] = []
 
   /// Fails for a read, a review, an Event and a dry run.
   init?(_ method: HTTPMethod, uri: String) {
@@ -27,7 +31,7 @@ struct ProxiedWrite: Sendable {
       Self.storingSubresources.contains(target.subresource), !target.isDryRun,
       !Self.reviewGroups.contains(target.group), target.resource != "events"
     else { return nil }
-    self.target = target
+    (self.method, self.uri, self.target) = (method, uri, target)
   }
 
   var resource: GroupVersionResource {
@@ -38,8 +42,15 @@ struct ProxiedWrite: Sendable {
   var isDeletion: Bool { target.verb.hasPrefix("delete") || target.subresource == "eviction" }
   var isCreation: Bool { target.verb == "create" && target.name.isEmpty }
 
+  /// Whether it creates a later revision of a Helm release. The name is the same text in protobuf.
+  var continuesRelease: Bool {
+    isCreation && subject.isOne(of: .secrets)
+      && String(decoding: body.prefix(4_096) + body.suffix(4_096), as: UTF8.self)
+        .contains(/sh\.helm\.release\.v1\.[a-z0-9.-]+\.v([2-9]|1[0-9])/)
+  }
+
   /// Whether the options in the body of a deletion or an eviction ask for a dry run.
-  func isDryRun(body: [UInt8]) -> Bool {
+  var isDryRun: Bool {
     guard isDeletion else { return false }
     guard let json = try? JSONValue(parsing: body) else {
       return body.firstRange(of: Self.protobufDryRun) != nil

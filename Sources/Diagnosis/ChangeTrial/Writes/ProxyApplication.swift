@@ -43,9 +43,11 @@ final class ProxyApplication: HTTPApplication {
       guard application.admits(head) else { return ProxyApplication.unauthorized }
       application.state.withLock { $0.wasContacted = true }
       if let streamed { return await application.relay(head, streamed.body) }
-      guard let write else { return application.response(to: .malformed) }
+      guard var write else { return application.response(to: .malformed) }
+      write.body = Array(body.readableBytesView)
+      write.contentType = head.headers.first(name: "content-type") ?? write.contentType
       // A write that was sent must be noted, also if the command has gone.
-      return await Task { await application.perform(write, head, body) }.value
+      return await Task { [write] in await application.perform(write, head, body) }.value
     }
   }
 
@@ -127,7 +129,7 @@ final class ProxyApplication: HTTPApplication {
     }
     defer { state.withLock { $0.writesInFlight -= 1 } }
     guard isOpen else { return Self.failure(403, "Forbidden", "the command of `try` has ended") }
-    let isReal = !write.isDryRun(body: Array(body.readableBytesView))
+    let isReal = !write.isDryRun
     var previous: UInt64?
     do {
       if isReal, let reason = try await limits.obstacle(to: write) {
@@ -163,7 +165,7 @@ final class ProxyApplication: HTTPApplication {
     head.headers.replaceOrAdd(name: "Content-Length", value: String(bodyBytes))
     head.headers.replaceOrAdd(name: "Kubectl-Session", value: writes.session)
     head.headers.replaceOrAdd(name: "Kubectl-Command", value: "taffrail try")
-    if writes.needsNotes { head.headers.replaceOrAdd(name: "Accept", value: "application/json") }
+    head.headers.replaceOrAdd(name: "Accept", value: "application/json")
     return head
   }
 

@@ -30,16 +30,15 @@ final class TrialWrites: Sendable {
     (self.start, self.needsNotes) = (start, needsNotes)
   }
 
-  func note(_ writes: [NotedWrite]) {
-    if needsNotes { notes.withLock { $0 += writes } }
-  }
+  func note(_ writes: [NotedWrite]) { notes.withLock { $0 += writes } }
 
   func find(in source: any LogSource) async throws -> Found {
-    guard needsNotes else {
-      return Found(
-        events: try await WriteSelection.session(session).events(in: source, after: start))
-    }
     let noted = notes.withLock { $0 }
+    guard needsNotes else {
+      let events = try await WriteSelection.session(session).events(in: source, after: start)
+      if events.isEmpty { try await requireNoEffect(of: noted, in: source) }
+      return Found(events: events)
+    }
     guard !noted.isEmpty else { return Found() }
     var query = ChangeQuery(after: start, limit: ChangeQuery.maximumLimit)
     query.filter.resources = Set(noted.map(\.subject.resource))
@@ -49,6 +48,21 @@ final class TrialWrites: Sendable {
       return true
     }
     return Self.match(noted, among: recorded)
+  }
+
+  /// Throws if a write has reached the log without its session, as through a gateway.
+  private func requireNoEffect(of noted: [NotedWrite], in source: any LogSource) async throws {
+    for write in noted where write.effect != .unknown {
+      var revision = Revision.max
+      if case .stored(let version) = write.effect { revision = version }
+      guard
+        let event = try await source.lastChange(of: write.subject.key, notAfter: revision)?.event,
+        event.revision > start, event.session == nil, event.isExternal || event.isDeletion
+      else { continue }
+      throw LogToolError(
+        "\(write.subject) was written at revision \(event.revision) without the header "
+          + "Kubectl-Session, so the change cannot be told from others; let any gateway pass it on")
+    }
   }
 
   static func match(_ noted: [NotedWrite], among recorded: [Key: [LoggedEvent]]) -> Found {

@@ -4,14 +4,25 @@ import KubernetesCore
 /// The state of one workload's pods, as far as a rollout depends on it. Pods on lost nodes count
 /// neither as ready nor as wanted.
 package struct WorkloadProgress: Sendable, Equatable {
+  /// The end of a container that had run for some seconds.
+  package struct Crash: Sendable, Hashable {
+    /// The UID.
+    package var pod: String
+    package var seconds: Int64
+  }
+
   package var subject: Subject
   package var template: JSONValue = .null
   package var desired: Int64 = 1
   package var ready: Int64 = 0
   /// Whether all its pods are current and ready, or a Job has ended.
   package var isComplete: Bool = false
-  /// The message of a Job that has failed; for a CronJob, that of its last Job that has ended.
+  /// The message of a Job or pod that has failed; for a CronJob, that of its last Job that ended.
   package var failure: String?
+  /// By UID.
+  package var readyPods: Set<String> = []
+  /// Those of the last ten minutes.
+  package var crashes: Set<Crash> = []
   /// Whether a pod crashes or cannot start.
   package var hasFailingPod: Bool = false
   /// Whether its controller has yet to see the spec, or a pod has yet to run.
@@ -52,6 +63,12 @@ extension StateReader {
       progress.isComplete = counts.desired == 0
       return progress
     }
+    if subject.isOne(of: .pods), object.meta.controller == nil, CoreV1.Pod(object).isTerminal {
+      let status = CoreV1.Pod(object).status
+      (progress.template, progress.isComplete) = (.string(object.meta.uid), true)
+      if status.phase == "Failed" { progress.failure = "its phase is Failed" }
+      return progress
+    }
     guard let workload = podSource(subject) else { return nil }
     let (all, spec) = (allPods(of: workload, includesTerminating: false), workload.spec)
     let pods = all.filter { stage(ofNode: $0.spec.nodeName) != .lost }
@@ -59,6 +76,8 @@ extension StateReader {
     progress.template = workload.isPod ? .string(object.meta.uid) : workload.template.json
     progress.desired = (counts?.desired ?? 1) - Int64(all.count - pods.count)
     progress.ready = Int64(pods.count(where: \.isReady))
+    progress.readyPods = Set(pods.filter(\.isReady).map(\.metadata.uid))
+    progress.crashes = Set(pods.flatMap(\.crashes).filter { state.time.seconds - $0.seconds < 600 })
     progress.isComplete = counts?.isSettled != false && progress.ready >= progress.desired
     progress.hasFailingPod = pods.contains { $0.failure != nil }
     progress.isPreparing =
@@ -86,6 +105,18 @@ extension StateReader {
 }
 
 extension CoreV1.Pod {
+  fileprivate var crashes: [WorkloadProgress.Crash] {
+    guard spec.restartPolicy == "Always" else { return [] }
+    let ends = status.containerStatuses.flatMap { [$0.state.terminated, $0.lastState.terminated] }
+    return ends.compactMap { end in
+      // A shorter run is a failed start, which the checks report once it repeats.
+      guard let start = end.startedAt?.seconds, let stop = end.finishedAt?.seconds,
+        stop - start >= 5
+      else { return nil }
+      return WorkloadProgress.Crash(pod: metadata.uid, seconds: stop)
+    }
+  }
+
   fileprivate var warmUpSeconds: Int64? {
     guard isReady, let since = condition("Ready")?.lastTransitionTime,
       let start = status.containerStatuses.compactMap(\.state.running.startedAt?.seconds).min()

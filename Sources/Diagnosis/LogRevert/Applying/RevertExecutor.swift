@@ -152,12 +152,13 @@ public struct RevertExecutor: Sendable {
     guard !step.managers.isEmpty else { return }
     do {
       try await retryingStaleVersions {
-        guard var object = try await get(step.reference, resource),
-          let entries = FieldOwnership.restoring(step.managers, in: object)
+        guard let present = try await get(step.reference, resource),
+          let entries = FieldOwnership.restoring(step.managers, in: present)
         else { return }
+        var object = present
         object.set(.array(entries), at: "metadata", "managedFields")
-        _ = try await client.update(
-          resource, namespace: step.reference.namespace, name: object.meta.name, object: object)
+        try await client.replace(
+          present, with: object, as: resource, namespace: step.reference.namespace)
       }
     } catch let error as APIStatus {
       report("\(step.reference): its field managers are not restored: \(error.text(for: step))")
@@ -264,8 +265,7 @@ public struct RevertExecutor: Sendable {
           text: "\(RevertPlanner.list(merge.conflicts)) changed after the plan was made")
       }
       _ = try await releasingTakenAddresses(of: merge.result, reference) {
-        try await client.update(
-          resource, namespace: reference.namespace, name: present.meta.name, object: $0)
+        try await client.replace(present, with: $0, as: resource, namespace: reference.namespace)
       }
     }
   }

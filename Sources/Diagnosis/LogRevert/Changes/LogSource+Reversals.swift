@@ -4,7 +4,7 @@ import KubernetesCore
 import LogHistory
 
 extension LogSource {
-  /// Returns the last write of each object whose update another writer has wholly taken back.
+  /// Returns the present version of each object whose update another writer has wholly taken back.
   ///
   /// - Parameter changes: Oldest first, with their values.
   package func reversals(of changes: [Change]) async throws -> [LoggedEvent] {

@@ -28,11 +28,16 @@ struct NetWrite {
     before = writes.last?.before
     var (keeping, discarded): (JSONValue?, [String]) = (before, [])
     // Undoing each write on its own keeps the changes that other clients made in between.
-    for write in writes.dropLast().reversed() {
+    var isShared = false
+    for (write, next) in zip(writes, writes.dropFirst()).reversed() {
+      // Redacted values can differ between two copies of one version.
+      isShared = isShared || write.after != next.before && !Self.isSame(write.after, next.before)
       switch (write.before, live(write.after), before) {
       case (let old?, let new?, let undone?) where new.meta.uid == undone.meta.uid:
-        discarded +=
-          ThreeWayMerge(base: fields(new), target: fields(old), current: fields(undone)).conflicts
+        if isShared {
+          discarded +=
+            ThreeWayMerge(base: fields(new), target: fields(old), current: fields(undone)).conflicts
+        }
         before = ThreeWayMerge(base: new, target: old, current: undone).result
         keeping = keeping.map {
           ThreeWayMerge(base: new, target: old, current: $0, keepsCurrent: true).result
@@ -41,7 +46,7 @@ struct NetWrite {
         let present = undone.map { Manifest.content(of: $0, resource: resource) }
         let written = new.map { Manifest.content(of: $0, resource: resource) }
         // An object that is gone again takes nothing with it.
-        if let present, after != nil {
+        if let present, after != nil, isShared {
           discarded += ObjectDiff.changes(
             from: Regeneration.keepingComputedFields(of: present, in: written ?? [:]), to: present
           ).map(\.path)
@@ -51,5 +56,10 @@ struct NetWrite {
     }
     guard !discarded.isEmpty else { return }
     interference = Interference(fields: Set(discarded).sorted(), before: keeping)
+  }
+
+  private static func isSame(_ left: JSONValue?, _ right: JSONValue?) -> Bool {
+    let version = left?.meta.resourceVersion ?? ""
+    return !version.isEmpty && version == right?.meta.resourceVersion
   }
 }

@@ -12,6 +12,11 @@ extension RevertPlan {
       + conflicts + skipped
   }
 
+  /// The differences in `tolerated` that concern more than finished work.
+  package var lastingDifferences: [Remark] {
+    tolerated.filter { !FinishedWork.resources.contains($0.reference.resource) }
+  }
+
   private static func difference(behind step: Step) -> String {
     switch step.action {
     case .create: return "is missing"

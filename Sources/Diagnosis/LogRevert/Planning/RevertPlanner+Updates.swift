@@ -39,6 +39,13 @@ extension RevertPlanner {
   /// Gives an existing object the content of `target`.
   mutating func restore(_ subject: RevertSubject, _ target: JSONValue, over current: JSONValue) {
     guard canWrite(subject, target), hasOneVersion(subject, [target, current]) else { return }
+    // A hook that has replaced a finished Job goes, unless it has succeeded too.
+    if target.meta.uid != current.meta.uid, hasFinished(subject), isAsWritten(subject),
+      FinishedWork.result(of: current, resource: subject.reference.resource) != .succeeded
+    {
+      plan.steps.append(step(subject, .delete(current)))
+      return tolerate(subject, "its former version had finished, and is not created again")
+    }
     let present = subject.content(current)
     var desired = Regeneration.keepingComputedFields(of: present, in: subject.content(target))
     if let replicas = current.at("spec", "replicas"), replicas != 0, isAutoscaled(current),

@@ -30,17 +30,11 @@ struct Rehearsal: Sendable {
   static func withFork<Value>(
     of state: PastState, logger: Logger, _ body: (Fork, HTTPSClient) async throws -> Value
   ) async throws -> Value {
-    let fork = try await Fork.start(state, options: ForkOptions(), logger: logger)
-    do {
+    try await Fork.run(state, logger: logger) { fork in
       let client = try HTTPSClient(
         configuration: fork.configuration, options: .init(userAgent: RevertExecutor.userAgent))
       defer { client.shutDown() }
-      let value = try await body(fork, client)
-      await fork.stop()
-      return value
-    } catch {
-      await fork.stop()
-      throw error
+      return try await body(fork, client)
     }
   }
 

@@ -31,7 +31,7 @@ extension RevertReader {
       subject.role = writes.count == 1 ? .named : .member
       let first = changes[0].event
       subject.isWrittenBySystem =
-        first.provenance.user.hasPrefix("system:")
+        first.provenance.user.hasPrefix("system:") && first.session == nil
         || first.evidence != nil && (!first.isExternal || first.hasInferredCause)
       try await requireRecorded(reference, at: first.revision)
       guard first.evidence?.sighting != .existing else {

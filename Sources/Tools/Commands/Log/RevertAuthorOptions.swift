@@ -34,7 +34,13 @@ struct RevertAuthorOptions: ParsableArguments {
     -> RevertTargetOptions.Resolved
   {
     var start: Revision = 0
-    if let time { start = try await Position.resolve(time, in: log.source).revision }
+    do {
+      if let time { start = try await Position.resolve(time, in: log.source).revision }
+    } catch let error as LogToolError where error.kind == .compacted {
+      // A time before the cluster's creation misses nothing.
+      let oldest = try await log.source.moment(.latest).retained.lowerBound
+      guard oldest <= 1, log.source.recording == nil else { throw error }
+    }
     let since = "after revision \(start)" + (namespace.map { " in namespace \($0)" } ?? "")
     var (selection, subject) = (WriteSelection.user(user ?? ""), "of \(user ?? "") \(since)")
     if let session { (selection, subject) = (.session(session), "of session \(session) \(since)") }

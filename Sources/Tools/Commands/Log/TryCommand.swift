@@ -5,7 +5,6 @@ import ChangeTrial
 import Foundation
 import KubernetesClient
 import LogTools
-import PastCluster
 import RecordedLog
 
 /// `taffrail try`.
@@ -25,8 +24,8 @@ struct TryCommand: AsyncParsableCommand {
       harmed, the command fails or the verification fails, it reverts those writes and no others. \
       It never overwrites a later edit, destroys volume data or asks a question.
 
-      Exits with 0 if the change is kept. Exits with 2 if it was stopped before its first write, \
-      or was undone and the recovery was checked, and with 1 otherwise. An interruption leaves the \
+      Exits with 0 if the change is kept. Exits with 2 if the plan has stopped it, or if it was \
+      undone and the recovery was checked, and with 1 otherwise. An interruption leaves the \
       change as it is, and prints the command that undoes it.
 
       On another cluster than Taffrail, --data names the directory of a running recorder.
@@ -74,22 +73,19 @@ struct TryCommand: AsyncParsableCommand {
     let gate = try accepted.gate(threshold: failOn)
     let (history, kubeconfig) = try await open(say: say)
     var change = try await proposal.change(on: kubeconfig, context: log.cluster.context)
-    if !noPlan { try change.makeInputRepeatable() }
+    if !noPlan, change.isolation != nil { change.input = RepeatableInput() }
     let settings = try Trial.Settings(
       duration: ChangeOptions.duration(duration, of: "--for", mayBeZero: true),
       timeout: (ChangeOptions.duration(timeout, of: "--timeout"), timeout), gate: gate,
       verification: verify.map { Verification($0, cluster: kubeconfig) },
       cluster: CommandTarget(kubeconfig))
     let trial = Trial(
-      change, settings: settings, history: history, kubeconfig: kubeconfig, say: say)
-    let state: @Sendable () async throws -> PastState = {
-      let past = try await StateOptions.present(of: kubeconfig, scope: proposal.namespace)
-      for note in past.notes { say(note) }
-      return past
-    }
+      change, settings: settings, history: history, kubeconfig: kubeconfig,
+      present: { try await StateOptions.present(of: kubeconfig, scope: proposal.namespace) },
+      say: say)
     Signals.stopOnHangup()
     let task = await Signals.interruptibleTask {
-      let ending = try await trial.run(planningOn: noPlan ? nil : state)
+      let ending = try await trial.run(plans: !noPlan)
       if ending != .kept { throw ExitCode(ending.rawValue) }
     }
     do { try await task.value } catch  where task.isCancelled && !(error is ExitCode) {
@@ -100,11 +96,12 @@ struct TryCommand: AsyncParsableCommand {
   private func open(say: @escaping @Sendable (String) -> Void) async throws
     -> (TrialHistory, KubeConfiguration)
   {
+    let limit = try ChangeOptions.duration(timeout, of: "--timeout")
     let opened = try await log.open(showsSecrets: true, namespace: proposal.namespace)
     if opened.source.recording != nil {
       let kubeconfig = try ClusterTarget.load(
         kubeconfig: log.cluster.kubeconfig, context: log.cluster.context)
-      return (TrialHistory(opened.source, say: say), kubeconfig)
+      return (TrialHistory(opened.source, timeout: limit, say: say), kubeconfig)
     }
     guard let kubeconfig = opened.kubeconfig else {
       throw LogToolError("this cluster has no kubeconfig on this machine; pass --kubeconfig")
@@ -115,6 +112,6 @@ struct TryCommand: AsyncParsableCommand {
       ? opened.source
       : try await LogOptions.connect(kubeconfig, showsSecrets: true, namespace: proposal.namespace)
         .source
-    return (TrialHistory(source, say: say), kubeconfig)
+    return (TrialHistory(source, timeout: limit, say: say), kubeconfig)
   }
 }
