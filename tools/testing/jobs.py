@@ -19,7 +19,7 @@ ALONE = re.compile(r"\.CausesInWordsTests")
 # The longest jobs start first, in this order, so that the run does not end with one of them alone.
 LONGEST = """
     DamagedHost SharedCluster KubeletTwin ControllerTwin MultiHost Identity KubectlTour Plugin HostRecovery
-    EventStore ContinuousBackup ReleaseCompatibility ReleaseOutput PastState
+    Try EventStore ContinuousBackup ReleaseCompatibility ReleaseOutput PastState
 """.split()
 
 

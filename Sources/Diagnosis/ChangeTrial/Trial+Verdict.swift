@@ -53,6 +53,7 @@ extension Trial {
       ProxyApplication(client: client, writes: writes, limits: limits),
       namespace: change.namespace ?? kubeconfig.namespace)
     let began = ContinuousClock.now
+    var isReverted = false
     do {
       let failure = try await make(through: proxy, announcing: writes, to: announcer)
       let (found, changes) = try await read(writes)
@@ -75,9 +76,11 @@ extension Trial {
       }
       guard hasWritten || remainders.isEmpty else {
         report("Not undone:", remainders)
+        say("Nothing was reverted. `taffrail check` and `taffrail why` show the faults.")
         return .unresolved
       }
-      observer.restartRollouts()
+      isReverted = remainders.isEmpty
+      observer.beginRecovery()
       say("Checking the recovery.")
       // The back-off of a crashing container is at most as long as its failure has lasted.
       let patience = min(max(Self.recoveryPatience, .now - began), settings.timeout.duration)
@@ -87,6 +90,10 @@ extension Trial {
       let found = try? await Task { try await writes.find(in: history.kept()) }.value
       announcer.announce(found.flatMap(writes.selection))
       say(Task.isCancelled ? "Interrupted." : "Failed: \(error)")
+      guard !isReverted else {
+        say("The change is reverted, but the recovery is not checked; run `taffrail check`.")
+        return .unresolved
+      }
       say(
         announcer.command.map {
           "The change may be in effect, and is not checked. To undo it: \($0)"
@@ -148,6 +155,9 @@ extension Trial {
   private func keep(_ changes: [Change], _ result: TrialWatch.Result) async throws -> Ending {
     if !result.earlier.isEmpty {
       report("Failing as before the change:", TrialWatch.lines(of: result.earlier))
+    }
+    if result.isolatedFailures > 0 {
+      say("Warning: \(counted(result.isolatedFailures, "single run")) of the verification failed.")
     }
     let undone = try await history.read { try await $0.reversals(of: changes) }
     guard undone.isEmpty else {

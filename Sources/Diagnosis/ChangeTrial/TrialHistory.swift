@@ -47,12 +47,13 @@ public struct TrialHistory: Sendable {
   func read<Value>(_ body: (any LogSource) async throws -> Value) async throws -> Value {
     var deadline: ContinuousClock.Instant?
     while true {
+      let start = ContinuousClock.now
       do { return try await body(present()) } catch {
         try Task.checkCancellation()
         let code = (error as? LogToolError)?.kind.rawValue ?? (error as? APIStatus)?.code ?? 0
-        guard code >= 503 || code == 429, deadline.map({ .now < $0 }) ?? true else { throw error }
+        guard code >= 503 || code == 429, .now < deadline ?? start + patience else { throw error }
         if deadline == nil { say("Waiting for the cluster: \(error)") }
-        deadline = deadline ?? .now + patience
+        deadline = deadline ?? start + patience
         try await Task.sleep(for: .milliseconds(500))
       }
     }

@@ -44,10 +44,13 @@ struct WatchRulesTests {
     #expect(verdict(.hold(8_000), cluster: ".", runs: "+++++++   +") == (.passed, 10))
   }
 
-  @Test func aSecondFailureInACalmClusterCounts() {
+  @Test func failuresInACalmClusterCountIfTheyAreCloseOrFrequent() {
     #expect(verdict(.hold(30_000), cluster: ".", runs: "-") == (.verificationFailed, 6))
     #expect(verdict(.hold(30_000), cluster: ".", runs: "++++++-+") == (.passed, 30))
-    #expect(verdict(.hold(30_000), cluster: ".", runs: "++++++-++-+") == (.verificationFailed, 9))
+    #expect(verdict(.hold(30_000), cluster: ".", runs: "++++++-+-+") == (.verificationFailed, 8))
+    #expect(
+      verdict(.hold(30_000), cluster: ".", runs: times(9, "+++-")) == (.verificationFailed, 15))
+    #expect(verdict(.hold(60_000), cluster: ".", runs: times(9, "+++++++-") + "+").0 == .passed)
   }
 
   @Test func failuresDuringARolloutMustLastAndOutlastAGap() {

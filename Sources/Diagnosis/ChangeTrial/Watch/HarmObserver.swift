@@ -46,9 +46,10 @@ struct HarmObserver {
   /// Whether each fault whose cause was searched is the change's.
   private var blame: [Finding.Identity: Bool] = [:]
   private var distantSearches: Int = 0
-  /// The Jobs that the change has written, until they are gone.
-  private var jobs: Set<Subject> = []
-  /// The failures of those that are gone.
+  /// The Jobs that the change has written or a CronJob has started, each with itself or that CronJob.
+  private var jobs: [Subject: Subject] = [:]
+  private var isRecovering: Bool = false
+  /// The failures of the Jobs that are gone.
   private var vanished: [Finding] = []
 
   /// Reads the present as the state before the change.
@@ -70,15 +71,16 @@ struct HarmObserver {
     written = Set(writes.events.compactMap { Subject($0.key) } + writes.missing)
     revisions = Set(writes.events.map(\.revision))
     let last = Dictionary(writes.events.map { ($0.key, $0) }) { $1 }.values
-    jobs = Set(last.filter { !$0.isDeletion }.compactMap { Subject($0.key) }).filter {
-      $0.isOne(of: .jobs) && before.progress(of: [$0])[$0]?.failure == nil
+    for job in last.filter({ !$0.isDeletion }).compactMap({ Subject($0.key) })
+    where job.isOne(of: .jobs) && before.progress(of: [job])[job]?.failure == nil {
+      jobs[job] = job
     }
     waived = Set(accepted.filter { $0.blocksCompletion && $0.kind.has(.stallsFork) }.map(\.subject))
   }
 
   /// Awaits the rollouts anew, as those of an undo.
-  mutating func restartRollouts() {
-    (rollouts, scopeExpiry, jobs, vanished) = (RolloutTracker(), .now, [], [])
+  mutating func beginRecovery() {
+    (rollouts, scopeExpiry, jobs, vanished, isRecovering) = (RolloutTracker(), .now, [:], [], true)
   }
 
   /// - Parameter time: The milliseconds since the watch began.
@@ -99,9 +101,11 @@ struct HarmObserver {
     let lasting = Set(follower.open.flatMap(\.findings).map(\.identity))
     let roots = Set(follower.open.map(\.root.identity))
     let fresh = present.failing.filter(isNew).sorted(by: Finding.isOrdered)
-    try await readVanishedJobs(besides: workloads, in: source)
-    let failures = (rollouts.failures + vanished).filter {
+    try await readVanishedJobs(of: workloads.keys, in: present.state, source)
+    // No undo repairs a past run of a CronJob, and the next may be a day away.
+    let failures = (rollouts.failures + vanished.filter(isNew)).filter {
       gate.fails(on: accepting($0, in: present.state))
+        && !(isRecovering && $0.subject.isOne(of: .cronJobs))
     }
     let due = failures + fresh.filter { lasting.contains($0.identity) && follower.counts($0) }
     var observation = Observation()
@@ -143,18 +147,23 @@ struct HarmObserver {
     }
   }
 
-  /// A Job with a short `ttlSecondsAfterFinished` can fail and go between two looks.
+  /// A TTL or a history limit can remove a failed Job between two looks.
   private mutating func readVanishedJobs(
-    besides workloads: [Subject: Rollout], in source: any LogSource
+    of workloads: some Sequence<Subject>, in state: ClusterState, _ source: any LogSource
   ) async throws {
-    for job in jobs where workloads[job] == nil {
+    for owner in workloads where owner.isOne(of: .cronJobs) {
+      for job in BatchV1.CronJob(state.object(owner) ?? .null).status.active {
+        jobs[Subject(.jobs, namespace: owner.namespace, name: job.name)] = owner
+      }
+    }
+    for (job, owner) in jobs where state.object(job)?.meta.isBeingDeleted != false {
       let last = try await source.lastChange(of: job.key, notAfter: .max)
       var object = last?.event.object ?? last?.previous?.object
       object?.meta.deletionTimestamp = nil
       if let failure = WorkloadCounts(object, as: job)?.failure {
-        vanished.append(Finding(.harm, .jobFailed, job, "has failed: \(failure)"))
+        vanished.append(Finding(.harm, .jobFailed, owner, "has failed: \(failure)"))
       }
-      jobs.remove(job)
+      jobs[job] = nil
     }
   }
 

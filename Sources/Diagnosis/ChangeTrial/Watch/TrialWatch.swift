@@ -10,6 +10,8 @@ struct TrialWatch {
     var details: [String] = []
     /// The faults within the change's reach that were there before it.
     var earlier: [Finding] = []
+    /// The failed runs of the verification that were too few to count.
+    var isolatedFailures: Int = 0
   }
 
   /// The runs that the rules have not seen. A run takes longer than a look.
@@ -86,7 +88,7 @@ struct TrialWatch {
         return Result(failure: "the change does harm", details: Self.lines(of: seen.harms))
       }
       switch rules.verdict(at: time) {
-      case .passed: return Result(earlier: seen.earlier)
+      case .passed: return Result(earlier: seen.earlier, isolatedFailures: rules.calmFailures)
       case .verificationFailed:
         return Result(
           failure: "the verification \(lastFailure?.failure ?? "failed")",

@@ -28,7 +28,10 @@ struct WatchRules: Sendable {
   private var excusedAt: Int64 = 0
   /// The starts of the first and the last of the failed runs since the last that passed.
   private var failing: ClosedRange<Int64>?
-  private var calmFailures: Int = 0
+  /// The runs that began in a calm cluster, and the indices of the last two that failed.
+  private var calmRuns: Int = 0
+  private var recentFailures: [Int] = []
+  private(set) var calmFailures: Int = 0
   private var lastPass: Int64?
 
   init(goal: Goal, timeout: Int64, verifies: Bool) {
@@ -43,12 +46,15 @@ struct WatchRules: Sendable {
   }
 
   mutating func record(runFrom start: Int64, passed: Bool) {
+    let isCalm = calmSince.map { start >= $0 + Self.quiet } ?? false
+    if isCalm { calmRuns += 1 }
     guard !passed else {
       (lastPass, failing) = (start, nil)
       return
     }
     failing = (failing?.lowerBound ?? start)...start
-    if let calmSince, start >= calmSince + Self.quiet { calmFailures += 1 }
+    guard isCalm else { return }
+    (calmFailures, recentFailures) = (calmFailures + 1, recentFailures.suffix(1) + [calmRuns])
   }
 
   func verdict(at time: Int64) -> Verdict? {
@@ -66,8 +72,11 @@ struct WatchRules: Sendable {
   }
 
   private func verdict(at time: Int64, holding duration: Int64, settled: Int64?) -> Verdict? {
-    // One failed run can be a failover of the API, or a connection to a pod that has just stopped.
-    if calmFailures > 1 { return .verificationFailed }
+    // A failover of the API fails a single run, and a long watch can see several.
+    let isRepeated = recentFailures.count == 2 && recentFailures[1] - recentFailures[0] <= 2
+    if isRepeated || calmFailures >= 3 && 5 * calmFailures >= calmRuns {
+      return .verificationFailed
+    }
     if let failing, failing.upperBound - max(failing.lowerBound, excusedAt) >= Self.failurePatience
     {
       return .verificationFailed
