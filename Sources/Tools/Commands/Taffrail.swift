@@ -24,12 +24,14 @@ package struct Taffrail: AsyncParsableCommand {
         name: "Host",
         subcommands: [InitCommand.self, TokenCommand.self, JoinCommand.self, ResetCommand.self]),
       CommandGroup(
-        name: "Diagnosis and change",
+        name: "Diagnosis",
         subcommands: [
-          ClusterCommand.Status.self, CheckCommand.self, LogCommand.Why.self,
-          LogCommand.Revert.self, PlanCommand.self, TryCommand.self, LogCommand.self,
-          UICommand.self, ForkCommand.self,
+          ClusterCommand.Status.self, CheckCommand.self, LogCommand.Why.self, LogCommand.self,
+          UICommand.self,
         ]),
+      CommandGroup(
+        name: "Change",
+        subcommands: [PlanCommand.self, TryCommand.self, LogCommand.Revert.self, ForkCommand.self]),
       CommandGroup(
         name: "Recording, backup and migration",
         subcommands: [RecordCommand.self, BackupCommand.self, ImportCommand.self]),
