@@ -164,6 +164,14 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         self.attempt(ns, 2, flags=["--no-plan"], script=ns.script("delete job hook", job("hook")) + "\nfalse")
         self.assertEqual(ns.list("jobs", "batch/v1"), [])
 
+    def test_a_cron_job_that_keeps_no_failed_job_is_undone(self):
+        ns = self.namespace("nightly")
+        pod = template("report", restartPolicy="Never", schedulingGates=[{"name": "never"}])
+        job = {"spec": {"template": pod, "activeDeadlineSeconds": 10}}
+        report = make("CronJob", "report", {"schedule": "* * * * *", "failedJobsHistoryLimit": 0, "jobTemplate": job})
+        output = self.attempt(ns, 2, report, flags=["--no-plan", "--for", "100s"])
+        self.assertRegex(output, r"(?s)cronjobs/nightly/report: has failed.*\nUndone: ")
+
     def test_a_write_that_the_plan_did_not_see_cannot_destroy_data(self):
         store = deployment("db", kind="StatefulSet", replicas=1)
         store["spec"] |= {
@@ -293,6 +301,17 @@ class OnUpstream(Scenarios, unittest.TestCase):
         self.cluster.output(*install.split())
         output = self.attempt(ns, 1, flags=["--no-plan"], script=f"helm upgrade shop {chart} -n blind --set version=2")
         self.assertRegex(output, r"its values were not recorded.*Nothing was written")
+
+    def test_a_recorder_that_stalls_ends_the_watch_without_a_verdict(self):
+        ns = self.namespace("stalled")
+        flags = ["--no-plan", "--for", "1h", "--timeout", "30s"]
+        with self.cluster.start(*self.arguments(ns, flags, ns.script("create configmap new"))) as process:
+            process.printed("Watching")
+            self.recording.process.send_signal(signal.SIGSTOP)
+            self.addCleanup(self.recording.process.send_signal, signal.SIGCONT)
+            process.printed("may be in effect, and is not checked. To undo it: taffrail revert --writes")
+            self.assertEqual(process.wait(), 1, process.output())
+        self.assertEqual(ns.get("configmaps/new")["kind"], "ConfigMap")
 
     def test_revert_takes_audited_users_only(self):
         ns = self.namespace("audited")
