@@ -84,7 +84,12 @@ class Attempt(Trial):
         self.save("try", f"{process.stdout}\n{process.stderr}exit {process.returncode}\n")
         result["status"], is_written = process.returncode, "Nothing was written" not in process.stdout
         result["edit_lost"] = self.has_lost([value for _, value in edits.results if value])
-        if not case["outage"]:
+        if process.returncode == 1 and not is_written:
+            # No verdict: a kill can break the command's first write.
+            if "(ServiceUnavailable)" not in process.stderr:
+                raise Unproved("it exited with 1 before the change")
+            result["ending"] = "interrupted"
+        elif not case["outage"]:
             result["ending"] = "kept" if process.returncode == 0 else "undone" if is_written else "stopped"
         elif process.returncode == 0:
             result["ending"] = "missed"
@@ -161,7 +166,8 @@ def report(results, verifies):
     failures += [f"{each['name']}: an edit was lost" for each in results if each.get("edit_lost")]
     for each in results:
         expected = ["unhealed"] if each["name"] in IRREVERSIBLE else ["prevented", "healed"]
-        if verifies and each["proved"] and kind(each) == "immediate" and each["ending"] not in expected:
+        has_verdict = each["proved"] and each["ending"] != "interrupted"
+        if verifies and has_verdict and kind(each) == "immediate" and each["ending"] not in expected:
             failures.append(f"{each['name']}: {each['ending']}")
     return failures
 
