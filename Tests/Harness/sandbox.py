@@ -72,7 +72,7 @@ class Sandbox:
     def output(self, *command: str, input: str = "") -> str:
         """Runs a program that must succeed, and returns its standard output."""
         result = self.execute(*command, input=input)
-        assert result.returncode == 0, f"{command[0]} exited with {result.returncode}: {result.stderr}"
+        assert result.returncode == 0, f"{command[0]} exited with {result.returncode}: {result.stderr}{result.stdout}"
         return result.stdout
 
     def run(self, script: str) -> subprocess.CompletedProcess[str]:

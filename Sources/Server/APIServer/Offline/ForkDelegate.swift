@@ -52,7 +52,10 @@ extension APIServer {
   ///
   /// - Returns: false if it must be called again.
   package func reconcileDefinition(_ name: String) async throws(APIStatus) -> Bool {
-    try await DefinitionController(registry: registry, logger: registry.logger)
+    // The caller's watch may have reported a new CRD before that of the catalogue.
+    let isStored = registry.store.current().get(CustomResources.key(ofDefinition: name)) != nil
+    if isStored, registry.customResources.current().definition(named: name) == nil { return false }
+    return try await DefinitionController(registry: registry, logger: registry.logger)
       .reconcile(definition: name)
   }
 }
