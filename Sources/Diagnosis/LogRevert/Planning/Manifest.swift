@@ -1,3 +1,4 @@
+import ClusterFork
 import JSONDocument
 import KubernetesCore
 
@@ -10,7 +11,7 @@ enum Manifest {
   /// Includes the writers of host records and join tokens, which must follow the real membership.
   private static let controlPlaneManagers: Set<String> = [
     "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "taffrail-hosts",
-    "taffrail-token",
+    "taffrail-token", Fork.componentAgent,
   ]
   private static let jobLabels: [String] = [
     "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name", "controller-uid",
