@@ -696,7 +696,10 @@ let testTargets: [Target] = [
     ]),
   tests(
     "Diagnosis/ChangeTrialTests",
-    ["ChangeTrial", "ClusterChecks", "JSONDocument", "Keyspace", "LogHistory", nioHTTP1]),
+    [
+      "ChangeTrial", "ClusterChecks", "HistoryFixtures", "JSONDocument", "Keyspace",
+      "KubernetesCore", "LogHistory", nioHTTP1,
+    ]),
   tests(
     "Diagnosis/ClusterChecksTests",
     [
@@ -706,7 +709,7 @@ let testTargets: [Target] = [
   tests(
     "Diagnosis/ClusterForkTests",
     [
-      "ClusterFork", "ClusterReader", "JSONDocument", "Keyspace", "KubernetesClient",
+      "APIServer", "ClusterFork", "ClusterReader", "JSONDocument", "Keyspace", "KubernetesClient",
       "KubernetesCore", "LogHistory", "LogTools", "PastCluster", logging,
     ]),
   tests(

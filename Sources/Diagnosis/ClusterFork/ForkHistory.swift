@@ -1,7 +1,7 @@
 import Keyspace
 import LogHistory
 
-/// The history of a fork at one moment: the state that it copied, and the writes since then.
+/// The history of a fork at one moment: the state that it copied, and its own writes.
 struct ForkHistory: HistoryStore, HistorySession {
   let newestRevision: Revision
   private let base: KeyspaceSnapshot

@@ -138,6 +138,7 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         command = ("taffrail", "try", "--for", "0s", "--fail-on", "harm", "-f", path)
         result = self.cluster.execute(*command, "--verify", "! kubectl -n fresh get pod lone")
         self.assertEqual(result.returncode, 2, result.stdout + result.stderr)
+        self.assertNotIn("An undo would leave out", result.stdout)
         self.assertNotIn("fresh", ns.do("get namespaces,crds -o name"))
         self.assertIn("\nKept: ", self.cluster.output(*command))
         self.assertIn("Kept: nothing has changed.", self.cluster.output(*command))
@@ -167,10 +168,19 @@ class OnTaffrail(Scenarios, unittest.TestCase):
     def test_a_cron_job_that_keeps_no_failed_job_is_undone(self):
         ns = self.namespace("nightly")
         pod = template("report", restartPolicy="Never", schedulingGates=[{"name": "never"}])
-        job = {"spec": {"template": pod, "activeDeadlineSeconds": 10}}
+        job = {"spec": {"template": pod, "activeDeadlineSeconds": 1}}
         report = make("CronJob", "report", {"schedule": "* * * * *", "failedJobsHistoryLimit": 0, "jobTemplate": job})
-        output = self.attempt(ns, 2, report, flags=["--no-plan", "--for", "100s"])
-        self.assertRegex(output, r"(?s)cronjobs/nightly/report: has failed.*\nUndone: ")
+        with self.cluster.start(*self.arguments(ns, ["--no-plan", "--for", "100s"], ns.script(report))) as process:
+            process.printed("Watching")
+            # No look may see the Job.
+            process.send_signal(signal.SIGSTOP)
+            try:
+                ns.do("wait cronjob/report --for jsonpath={.status.lastScheduleTime} --timeout 100s")
+                until("the Job's removal", lambda: not ns.list("jobs", "batch/v1"))
+            finally:
+                process.send_signal(signal.SIGCONT)
+            self.assertEqual(process.wait(), 2, process.output())
+            self.assertRegex(process.output(), r"(?s)cronjobs/nightly/report: has failed.*\nUndone: ")
 
     def test_a_write_that_the_plan_did_not_see_cannot_destroy_data(self):
         store = deployment("db", kind="StatefulSet", replicas=1)

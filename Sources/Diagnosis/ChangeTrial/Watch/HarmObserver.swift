@@ -46,11 +46,8 @@ struct HarmObserver {
   /// Whether each fault whose cause was searched is the change's.
   private var blame: [Finding.Identity: Bool] = [:]
   private var distantSearches: Int = 0
-  /// The Jobs that the change has written or a CronJob has started, each with itself or that CronJob.
-  private var jobs: [Subject: Subject] = [:]
+  private var vanishedJobs: VanishedJobs?
   private var isRecovering: Bool = false
-  /// The failures of the Jobs that are gone.
-  private var vanished: [Finding] = []
 
   /// Reads the present as the state before the change.
   init(reading source: any LogSource, gate: FindingGate) async throws {
@@ -70,23 +67,21 @@ struct HarmObserver {
   mutating func watch(_ writes: TrialWrites.Found, accepted: [Finding]) {
     written = Set(writes.events.compactMap { Subject($0.key) } + writes.missing)
     revisions = Set(writes.events.map(\.revision))
-    let last = Dictionary(writes.events.map { ($0.key, $0) }) { $1 }.values
-    for job in last.filter({ !$0.isDeletion }).compactMap({ Subject($0.key) })
-    where job.isOne(of: .jobs) && before.progress(of: [job])[job]?.failure == nil {
-      jobs[job] = job
-    }
+    vanishedJobs = VanishedJobs(after: start, in: before, writes: writes.events)
     waived = Set(accepted.filter { $0.blocksCompletion && $0.kind.has(.stallsFork) }.map(\.subject))
   }
 
-  /// Awaits the rollouts anew, as those of an undo.
+  /// Starts to wait for the rollouts of an undo.
   mutating func beginRecovery() {
-    (rollouts, scopeExpiry, jobs, vanished, isRecovering) = (RolloutTracker(), .now, [:], [], true)
+    (rollouts, scopeExpiry, vanishedJobs, isRecovering) = (RolloutTracker(), .now, nil, true)
   }
 
   /// - Parameter time: The milliseconds since the watch began.
   mutating func observe(_ source: any LogSource, at time: Int64) async throws -> Observation {
     try await follower.advance(in: source, now: Timestamp.now.milliseconds)
-    guard let present = follower.present else { return Observation() }
+    guard let present = follower.present, let position = follower.position else {
+      return Observation()
+    }
     let workloads = workloads(in: present.state)
     rollouts.observe(workloads.values.filter { !waived.contains($0.now.subject) }, at: time)
     let isNew: @Sendable (Finding) -> Bool = { [baseline, written, waived] finding in
@@ -101,7 +96,10 @@ struct HarmObserver {
     let lasting = Set(follower.open.flatMap(\.findings).map(\.identity))
     let roots = Set(follower.open.map(\.root.identity))
     let fresh = present.failing.filter(isNew).sorted(by: Finding.isOrdered)
-    try await readVanishedJobs(of: workloads.keys, in: present.state, source)
+    let reach = scope.members
+    try await vanishedJobs?.read(
+      source, through: position.revision, in: present.state, reach: reach)
+    let vanished = vanishedJobs?.failures ?? []
     // No undo repairs a past run of a CronJob, and the next may be a day away.
     let failures = (rollouts.failures + vanished.filter(isNew)).filter {
       gate.fails(on: accepting($0, in: present.state))
@@ -144,26 +142,6 @@ struct HarmObserver {
       Rollout(
         before: former[now.subject] ?? nil, now: now, isTouched: scope.touched.contains(now.subject)
       )
-    }
-  }
-
-  /// A TTL or a history limit can remove a failed Job between two looks.
-  private mutating func readVanishedJobs(
-    of workloads: some Sequence<Subject>, in state: ClusterState, _ source: any LogSource
-  ) async throws {
-    for owner in workloads where owner.isOne(of: .cronJobs) {
-      for job in BatchV1.CronJob(state.object(owner) ?? .null).status.active {
-        jobs[Subject(.jobs, namespace: owner.namespace, name: job.name)] = owner
-      }
-    }
-    for (job, owner) in jobs where state.object(job)?.meta.isBeingDeleted != false {
-      let last = try await source.lastChange(of: job.key, notAfter: .max)
-      var object = last?.event.object ?? last?.previous?.object
-      object?.meta.deletionTimestamp = nil
-      if let failure = WorkloadCounts(object, as: job)?.failure {
-        vanished.append(Finding(.harm, .jobFailed, owner, "has failed: \(failure)"))
-      }
-      jobs[job] = nil
     }
   }
 

@@ -63,7 +63,7 @@ struct TrialWatch {
     var rules = WatchRules(
       goal: goal, timeout: Int64(timeout / .milliseconds(1)), verifies: verification != nil)
     var (shown, shownAt, lastRun): (String, Int64, Verification.Run?) = ("", 0, nil)
-    var lastFailure: Verification.Run?
+    var (lastFailure, failures, passes): (Verification.Run?, Int, Int) = (nil, 0, 0)
     while true {
       let (began, time) = (ContinuousClock.now, elapsed())
       var attempts = 0
@@ -83,6 +83,7 @@ struct TrialWatch {
       for run in try finished.map({ try $0.get() }) {
         rules.record(runFrom: min(time, elapsed(run.start)), passed: run.failure == nil)
         (lastRun, lastFailure) = (run, run.failure == nil ? lastFailure : run)
+        if run.failure == nil { passes += 1 } else { failures += 1 }
       }
       if case .hold = goal, !seen.harms.isEmpty {
         return Result(failure: "the change does harm", details: Self.lines(of: seen.harms))
@@ -90,8 +91,9 @@ struct TrialWatch {
       switch rules.verdict(at: time) {
       case .passed: return Result(earlier: seen.earlier, isolatedFailures: rules.calmFailures)
       case .verificationFailed:
+        let share = passes == 0 ? "" : " (\(failures) of \(failures + passes) runs failed)"
         return Result(
-          failure: "the verification \(lastFailure?.failure ?? "failed")",
+          failure: "the verification \(lastFailure?.failure ?? "failed")\(share)",
           details: lastFailure?.output ?? [])
       case .timedOut:
         return Result(

@@ -205,7 +205,8 @@ struct NodeObject: Sendable {
     let others = (old?["conditions"]?.arrayValue ?? []).filter { !own.contains($0["type"]) }
     return [
       "capacity": .object(resources), "allocatable": .object(allocatable), "images": images,
-      "addresses": NodeAddresses(configuration).status(old: CoreV1.NodeStatus(old ?? [:]).addresses),
+      "addresses": NodeAddresses(configuration)
+        .status(old: CoreV1.NodeStatus(old ?? [:]).addresses),
       "daemonEndpoints": ["kubeletEndpoint": ["Port": JSONValue(configuration.port)]],
       "nodeInfo": [
         "machineID": .string(facts.machineID),

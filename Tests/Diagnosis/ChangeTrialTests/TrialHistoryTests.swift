@@ -1,0 +1,91 @@
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import LogHistory
+import Testing
+
+@testable import ChangeTrial
+@testable import ClusterChecks
+@testable import HistoryFixtures
+
+/// The parts of a trial that read the log.
+struct TrialHistoryTests {
+  private static let job: Subject = Subject(.jobs, namespace: "a", name: "report-1")
+  private static let cronJob: Subject = Subject(.cronJobs, namespace: "a", name: "report")
+
+  private static func job(uid: String = "j", ending: String = "Failed", owner: String? = "c")
+    -> JSONValue
+  {
+    let owners: [JSONValue] = [owner].compactMap(\.self).map {
+      ["kind": "CronJob", "name": "report", "uid": .string($0), "controller": true]
+    }
+    return [
+      "apiVersion": "batch/v1", "kind": "Job",
+      "metadata": [
+        "name": "report-1", "namespace": "a", "uid": .string(uid),
+        "ownerReferences": .array(owners),
+      ],
+      "status": ["conditions": [["type": .string(ending), "status": "True", "message": "no"]]],
+    ]
+  }
+
+  private static func cronJob(succeeded: String = "2027-01-01T00:00:05Z") -> JSONValue {
+    [
+      "apiVersion": "batch/v1", "kind": "CronJob",
+      "metadata": ["name": "report", "namespace": "a", "uid": "c"],
+      "status": [
+        "lastScheduleTime": "2027-01-01T00:00:00Z", "lastSuccessfulTime": .string(succeeded),
+      ],
+    ]
+  }
+
+  /// Writes and deletes a Job between two looks, and returns the objects that have failed.
+  private func failures(
+    of job: JSONValue, before: [JSONValue] = [cronJob()], reach: Set<Subject> = [cronJob],
+    isDeletedByTheChange: Bool = false
+  ) async throws -> [Subject] {
+    try await TestHistory.run { history in
+      let (key, source) = (Self.job.key.description, history.source())
+      let start = try await history.write("configmaps/a/start")
+      try await history.write(key, value: job)
+      let end = try await history.write(key, value: nil)
+      let writes = isDeletedByTheChange ? try await source.changes(at: end).map(\.event) : []
+      var jobs = VanishedJobs(
+        after: start, in: ClusterState(objects: before, time: .now), writes: writes)
+      let state = ClusterState(objects: [Self.cronJob()], time: .now)
+      for _ in 0..<2 { try await jobs.read(source, through: end, in: state, reach: reach) }
+      return jobs.failures.map(\.subject)
+    }
+  }
+
+  @Test func aJobThatFailedAndVanishedCountsWithinReach() async throws {
+    #expect(try await failures(of: Self.job()) == [Self.cronJob])
+    #expect(try await failures(of: Self.job(owner: nil), reach: [Self.job]) == [Self.job])
+    #expect(try await failures(of: Self.job(ending: "Complete")) == [])
+    #expect(try await failures(of: Self.job(), reach: []) == [])
+    #expect(try await failures(of: Self.job(owner: "another")) == [])
+    #expect(try await failures(of: Self.job(), isDeletedByTheChange: true) == [])
+  }
+
+  @Test func aFailureFromBeforeTheChangeDoesNotCount() async throws {
+    let (bare, failing) = (Self.job(owner: nil), Self.cronJob(succeeded: "2026-12-31T00:00:05Z"))
+    #expect(try await failures(of: Self.job(), before: [failing]) == [])
+    #expect(try await failures(of: bare, before: [bare], reach: [Self.job]) == [])
+    let replaced = Self.job(uid: "old", owner: nil)
+    #expect(try await failures(of: bare, before: [replaced], reach: [Self.job]) == [Self.job])
+  }
+
+  @Test func aWriteThatLostItsSessionIsAnError() async throws {
+    try await TestHistory.run { history in
+      let writes = TrialWrites(
+        after: try await history.write("configmaps/a/start"), needsNotes: false)
+      let revision = try await history.write(Self.job.key.description)
+      #expect(try await writes.find(in: history.source()).events == [])
+      writes.note([NotedWrite(subject: Self.job, effect: .stored(revision))])
+      let error = await #expect(throws: LogToolError.self) {
+        try await writes.find(in: history.source())
+      }
+      #expect(error?.description.contains("without the header Kubectl-Session") == true)
+    }
+  }
+}
