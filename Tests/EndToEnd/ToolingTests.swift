@@ -12,6 +12,10 @@ import Testing
     try await runScript("EndToEnd/Host/site-examples.py").expect("\nOK", status: 0)
   }
 
+  @Test func aTwinTestExcusesOnlyUpstreamsRaces() async throws {
+    try await runScript("EndToEnd/Tooling/test_twins.py").expect("\nOK", status: 0)
+  }
+
   @Test func theSoakTellsLeaksFromNoise() async throws {
     try await runScript("EndToEnd/Soak/test_growth.py").expect("\nOK", status: 0)
   }

@@ -1,8 +1,18 @@
 """The rules that tell a leak from noise, and a restart from a flat series."""
 
+import re
+
+# A server gains these whenever a client with other requests moves to it.
+REQUEST_SERIES = re.compile(
+    r"apiserver_(request_total|request_(sli_)?duration_seconds_(count|sum)|longrunning_requests)\{"
+)
 # Per unit: the growth that is noise, and the share of its level by which a series may drift.
-# A server gains series whenever a client with other requests moves to it.
-LIMITS = {"memory (MB)": (2, 0.05), "descriptors": (4, 0), "metric series": (10, 0.25), "disk (MB)": (16, 0.05)}
+LIMITS = {"memory (MB)": (2, 0.05), "descriptors": (4, 0), "metric series": (10, 0), "disk (MB)": (16, 0.05)}
+
+
+def counted(series):
+    """Returns the series whose number must not grow. Those of the soak's custom resources always count."""
+    return [each for each in series if not REQUEST_SERIES.match(each) or "example.com" in each or "round-" in each]
 
 
 def bounds(values):

@@ -40,14 +40,20 @@ def sample(testbed, servers, processes):
     for name in PROCESSES:
         for unit, value in usage.of_process(processes[name][1]):
             yield name, unit, value
-    for number, server in servers.items():
-        yield f"server --id {number}", "metric series", len(usage.metrics(server))
+    for number in servers:
         yield f"server --id {number}", "disk (MB)", usage.megabytes(f"{testbed.home}/server-{number}")
     yield "record", "disk (MB)", usage.megabytes(testbed.recording)
-    yield "record", "metric series", len(usage.metrics(Client(f"http://{RECORDER}")))
-    yield "check", "metric series", len(usage.metrics(Client(f"http://{ALERTS}")))
     yield "kubelet", "disk (MB)", usage.megabytes(f"{testbed.home}/nodes/worker-1")
-    yield "kubelet", "metric series", len(usage.metrics(testbed.api, "/api/v1/nodes/worker-1/proxy/metrics"))
+    for name, series in metric_series(testbed, servers).items():
+        yield name, "metric series", len(growth.counted(series))
+
+
+def metric_series(testbed, servers):
+    return {f"server --id {number}": usage.metrics(server) for number, server in servers.items()} | {
+        "record": usage.metrics(Client(f"http://{RECORDER}")),
+        "check": usage.metrics(Client(f"http://{ALERTS}")),
+        "kubelet": usage.metrics(testbed.api, "/api/v1/nodes/worker-1/proxy/metrics"),
+    }
 
 
 def running(testbed, baseline=None):
@@ -137,6 +143,7 @@ def soak(testbed, alerts, rounds, table):
         if step == SAMPLES // 3:
             baseline = running(testbed)
             earlier_lapses, earlier_cpu = lapses(alerts), cpu_seconds(baseline)
+            earlier_series = metric_series(testbed, servers)
         done = run_step(testbed, rounds, step)
         # The caches of a restarted server need time to fill before they are compared.
         if step < SAMPLES // 6 and step % 2 == 0:
@@ -152,6 +159,9 @@ def soak(testbed, alerts, rounds, table):
         print(f"{time.monotonic() - start:.0f} s: {done} of {rounds} rounds, {memory:.0f} MB", flush=True)
         assert memory < MEMORY_LIMIT_MB, f"the processes hold {memory:.0f} MB"
     failures = report_trends(samples)
+    for name, series in metric_series(testbed, servers).items():
+        for each in sorted(growth.counted(series.keys() - earlier_series[name].keys()))[:20]:
+            print(f"{name:20} has the new series {each}")
     for name, seconds in (cpu_seconds(baseline) - earlier_cpu).items():
         print(f"{name:20} {1000 * seconds / (rounds - rounds // 3):4.0f} ms of CPU per round", flush=True)
     churn.await_deleted(testbed.api, range(rounds))

@@ -31,8 +31,10 @@ class GrowthTests(unittest.TestCase):
     def test_a_cache_may_fill_before_the_last_third(self):
         self.assertTrue(is_flat(lambda n: 3 * min(n, 35)))
 
-    def test_a_new_client_may_add_series(self):
-        self.assertTrue(is_flat(lambda n: 200 if n < 42 else 240, "metric series"))
+    def test_only_requests_for_built_in_resources_may_add_series(self):
+        self.assertFalse(is_flat(lambda n: 200 if n < 42 else 240, "metric series"))
+        counted = ['apiserver_request_total{group="g7.example.com"}', 'workqueue_depth{name="a"}']
+        self.assertEqual(growth.counted([*counted, 'apiserver_request_total{group="apps"}']), counted)
 
     def test_spikes_decide_nothing(self):
         self.assertTrue(is_flat(lambda n: 900 if n > 57 else 100))

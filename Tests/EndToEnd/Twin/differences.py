@@ -45,9 +45,13 @@ def rewritten(text):
     return text
 
 
+def normalized(observation):
+    return {rewritten(key): rewritten(value) for key, value in observation.items()}
+
+
 def compare(*observations):
     """Takes upstream's observation and ours. Returns both values for each key at which they differ without a reason."""
-    upstream, ours = ({rewritten(key): rewritten(value) for key, value in each.items()} for each in observations)
+    upstream, ours = map(normalized, observations)
     return {
         key: (upstream.get(key), ours.get(key))
         for key in sorted(upstream.keys() | ours.keys())

@@ -19,6 +19,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
 import differences
 from cases import SHARED
 from generator import generate
+from Harness import twins
 from Harness.client import APIError
 from Harness.wait import Timeout, until
 from observation import Observer, is_terminal
@@ -29,13 +30,11 @@ from table import TABLE
 AGREEMENT_SECONDS, DISAGREEMENT_SECONDS = 2, 20
 # Seconds without any change after which a pod that has settled on only one side differs.
 STALL_SECONDS = 60
-# Upstream has races of its own, so only a difference that occurs in each of this many runs counts.
-RUNS = 3
 interrupted = threading.Event()
 
 
 def converge(observers, is_due, has_logs=True):
-    """Waits until both sides have settled and stopped changing. Returns their differences."""
+    """Waits until both sides have settled and stopped changing. Returns their differences, and upstream's view."""
     last, since, found = None, 0, {}
 
     def is_stable():
@@ -56,13 +55,18 @@ def converge(observers, is_due, has_logs=True):
     interrupted.wait(1)
     with contextlib.suppress(Timeout):
         until("both sides to settle", is_stable, pause=1)
-    return found
+    views, settled = last
+    return found, differences.normalized(views[0]) | {"settled": settled[0]}
 
 
 def run_once(sides, case, name):
-    """Creates, edits and deletes a pod on both sides. Returns the differences of the first stage that has any."""
+    """Creates, edits and deletes a pod on both sides. Ends at the first stage that differs."""
     objects, edits = case.named(name)
+    found, seen = {}, {}
     observers = [Observer(side, name) for side in sides]
+
+    def general(value):
+        return value.replace(name, case.name) if isinstance(value, str) else value
 
     def on_both(*request):
         for side in sides:
@@ -91,39 +95,38 @@ def run_once(sides, case, name):
         for side in sides:
             side.create(item)
     try:
-        stage, found = next(((stage, found) for stage, found in stages() if found), ("", {}))
+        for stage, (differing, view) in stages():
+            seen |= {f"{stage}: {general(key)}": general(value) for key, value in view.items()}
+            if found := {f"{stage}: {general(key)}": tuple(map(general, pair)) for key, pair in differing.items()}:
+                break
     finally:
         on_both("DELETE", f"pods/{name}")
         on_both("PATCH", f"pods/{name}", {"metadata": {"finalizers": None}})
-
-    def general(value):
-        return value.replace(name, case.name) if isinstance(value, str) else value
-
-    return {f"{stage}: {general(key)}": tuple(map(general, values)) for key, values in found.items()}
+    return twins.Run(found, seen.get)
 
 
 def run_case(sides, case, runs):
-    """Returns whether the sides agree. A run that differs is repeated."""
-    found = {}
-    for number in range(runs):
+    """Returns whether the sides agree, apart from upstream's races."""
+
+    def run(number):
         if interrupted.is_set():
-            return False
+            raise KeyboardInterrupt
         try:
             latest = run_once(sides, case, f"{case.name}-{number}")
         except APIError as error:
-            latest = {"request": (str(error), "")}
-        if not latest:
-            retry = f" (run {number + 1}; before, as upstream and Taffrail: {found!r:.600})" if found else ""
-            print(f"ok    {case.name}{retry}\n", end="", flush=True)
-            return True
-        found = latest
-        print(f"      {case.name}: run {number + 1} of {runs} differs\n", end="", flush=True)
+            latest = twins.Run({"request": (None, str(error))}, {}.get)
+        if latest.differences:
+            print(f"      {case.name}: run {number + 1} of {runs} differs\n", end="", flush=True)
+        return latest
+
+    verdict, shown = twins.judge(run, runs)
     lines = [
         f"  {key!r:.400}\n    upstream: {values[0]!r:.900}\n    taffrail: {values[1]!r:.900}"
-        for key, values in found.items()
+        for key, values in shown.differences.items()
     ]
-    print("\n".join([f"DIFFERS {case.name}"] + lines[:20]) + "\n", end="", flush=True)
-    return False
+    heading = f"{'ok   ' if twins.passes(verdict) else 'DIFFERS'} {case.name}" + (f" ({verdict})" if lines else "")
+    print("\n".join([heading] + lines[:20]) + "\n", end="", flush=True)
+    return twins.passes(verdict)
 
 
 def main():
@@ -133,7 +136,7 @@ def main():
     parser.add_argument("--seeds", type=int, default=0, help="number of generated pods")
     parser.add_argument("--from", type=int, default=0, dest="first", help="first seed (default: 0)")
     parser.add_argument("--parallel", type=int, default=30, help="pods per side at a time (default: 30)")
-    parser.add_argument("--runs", type=int, default=RUNS, help=f"runs of a pod that differs (default: {RUNS})")
+    parser.add_argument("--runs", type=int, default=twins.RUNS, help="runs of a pod that differs (default: %(default)s)")
     parser.add_argument(
         "--control", action="store_true", help="run upstream on both sides, to find nondeterministic pods"
     )

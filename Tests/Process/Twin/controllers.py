@@ -21,6 +21,7 @@ import accepted_differences
 import scenarios
 import template_fields
 from control_plane import RESOURCES, ControlPlane, path
+from Harness import twins
 from Harness.wait import Timeout, until
 from objects import make
 
@@ -28,9 +29,8 @@ WORKERS = 8
 NODES_PER_WORKER = 3
 QUICK_SEEDS = range(8)
 STEPS = 10
-# Upstream has races of its own, so a difference counts only if every attempt has one. For each attempt: the seconds
-# without a write after which equal sides have settled, and after which different sides have.
-ATTEMPTS = [(0.3, 3), (1.5, 12), (3, 25)]
+# The seconds without a write after which equal sides have settled, for each run, and after which different sides have.
+QUIET, PATIENCE = (0.3, 1.5, 3), 25
 
 
 def differences(upstream, ours, location=()):
@@ -45,13 +45,23 @@ def differences(upstream, ours, location=()):
         yield location, upstream, ours
 
 
+def value_at(tree, location):
+    """Returns the value that `differences` would report at a location."""
+    for name in location:
+        if isinstance(tree, list) and name.isdigit() and int(name) < len(tree):
+            tree = tree[int(name)]
+        else:
+            tree = tree.get(name, "(absent)") if isinstance(tree, dict) else "(absent)"
+    return tree
+
+
 def brief(value):
     if isinstance(value, list) and value and isinstance(value[0], dict) and "metadata" in value[0]:
         return f"{len(value)} objects"
     return json.dumps(value)[:400]
 
 
-def settle(mirrors, quiet, patience, is_observed):
+def settle(mirrors, quiet, is_observed):
     """Waits until both sides are equal and idle, or have stopped changing. Returns the differences."""
     start = time.monotonic()
 
@@ -69,10 +79,10 @@ def settle(mirrors, quiet, patience, is_observed):
         if idle < quiet:
             return None
         work = pending_work()
-        if any(work) and idle <= 3 * patience:
+        if any(work) and idle <= 3 * PATIENCE:
             return None
         found = compare(work)
-        return found if not found or idle > patience else None
+        return found if not found or idle > PATIENCE else None
 
     try:
         return until("both sides to settle", lasting_differences, lambda found: found is not None)
@@ -91,25 +101,29 @@ class Twin:
             self.node_pools.put(names[index : index + NODES_PER_WORKER])
 
     def run(self, scenario):
-        """Returns the verdict, and the report of the last attempt that differed."""
-        nodes, report = self.node_pools.get(), None
+        """Returns the verdict, and the report of the run that shows it."""
+        nodes = self.node_pools.get()
         try:
-            for quiet, patience in ATTEMPTS:
-                verdict, lines = self.attempt(scenario, nodes, quiet, patience)
-                if verdict != "different":
-                    return ("equal on a retry" if report and verdict == "equal" else verdict), lines or report or []
-                report = lines
-            return "different", report
+            verdict, run = twins.judge(lambda number: self.attempt(scenario, nodes, QUIET[number]))
+            return "accepted" if verdict == twins.EQUAL and run.report else verdict, run.report
         finally:
             self.node_pools.put(nodes)
 
-    def attempt(self, scenario, nodes, quiet, patience):
+    def attempt(self, scenario, nodes, quiet):
         namespace = f"twin{next(self.numbers)}"
         mirrors = [plane.namespace(namespace) for plane in self.planes]
         for plane in self.planes:
             plane.request("POST", "/api/v1/namespaces", make("Namespace", namespace))
         until("the default account", lambda: all(mirror.get("ServiceAccount", "default") for mirror in mirrors))
-        titles = []
+        titles, seen = [], {}
+
+        def general(value):
+            return json.loads(json.dumps(value).replace(namespace, "twin"))
+
+        def run(found=(), report=()):
+            places = {(len(titles), *location): (general(upstream), ours) for location, upstream, ours in found}
+            return twins.Run(places, lambda place: general(value_at(seen.get(place[0]), place[1:])), report)
+
         try:
             for step in scenario(mirrors[0], nodes):
                 titles.append(step.title)
@@ -122,17 +136,19 @@ class Twin:
                         body["metadata"]["generation"] == generation for body in mirror.list(*scenarios.ROLLING_KINDS)
                     )
 
-                found = settle(mirrors, 0 if step.is_immediate else quiet, patience, is_observed)
+                found = settle(mirrors, 0 if step.is_immediate else quiet, is_observed)
                 found += differences(*outputs.values(), ("Output",))
+                seen[len(titles)] = mirrors[0].view() | {"Output": outputs[self.planes[0]], "Unsettled": None}
                 if found:
                     topic = accepted_differences.explanation(mirrors[0], titles[-1], found)
                     if topic:
-                        return "accepted", [topic]
-                    return "different", titles[-3 if step.is_immediate else 0 :] + [
+                        return run(report=[topic])
+                    lines = [
                         f"  {'.'.join(location)}: upstream {brief(upstream)}, Taffrail {brief(ours)}"
                         for location, upstream, ours in found[:12]
                     ]
-            return "equal", []
+                    return run(found, titles[-3 if step.is_immediate else 0 :] + lines)
+            return run()
         finally:
             self.clean_up(namespace, nodes)
 
@@ -223,20 +239,20 @@ def main():
         pool.shutdown(wait=False, cancel_futures=True)
         for plane in planes:
             plane.stop()
-    if "different" not in verdicts:
+    has_passed = all(map(twins.passes, verdicts))
+    if has_passed:
         errors += [
             f"upstream rejects the sample of {template_fields.key(field)}; add a valid one to template_fields.py"
             for field in sorted(scenarios.rejected_fields)
         ]
-    counts = ", ".join(
-        f"{verdicts.count(each)} {each}" for each in ("equal", "equal on a retry", "accepted", "different")
-    )
+    kinds = twins.EQUAL, twins.UPSTREAM_VARIES, "accepted", twins.TAFFRAIL_VARIES, twins.DIFFERENT
+    counts = ", ".join(f"{verdicts.count(each)} {each}" for each in kinds)
     print(
         *errors,
         f"{len(verdicts)} scenarios, {next(twin.steps)} steps, {time.monotonic() - start:.0f} s: {counts}",
         sep="\n",
     )
-    return 1 if errors or "different" in verdicts else 0
+    return 0 if has_passed and not errors else 1
 
 
 if __name__ == "__main__":
