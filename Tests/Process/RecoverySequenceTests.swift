@@ -85,8 +85,13 @@ private struct RecoverySequence {
 
   private mutating func step(_ action: Action, on index: Int) async throws {
     trace.append("\(action) \(index)")
-    try await perform(action, on: index)
-    try await check()
+    do {
+      try await perform(action, on: index)
+      try await check()
+    } catch {
+      Issue.record("the sequence has stopped after \(trace)")
+      throw error
+    }
   }
 
   private var choices: [(Action, Int)] {
@@ -145,7 +150,22 @@ private struct RecoverySequence {
       .compactMap { $0["id"]?.intValue }
   }
 
+  /// Waits until the hosts vote without lag. One that joins serves through its proxy before that.
+  private func awaitVoters(_ indices: [Int]) async throws {
+    try await eventuallyObserved("voters without lag on \(indices)") {
+      let output = try await hosts[indices[0]].taffrail(["cluster", "status", "-o", "json"]).output
+      let replicas = (try? JSONValue(parsing: output))?["replicas"]?.arrayValue ?? []
+      let ready = replicas.filter {
+        $0["member"] == "voter" && $0["lag"] == 0 && $0["changing"] != true
+      }.compactMap { $0["address"]?.stringValue }
+      return (
+        indices.allSatisfy { index in ready.contains { hosts[index].url.hasSuffix($0) } }, output
+      )
+    }
+  }
+
   private mutating func clone(_ index: Int) async throws {
+    try await awaitVoters([index])
     let (copy, before) = (try machine(like: index), try await voters(on: index))
     try await copy.copyDisk(of: hosts[index])
     try await expectHeld(copy, "is not the machine that joined")
@@ -154,6 +174,7 @@ private struct RecoverySequence {
 
   /// Reverts one of three servers to a snapshot, after which its peers have the newer writes.
   private mutating func revert(_ index: Int) async throws {
+    try await awaitVoters([0, 1, 2])
     let (home, snapshot) = (hosts[index].home, try machine(like: index).home)
     try await processes[index]?.stop()
     try FileManager.default.copyItem(atPath: home, toPath: snapshot)
@@ -167,15 +188,13 @@ private struct RecoverySequence {
 
   /// Replaces one of three servers as the manual says, and then switches the old machine on.
   private mutating func replace(_ index: Int) async throws {
+    try await awaitVoters([0, 1, 2])
     let (former, other) = (hosts[index], hosts[(index + 1) % 3])
     let members = try await other.client().get("/taffrail/status").json["members"]?.arrayValue
     let id = try #require(members?.last { $0["name"]?.stringValue == former.name }?["id"]?.intValue)
     try await processes[index]?.stop()
     processes[index] = nil
-    try await eventually("the server is removed") {
-      _ = try await other.taffrail(["cluster", "remove", String(id)])
-      return try await voters(on: (index + 1) % 3).count == 2
-    }
+    try await other.taffrail(["cluster", "remove", String(id)]).expect(status: 0)
     hosts[index] = try machine(like: index)
     processes[index] = try await hosts[index].start(joining: other, asServer: true)
     try await expectHeld(former, "the cluster has removed")
