@@ -7,8 +7,8 @@ import PeerViews
 ///
 /// Such a server sends whole objects, which are reduced here. Each request tries the view first,
 /// because a rolling upgrade mixes both kinds of server. Resource versions are valid on both.
-package struct PeerViewClient: KubernetesClient {
-  private let base: any KubernetesClient
+package struct PeerViewClient: ForwardingClient {
+  package let base: any KubernetesClient
 
   package init(_ base: any KubernetesClient) { self.base = base }
 
@@ -64,53 +64,5 @@ package struct PeerViewClient: KubernetesClient {
     guard event.kind != .bookmark else { return event }
     return reduce(event.object, to: view).map { WatchEvent(kind: event.kind, object: $0) }
       ?? WatchEvent(kind: .deleted, object: event.object)
-  }
-
-  // MARK: Forwarded requests
-
-  package func get(_ resource: GroupVersionResource, namespace: String?, name: String) async throws
-    -> JSONValue
-  {
-    try await base.get(resource, namespace: namespace, name: name)
-  }
-
-  package func read(path: String) async throws -> JSONValue { try await base.read(path: path) }
-
-  package func create(
-    _ resource: GroupVersionResource, namespace: String?, object: JSONValue,
-    subresource: (name: String, subresource: String)?
-  ) async throws -> JSONValue {
-    try await base.create(resource, namespace: namespace, object: object, subresource: subresource)
-  }
-
-  package func update(
-    _ resource: GroupVersionResource, namespace: String?, name: String, object: JSONValue,
-    subresource: String?
-  ) async throws -> JSONValue {
-    try await base.update(
-      resource, namespace: namespace, name: name, object: object, subresource: subresource)
-  }
-
-  package func patch(
-    _ resource: GroupVersionResource, namespace: String?, name: String, patch: JSONValue,
-    type: PatchType, subresource: String?
-  ) async throws -> JSONValue {
-    try await base.patch(
-      resource, namespace: namespace, name: name, patch: patch, type: type,
-      subresource: subresource)
-  }
-
-  package func apply(
-    _ resource: GroupVersionResource, namespace: String?, name: String, configuration: JSONValue,
-    manager: String
-  ) async throws -> JSONValue {
-    try await base.apply(
-      resource, namespace: namespace, name: name, configuration: configuration, manager: manager)
-  }
-
-  package func delete(
-    _ resource: GroupVersionResource, namespace: String?, name: String, options: DeleteOptions
-  ) async throws {
-    try await base.delete(resource, namespace: namespace, name: name, options: options)
   }
 }

@@ -17,7 +17,7 @@ extension LogSource {
 /// serves. Otherwise the defaults and nulls of another minor version would look like changes.
 ///
 /// Lists, watches and patches pass unchanged.
-struct ConvertingClient: KubernetesClient {
+struct ConvertingClient: ForwardingClient {
   let base: any KubernetesClient
   let cluster: ForeignCluster
 
@@ -51,39 +51,6 @@ struct ConvertingClient: KubernetesClient {
     _ resource: GroupVersionResource, namespace: String?, name: String, options: DeleteOptions
   ) async throws {
     try await base.delete(served(resource), namespace: namespace, name: name, options: options)
-  }
-
-  func read(path: String) async throws -> JSONValue { try await base.read(path: path) }
-
-  func list(_ resource: GroupVersionResource, namespace: String?, options: ListOptions)
-    async throws -> ObjectList
-  {
-    try await base.list(resource, namespace: namespace, options: options)
-  }
-
-  func watch(
-    _ resource: GroupVersionResource, namespace: String?, after resourceVersion: String,
-    options: ListOptions, receive: @escaping @Sendable ([WatchEvent]) -> Void
-  ) async throws {
-    try await base.watch(
-      resource, namespace: namespace, after: resourceVersion, options: options, receive: receive)
-  }
-
-  func patch(
-    _ resource: GroupVersionResource, namespace: String?, name: String, patch: JSONValue,
-    type: PatchType, subresource: String?
-  ) async throws -> JSONValue {
-    try await base.patch(
-      resource, namespace: namespace, name: name, patch: patch, type: type, subresource: subresource
-    )
-  }
-
-  func apply(
-    _ resource: GroupVersionResource, namespace: String?, name: String, configuration: JSONValue,
-    manager: String
-  ) async throws -> JSONValue {
-    try await base.apply(
-      resource, namespace: namespace, name: name, configuration: configuration, manager: manager)
   }
 
   private func served(_ resource: GroupVersionResource) -> GroupVersionResource {

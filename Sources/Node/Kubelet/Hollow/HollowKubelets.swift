@@ -50,7 +50,7 @@ public final class HollowKubelets: Sendable {
   private func run(_ name: String, _ configuration: KubeConfiguration) async throws {
     let clients = try NodeClients(configuration: configuration, nodeName: name)
     defer { clients.shutDown() }
-    let client = DiscardingClient(base: clients.main, discarded: Self.discarded)
+    let client = DiscardingClient(https: clients.main, discarded: Self.discarded)
     let informers = NodeInformers(client: client, nodeName: name)
     let others = [
       Informer(client: client, resource: .csiDrivers),
