@@ -43,7 +43,8 @@ extension Trial {
     guard observer.unread.isEmpty else {
       throw LogToolError(
         "the change cannot be watched without reading \(observer.unread.joined(separator: ", ")), "
-          + "so nothing was written; select a namespace in which you may list them with -n")
+          + "so nothing was written; ask for the permission to list them, or select another namespace with -n"
+      )
     }
     let writes = TrialWrites(after: observer.start, needsNotes: history.isRecording)
     let limits = UndoLimits(for: self, client: client, start: observer.start)
@@ -63,7 +64,8 @@ extension Trial {
         return failure == nil ? .kept : .unresolved
       }
       observer.watch(
-        found, accepted: plan?.consequences.findings.filter(settings.gate.accepts) ?? [])
+        found, as: changes,
+        accepted: plan?.consequences.findings.filter(settings.gate.accepts) ?? [])
       var result = TrialWatch.Result(failure: failure)
       if failure == nil {
         result = try await hold(changes, &observer, watch, warnsOfOwners: !hasWarned)
@@ -80,6 +82,7 @@ extension Trial {
         return .unresolved
       }
       isReverted = remainders.isEmpty
+      try Task.checkCancellation()
       observer.beginRecovery()
       say("Checking the recovery.")
       // The back-off of a crashing container is at most as long as its failure has lasted.
@@ -156,8 +159,8 @@ extension Trial {
     if !result.earlier.isEmpty {
       report("Failing as before the change:", TrialWatch.lines(of: result.earlier))
     }
-    if result.isolatedFailures > 0 {
-      say("Warning: \(counted(result.isolatedFailures, "single run")) of the verification failed.")
+    if let failedRuns = result.failedRuns {
+      say("Warning: \(failedRuns) of the verification failed.")
     }
     let undone = try await history.read { try await $0.reversals(of: changes) }
     guard undone.isEmpty else {

@@ -38,9 +38,10 @@ extension ControllerManager {
     ControllerDescriptor(
       "job", user: "job-controller", requires: [.pods], tolerates: [.jobs, .workloads, .podGroups],
       fork: .retriesPods(of: .jobs), make: JobController.make),
+    // A fork's Jobs end at once, so with a TTL of 0 a client would never see its Job complete.
     ControllerDescriptor(
       "ttlafterfinished", user: "ttl-after-finished-controller", queue: "ttl_jobs_to_delete",
-      requires: [], tolerates: [.jobs], fork: .runs, make: FinishedJobController.make),
+      requires: [], tolerates: [.jobs], fork: .omitted, make: FinishedJobController.make),
     ControllerDescriptor(
       "cronjob", user: "cronjob-controller", requires: [.jobs], tolerates: [.cronJobs], fork: .runs,
       make: CronJobController.make),

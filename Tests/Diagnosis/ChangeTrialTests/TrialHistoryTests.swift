@@ -29,47 +29,61 @@ struct TrialHistoryTests {
     ]
   }
 
-  private static func cronJob(succeeded: String = "2027-01-01T00:00:05Z") -> JSONValue {
+  private static func cronJob(succeeded: String = "2000-01-01T00:00:05Z") -> JSONValue {
     [
       "apiVersion": "batch/v1", "kind": "CronJob",
       "metadata": ["name": "report", "namespace": "a", "uid": "c"],
       "status": [
-        "lastScheduleTime": "2027-01-01T00:00:00Z", "lastSuccessfulTime": .string(succeeded),
+        "lastScheduleTime": "2000-01-01T00:00:00Z", "lastSuccessfulTime": .string(succeeded),
       ],
     ]
   }
 
-  /// Writes and deletes a Job between two looks, and returns the objects that have failed.
+  private enum Step { case job, change, undo, deletion, ownDeletion }
+
+  /// Takes the steps between two looks, and returns the objects that have failed.
   private func failures(
-    of job: JSONValue, before: [JSONValue] = [cronJob()], reach: Set<Subject> = [cronJob],
-    isDeletedByTheChange: Bool = false
+    of job: JSONValue, _ steps: [Step] = [.change, .job, .deletion],
+    before: [JSONValue] = [cronJob()], reach: Set<Subject> = [cronJob]
   ) async throws -> [Subject] {
     try await TestHistory.run { history in
       let (key, source) = (Self.job.key.description, history.source())
-      let start = try await history.write("configmaps/a/start")
-      try await history.write(key, value: job)
-      let end = try await history.write(key, value: nil)
-      let writes = isDeletedByTheChange ? try await source.changes(at: end).map(\.event) : []
-      var jobs = VanishedJobs(
-        after: start, in: ClusterState(objects: before, time: .now), writes: writes)
-      let state = ClusterState(objects: [Self.cronJob()], time: .now)
+      let start = try await history.write("configmaps/a/settings")
+      var (end, changes): (Revision, [Change]) = (start, [])
+      for step in steps {
+        let isJob = step != .change && step != .undo
+        end = try await history.write(
+          isJob ? key : "configmaps/a/settings", value: step == .job ? job : isJob ? nil : [:],
+          agent: step == .undo ? "taffrail-revert" : "")
+        if step == .change || step == .ownDeletion { changes += try await source.changes(at: end) }
+      }
+      var jobs = JobFailures(
+        after: start, in: ClusterState(objects: before, time: .now), changes: changes)
+      let state = ClusterState(
+        objects: [Self.cronJob()] + (steps.last == .job ? [job] : []), time: .now)
       for _ in 0..<2 { try await jobs.read(source, through: end, in: state, reach: reach) }
-      return jobs.failures.map(\.subject)
+      return jobs.findings.map(\.subject)
     }
   }
 
-  @Test func aJobThatFailedAndVanishedCountsWithinReach() async throws {
+  @Test func aFailedJobCountsWithinReachAlsoIfItIsGone() async throws {
     #expect(try await failures(of: Self.job()) == [Self.cronJob])
+    #expect(try await failures(of: Self.job(), [.change, .job]) == [Self.cronJob])
     #expect(try await failures(of: Self.job(owner: nil), reach: [Self.job]) == [Self.job])
     #expect(try await failures(of: Self.job(ending: "Complete")) == [])
     #expect(try await failures(of: Self.job(), reach: []) == [])
     #expect(try await failures(of: Self.job(owner: "another")) == [])
-    #expect(try await failures(of: Self.job(), isDeletedByTheChange: true) == [])
+    #expect(try await failures(of: Self.job(), [.change, .job, .ownDeletion]) == [])
   }
 
-  @Test func aFailureFromBeforeTheChangeDoesNotCount() async throws {
-    let (bare, failing) = (Self.job(owner: nil), Self.cronJob(succeeded: "2026-12-31T00:00:05Z"))
+  @Test func aFailureFromBeforeTheChangeDoesNotCountUnlessAnUndoHasFollowed() async throws {
+    let (bare, failing) = (Self.job(owner: nil), Self.cronJob(succeeded: "1999-12-31T00:00:05Z"))
     #expect(try await failures(of: Self.job(), before: [failing]) == [])
+    #expect(
+      try await failures(of: Self.job(), [.undo, .change, .job], before: [failing]) == [
+        Self.cronJob
+      ])
+    #expect(try await failures(of: Self.job(), [.job, .change, .deletion, .job]) == [])
     #expect(try await failures(of: bare, before: [bare], reach: [Self.job]) == [])
     let replaced = Self.job(uid: "old", owner: nil)
     #expect(try await failures(of: bare, before: [replaced], reach: [Self.job]) == [Self.job])

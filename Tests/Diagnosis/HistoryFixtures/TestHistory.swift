@@ -53,7 +53,7 @@ struct TestHistory: Sendable {
   @discardableResult
   func write(
     _ keys: String..., value: JSONValue? = [:], user: String = "alice", cause: Revision = 0,
-    reason: String = ""
+    reason: String = "", agent: String = ""
   ) async throws -> Revision {
     let revision = replica.current().revision + 1
     _ = try await replica.commit(
@@ -61,7 +61,7 @@ struct TestHistory: Sendable {
         mutations: keys.map { key in
           value.map { .put(key: Key(key), value: $0.serialized(), revisionOffset: nil) }
             ?? .delete(key: Key(key))
-        }, provenance: Provenance(user: user, verb: "update", cause: cause, reason: reason),
+        }, provenance: Provenance(user: user, agent: agent, verb: "update", cause: cause, reason: reason),
         timeMilliseconds: Self.epoch + revision * 1000))
     return revision
   }

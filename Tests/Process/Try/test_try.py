@@ -180,7 +180,9 @@ class OnTaffrail(Scenarios, unittest.TestCase):
             finally:
                 process.send_signal(signal.SIGCONT)
             self.assertEqual(process.wait(), 2, process.output())
-            self.assertRegex(process.output(), r"(?s)cronjobs/nightly/report: has failed.*\nUndone: ")
+            self.assertRegex(
+                process.output(), r"(?s)cronjobs/nightly/report: its Job report-\d+ has failed.*\nUndone: "
+            )
 
     def test_a_write_that_the_plan_did_not_see_cannot_destroy_data(self):
         store = deployment("db", kind="StatefulSet", replicas=1)
@@ -270,6 +272,19 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         self.attempt(ns, 2, flags=[*flags, "--no-plan"], script=script)
         self.assertEqual(self.data(ns), {"a": "1", "b": "1"})
         self.assertIn("needs the permission to delete", self.attempt(ns, 2, "create configmap new", flags=flags))
+
+    def test_a_user_who_may_not_list_jobs_cannot_watch(self):
+        readable = "configmaps,pods,services,endpointslices,deployments,statefulsets,daemonsets,cronjobs"
+        ns = self.namespace("nojobs", f"create clusterrole nojobs --verb get,list,patch --resource {readable}")
+        flags = ["--kubeconfig", ns.tenant("nojobs", "taffrail:history-reader"), "--no-plan"]
+        result = self.cluster.execute(*self.arguments(ns, flags, ns.script("label configmap notes a=b")))
+        self.assertIn("cannot be watched without reading jobs.batch, so nothing was written", result.stderr)
+
+    def test_a_plan_lets_a_client_see_its_job_complete(self):
+        ns = self.namespace("hook")
+        job = make("Job", "hook", {"template": template("hook", restartPolicy="Never"), "ttlSecondsAfterFinished": 0})
+        script = ns.script(job, "wait job/hook --for condition=Complete")
+        self.assertIn("+ jobs/hook/hook", self.cluster.output("taffrail", "plan", "--", "bash", "-ec", script))
 
     def test_revert_undoes_one_user(self):
         ns = self.namespace("agent")

@@ -46,8 +46,8 @@ struct HarmObserver {
   /// Whether each fault whose cause was searched is the change's.
   private var blame: [Finding.Identity: Bool] = [:]
   private var distantSearches: Int = 0
-  private var vanishedJobs: VanishedJobs?
-  private var isRecovering: Bool = false
+  /// Nil during a recovery: no undo repairs a past run, and the next may be a day away.
+  private var jobs: JobFailures?
 
   /// Reads the present as the state before the change.
   init(reading source: any LogSource, gate: FindingGate) async throws {
@@ -59,21 +59,23 @@ struct HarmObserver {
     }
     (start, before, self.gate) = (position.revision, present.state, gate)
     (baseline, scope) = (Baseline(present.findings), ChangeScope(of: [], in: []))
-    unread = present.findings.filter { $0.kind == .unreadable && $0.severity == .unknown }
-      .map(\.subject.resource).sorted()
+    unread = present.findings.filter {
+      $0.kind == .unreadable
+        && ($0.severity == .unknown || $0.subject.isOne(of: .daemonSets, .cronJobs, .jobs))
+    }.map(\.subject.resource).sorted()
   }
 
   /// - Parameter accepted: The findings of the plan that the user has accepted.
-  mutating func watch(_ writes: TrialWrites.Found, accepted: [Finding]) {
+  mutating func watch(_ writes: TrialWrites.Found, as changes: [Change], accepted: [Finding]) {
     written = Set(writes.events.compactMap { Subject($0.key) } + writes.missing)
     revisions = Set(writes.events.map(\.revision))
-    vanishedJobs = VanishedJobs(after: start, in: before, writes: writes.events)
+    jobs = JobFailures(after: start, in: before, changes: changes)
     waived = Set(accepted.filter { $0.blocksCompletion && $0.kind.has(.stallsFork) }.map(\.subject))
   }
 
   /// Starts to wait for the rollouts of an undo.
   mutating func beginRecovery() {
-    (rollouts, scopeExpiry, vanishedJobs, isRecovering) = (RolloutTracker(), .now, nil, true)
+    (rollouts, scopeExpiry, jobs) = (RolloutTracker(), .now, nil)
   }
 
   /// - Parameter time: The milliseconds since the watch began.
@@ -88,6 +90,9 @@ struct HarmObserver {
       !baseline.explains(finding, rollout: workloads[finding.subject])
         && !(finding.isSymptom && waived.contains(finding.subject))
         && !finding.kind.has(.causedByTime)
+        // `jobs` judges the runs of a CronJob, of which the checks see only those that are kept.
+        && !(finding.kind == .jobFailed && finding.subject.isOne(of: .cronJobs)
+          && workloads[finding.subject] != nil)
         && !finding.dependencies.contains { $0.isOne(of: .nodes) && !written.contains($0) }
     }
     let gaps = rollouts.gaps
@@ -97,13 +102,12 @@ struct HarmObserver {
     let roots = Set(follower.open.map(\.root.identity))
     let fresh = present.failing.filter(isNew).sorted(by: Finding.isOrdered)
     let reach = scope.members
-    try await vanishedJobs?.read(
-      source, through: position.revision, in: present.state, reach: reach)
-    let vanished = vanishedJobs?.failures ?? []
-    // No undo repairs a past run of a CronJob, and the next may be a day away.
-    let failures = (rollouts.failures + vanished.filter(isNew)).filter {
+    try await jobs?.read(source, through: position.revision, in: present.state, reach: reach)
+    let logged = (jobs?.findings ?? []).filter {
+      !rollouts.failures.map(\.identity).contains($0.identity)
+    }
+    let failures = (rollouts.failures + logged).filter {
       gate.fails(on: accepting($0, in: present.state))
-        && !(isRecovering && $0.subject.isOne(of: .cronJobs))
     }
     let due = failures + fresh.filter { lasting.contains($0.identity) && follower.counts($0) }
     var observation = Observation()

@@ -10,8 +10,8 @@ struct TrialWatch {
     var details: [String] = []
     /// The faults within the change's reach that were there before it.
     var earlier: [Finding] = []
-    /// The failed runs of the verification that were too few to count.
-    var isolatedFailures: Int = 0
+    /// The failed runs of the verification that did not count, as in "2 of 9 runs".
+    var failedRuns: String?
   }
 
   /// The runs that the rules have not seen. A run takes longer than a look.
@@ -88,10 +88,11 @@ struct TrialWatch {
       if case .hold = goal, !seen.harms.isEmpty {
         return Result(failure: "the change does harm", details: Self.lines(of: seen.harms))
       }
+      let failedRuns = failures == 0 ? nil : "\(failures) of \(failures + passes) runs"
       switch rules.verdict(at: time) {
-      case .passed: return Result(earlier: seen.earlier, isolatedFailures: rules.calmFailures)
+      case .passed: return Result(earlier: seen.earlier, failedRuns: failedRuns)
       case .verificationFailed:
-        let share = passes == 0 ? "" : " (\(failures) of \(failures + passes) runs failed)"
+        let share = passes == 0 ? "" : failedRuns.map { " (\($0) failed)" } ?? ""
         return Result(
           failure: "the verification \(lastFailure?.failure ?? "failed")\(share)",
           details: lastFailure?.output ?? [])

@@ -31,7 +31,7 @@ struct WatchRules: Sendable {
   /// The runs that began in a calm cluster, and the indices of the last two that failed.
   private var calmRuns: Int = 0
   private var recentFailures: [Int] = []
-  private(set) var calmFailures: Int = 0
+  private var calmFailures: Int = 0
   private var lastPass: Int64?
 
   init(goal: Goal, timeout: Int64, verifies: Bool) {

@@ -17,7 +17,7 @@ package struct WorkloadProgress: Sendable, Equatable {
   package var ready: Int64 = 0
   /// Whether all its pods are current and ready, or a Job has ended.
   package var isComplete: Bool = false
-  /// The message of a Job or pod that has failed; for a CronJob, that of its last Job that ended.
+  /// The message of a Job or pod that has failed.
   package var failure: String?
   /// By UID.
   package var readyPods: Set<String> = []
@@ -54,7 +54,7 @@ extension StateReader {
     else { return nil }
     var progress = WorkloadProgress(subject)
     if subject.isOne(of: .cronJobs) {
-      (progress.isComplete, progress.failure) = (true, lastFailure(ofCronJob: subject))
+      progress.isComplete = true
       return progress
     }
     let counts = WorkloadCounts(object, as: subject)
@@ -88,19 +88,6 @@ extension StateReader {
       max($0, $1.declaredWarmUpSeconds)
     }
     return progress
-  }
-
-  private func lastFailure(ofCronJob subject: Subject) -> String? {
-    let jobs = parsed(
-      entries(Subject(.jobs, namespace: subject.namespace), namePrefix: subject.name))
-    let ended = jobs.filter {
-      $0.value.meta.controller?.name == subject.name
-        && WorkloadCounts($0.value, as: $0.subject)?.desired == 0
-    }
-    let last = ended.max {
-      $0.value.meta.creationTimestamp?.seconds ?? 0 < $1.value.meta.creationTimestamp?.seconds ?? 0
-    }
-    return last.flatMap { WorkloadCounts($0.value, as: $0.subject)?.failure }
   }
 }
 

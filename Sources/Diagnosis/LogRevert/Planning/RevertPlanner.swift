@@ -206,7 +206,7 @@ struct RevertPlanner {
       subject.reference.contains($0.reference) && !Regeneration.covers($0)
     }
     guard contents.isEmpty || input.overwrites else {
-      let names = Self.list(contents.map(\.reference.description))
+      let names = Self.list(Set(contents.map(\.reference.description)).sorted())
       return conflict(subject, "deleting it would also delete \(names)")
     }
     let unrecorded = input.unrecordedResources.filter {

@@ -1,0 +1,95 @@
+import ClusterChecks
+import JSONDocument
+import Keyspace
+import KubernetesCore
+import LogHistory
+import LogRevert
+
+/// Finds the Jobs that a change has made fail. It reads the log, because a TTL or a history limit
+/// can remove a Job between two looks.
+struct JobFailures {
+  /// One for each Job or owner within the change's reach.
+  private(set) var findings: [Finding] = []
+  private let before: ClusterState
+  private var position: Revision
+  /// The revision of the change's first write.
+  private let first: Revision
+  /// The revision of the change's last write to each object; the maximum for a deletion.
+  private let written: [Key: Revision]
+  /// The Unix seconds of the last undo of a written object. Runs before it had another change.
+  private let undoTime: Int64
+  /// The owners of Jobs that started before the change, and have failed since.
+  private var failing: Set<Subject> = []
+
+  /// - Parameter changes: The writes of the change, oldest first.
+  init(after start: Revision, in before: ClusterState, changes: [Change]) {
+    (self.before, position, first) = (before, start, changes.first?.event.revision ?? start)
+    let ends = changes.map(\.event).map {
+      ($0.key, $0.isDeletion || $0.provenance.verb == "delete" ? .max : $0.revision)
+    }
+    written = Dictionary(ends) { $1 }
+    let undos = changes.compactMap(\.previous).filter { $0.program == RevertExecutor.userAgent }
+    undoTime = undos.map { Int64(clamping: $0.timeMilliseconds / 1_000) }.max() ?? 0
+  }
+
+  /// - Parameters:
+  ///   - state: The state at `revision`.
+  ///   - reach: The objects that the change reaches.
+  mutating func read(
+    _ source: any LogSource, through revision: Revision, in state: ClusterState, reach: Set<Subject>
+  ) async throws {
+    guard position < revision else { return }
+    var query = ChangeQuery(after: position, through: revision, limit: ChangeQuery.maximumLimit)
+    query.filter.resources = [GroupVersionResource.jobs.description]
+    let namespaces = Set(reach.map(\.namespace))
+    try await source.forEachPage(query) { page in
+      for event in page.map(\.event) where event.revision > written[event.key] ?? 0 {
+        guard let job = Subject(event.key), namespaces.contains(job.namespace),
+          event.isDeletion || Self.failure(of: state.object(job), as: job) != nil,
+          let last = try await source.lastChange(of: event.key, notAfter: event.revision)
+        else { continue }
+        observe(last.event.object == nil ? last.previous : last.event, as: job, in: state, reach)
+      }
+      return true
+    }
+    position = revision
+  }
+
+  private mutating func observe(
+    _ version: LoggedEvent?, as job: Subject, in state: ClusterState, _ reach: Set<Subject>
+  ) {
+    guard let version, let object = version.object, let failure = Self.failure(of: object, as: job)
+    else { return }
+    let former = before.object(job).flatMap { $0.meta.uid == object.meta.uid ? $0 : nil }
+    guard Self.failure(of: former, as: job) == nil else { return }
+    let controller = written[job.key] == nil ? object.meta.controller : nil
+    let owner = controller.flatMap { owner in
+      reach.first { $0.name == owner.name && state.object($0)?.meta.uid == owner.uid }
+    }
+    if let owner, version.createRevision < first { failing.insert(owner) }
+    guard let subject = owner ?? (reach.contains(job) ? job : nil), !wasFailing(subject),
+      !findings.contains(where: { $0.subject == subject })
+    else { return }
+    let lead = owner == nil ? "" : "its Job \(job.name) "
+    findings.append(Finding(.harm, .jobFailed, subject, "\(lead)has failed: \(failure)"))
+  }
+
+  private static func failure(of object: JSONValue?, as job: Subject) -> String? {
+    var object = object
+    object?.meta.deletionTimestamp = nil
+    return WorkloadCounts(object, as: job)?.failure
+  }
+
+  /// Whether an owner's last run before the change has not succeeded.
+  private func wasFailing(_ subject: Subject) -> Bool {
+    if failing.contains(subject) { return true }
+    guard subject.isOne(of: .cronJobs), let object = before.object(subject) else { return false }
+    let status = BatchV1.CronJob(object).status
+    let isRunning = status.active.contains {
+      let job = Subject(.jobs, namespace: subject.namespace, name: $0.name)
+      return WorkloadCounts(before.object(job), as: job).map { $0.desired > 0 } ?? false
+    }
+    let scheduled = status.lastScheduleTime?.seconds ?? 0
+    return !isRunning && max(status.lastSuccessfulTime?.seconds ?? 0, undoTime) < scheduled
+  }
+}
