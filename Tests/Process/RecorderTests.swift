@@ -28,6 +28,10 @@ struct RecorderTests {
       .expect("\(count) done", "origin: ", status: 0)
   }
 
+  @Test func theFieldsAndKindsOfTheNextMinorVersionAreKept() async throws {
+    try await runScript("Process/Recorder/test_next_minor.py").expect("\nOK", status: 0)
+  }
+
   @Test func theRecordBenchmarkReportsItsTargets() async throws {
     let flags = ["--workload", "2x2", "--idle-seconds", "1"]
     try await ServerProcess(command: [try TaffrailBinary.path(), "bench", "record"] + flags).ended()

@@ -2,6 +2,7 @@ import ClusterReader
 import JSONDocument
 import Keyspace
 import KubernetesCore
+import KubernetesSchema
 import LogTools
 import PastCluster
 
@@ -63,6 +64,29 @@ struct ForeignGaps {
       phrases.append(Self.aggregated)
     }
     return phrases
+  }
+
+  /// Names the unknown fields that the writes have added. A misspelled one is among them.
+  func unknownFields(in written: [Event]) -> [String] {
+    guard cluster?.isNewer == true else { return [] }
+    func paths(_ value: [UInt8]?) -> Set<String> {
+      guard let value, var object = try? JSONValue(parsing: value) else { return [] }
+      // Every kind has these fields where a pod has them.
+      let (version, kind) = (CoreV1.Pod(object).apiVersion, CoreV1.Pod(object).kind)
+      guard
+        let info = Catalogue.shared.resources.first(where: {
+          $0.kind == kind && $0.apiVersion == version
+        })
+      else { return [] }
+      return Set(FieldValidation.normalize(&object, typeName: info.typeName).unknown)
+    }
+    let added = written.filter { $0.kind == .put && $0.provenance.agent != Fork.componentAgent }
+      .flatMap { paths($0.value).subtracting(paths($0.previous?.value)) }
+    guard !added.isEmpty else { return [] }
+    return [
+      "fields that 1.\(ServerVersion.ownMinor) lacks; they are stored without validation: "
+        + Set(added).sorted().joined(separator: ", ")
+    ]
   }
 
   private var version: [String] {

@@ -65,6 +65,7 @@ public struct Fork: Sendable {
       configuration.servesResourceMetrics = false
       configuration.disabledAdmissionPlugins.formUnion(seed.visibility.disabledAdmissionPlugins)
       configuration.offline?.fork = recorder
+      configuration.offline?.keepsUnknownFields = state.foreign?.isNewer == true
     }
     let configuration: KubeConfiguration
     do {

@@ -72,7 +72,7 @@ struct SimulationGaps {
       writes.filter { $0.previous == nil && $0.key.hasPrefix(volumes) }
         .compactMap { LogHistory.ObjectReference(key: $0.key)?.name })
     return conditions.filter(\.isTouched).map(\.phrase) + Self.phrase(forControllers: controllers)
-      + foreignGaps.phrases(for: written) + skippedWebhooks
+      + foreignGaps.phrases(for: written) + foreignGaps.unknownFields(in: writes) + skippedWebhooks
       + Set(written.flatMap { gaps(of: $0, created: created) }).sorted()
   }
 

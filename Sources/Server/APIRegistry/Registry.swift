@@ -146,6 +146,8 @@ public struct RegistryConfiguration: Sendable {
   public var reservedNodePorts: Set<Int> = []
   package var admission: AdmissionChain
   public var allowPrivileged: Bool
+  /// See `OfflineMode.keepsUnknownFields`.
+  package var keepsUnknownFields: Bool = false
   /// How long a read or write waits for a leader.
   public var storeTimeoutMilliseconds: Int
   /// Returns the reason to reject a write for lack of space; nil to commit it.

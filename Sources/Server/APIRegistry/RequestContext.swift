@@ -26,6 +26,8 @@ public struct RequestContext: Sendable {
   public var fieldValidation: FieldValidationMode
   /// Whether the caller has said so.
   public var isFieldValidationAsked = false
+  /// Whether unknown fields are stored, whatever `fieldValidation` says.
+  package var keepsUnknownFields: Bool = false
   public var fieldManager: String
   /// Whether this write is part of what was admitted as a whole, such as an eviction: nobody is asked again,
   /// and nobody owns what it sets.

@@ -148,5 +148,6 @@ extension RegistryConfiguration {
       allowPrivileged: configuration.allowPrivileged)
     reservedNodePorts = configuration.reservedNodePorts
     quota = configuration.quota
+    keepsUnknownFields = configuration.offline?.keepsUnknownFields == true
   }
 }

@@ -24,12 +24,22 @@ public struct ClusterReader: Sendable {
 
   private let api: any ClusterAPI
   private let scope: String?
+  private let keepsNewer: Bool
   var retryDelay: Duration = .seconds(1)
 
-  /// - Parameter scope: The namespace to list if the caller may not list pods in all.
-  public init(client: any ClusterAPI, scope: String? = nil) {
+  /// - Parameters:
+  ///   - scope: The namespace to list if the caller may not list pods in all.
+  ///   - keepsNewer: Whether to read the fields and kinds that a newer minor version has added.
+  public init(client: any ClusterAPI, scope: String? = nil, keepsNewer: Bool = false) {
     api = client
     self.scope = scope
+    self.keepsNewer = keepsNewer
+  }
+
+  /// Whether an object is the CRD that stands for a built-in kind of a newer minor version. The
+  /// cluster does not have it.
+  public static func isBuiltInOutline(_ object: JSONValue) -> Bool {
+    object.meta.uid.hasPrefix(ListPlan.builtInOutlinePrefix)
   }
 
   /// - Throws: `ClusterReadError` if the server is unreachable, too old, or rejects the credentials.
@@ -62,8 +72,9 @@ public struct ClusterReader: Sendable {
     let groups = DiscoveredResource.groupVersions(in: try await api.required("/apis"))
     let (namespace, revision) = try await origin()
     let total = Mutex(0)
+    let keepsUnknown = keepsNewer && version.minor > ServerVersion.ownMinor
     let lister = ResourceLister(
-      api: api, minor: version.minor, namespace: namespace, revision: revision,
+      api: api, minor: version.minor, keepsUnknownFields: keepsUnknown, namespace: namespace, revision: revision,
       retryDelay: retryDelay
     ) { resource, count in
       total.withLock {
@@ -78,7 +89,7 @@ public struct ClusterReader: Sendable {
     let discovery = try await discover(
       [("", "v1")] + groups, apiServices: outcomes[1].list?.objects ?? [],
       definitions: definitions ?? [])
-    let plan = ListPlan(discovered: discovery.resources, definitions: definitions)
+    let plan = ListPlan(discovered: discovery.resources, definitions: definitions, keepsUnknownKinds: keepsUnknown)
     return ClusterSurvey(
       version: version, requests: plan.requests, omissions: discovery.omissions + plan.omissions,
       served: Set(discovery.resources.map(\.resource)), outlines: plan.outlines, lister: lister,

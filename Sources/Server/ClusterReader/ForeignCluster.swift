@@ -8,6 +8,9 @@ public struct ForeignCluster: Sendable {
   /// The withheld resources that no permission would make readable.
   public var unavailable: Set<String>
 
+  /// Whether it can have fields and kinds that Taffrail lacks.
+  public var isNewer: Bool { version.minor > ServerVersion.ownMinor }
+
   public init(
     version: ServerVersion, served: Set<GroupVersionResource>, unavailable: Set<String> = []
   ) {

@@ -25,17 +25,19 @@ package struct ListRequest: Sendable, Hashable {
 
 /// Chooses the version in which each resource of a cluster is listed. Pure.
 struct ListPlan {
+  static let builtInOutlinePrefix: String = "built-in-"
   private static let skipped: Set<String> = ["events", "events.events.k8s.io"]
 
   private(set) var requests: [ListRequest] = []
   private(set) var omissions: [Omission] = []
-  /// CRDs for the custom resources that only discovery shows.
+  /// CRDs for the resources that only discovery shows.
   private(set) var outlines: [JSONValue] = []
 
   /// - Parameters:
   ///   - discovered: Each group's versions in the order of preference.
   ///   - definitions: Nil if the caller may not list CRDs.
-  init(discovered: [DiscoveredResource], definitions: [JSONValue]?) {
+  ///   - keepsUnknownKinds: Whether a built-in kind that Taffrail lacks is held as a custom one.
+  init(discovered: [DiscoveredResource], definitions: [JSONValue]?, keepsUnknownKinds: Bool = false) {
     let defined = (definitions ?? []).map(CustomResourceDefinition.init)
     for definition in defined { add(definition) }
     let custom = Set(defined.map(\.name))
@@ -52,7 +54,10 @@ struct ListPlan {
         continue
       } else if definitions == nil, !Self.isBuiltIn(group: preferred.resource.group) {
         (request.storage, request.isCustom) = (preferred.resource, true)
-        outlines.append(Self.outline(of: versions))
+        outlines.append(Self.outline(of: versions, uidPrefix: "outline-"))
+      } else if keepsUnknownKinds, preferred.resource.group.hasSuffix(".k8s.io") {
+        (request.storage, request.isCustom) = (preferred.resource, true)
+        outlines.append(Self.outline(of: versions, uidPrefix: Self.builtInOutlinePrefix))
       }
       requests.append(request)
     }
@@ -80,7 +85,7 @@ struct ListPlan {
         isCustom: true))
   }
 
-  private static func outline(of versions: [DiscoveredResource]) -> JSONValue {
+  private static func outline(of versions: [DiscoveredResource], uidPrefix: String) -> JSONValue {
     let (first, resource) = (versions[0], versions[0].resource)
     let names: JSONValue = [
       "plural": .string(resource.resource), "singular": .string(first.kind.lowercased()),
@@ -95,7 +100,7 @@ struct ListPlan {
       ]
     }
     return [
-      "metadata": ["name": .string(resource.description), "uid": .string("outline-\(resource)")],
+      "metadata": ["name": .string(resource.description), "uid": .string("\(uidPrefix)\(resource)")],
       "spec": [
         "group": .string(resource.group), "names": names, "versions": .array(served),
         "scope": first.isNamespaced ? "Namespaced" : "Cluster",

@@ -18,7 +18,8 @@ public struct ListedCluster: Sendable {
   public var omissions: [Omission]
   /// Every version of every resource that discovery names, without aggregated APIs.
   public var served: Set<GroupVersionResource>
-  /// CRDs without schemas, made from discovery if the caller may not list the real ones.
+  /// CRDs without schemas, made from discovery for newer built-in kinds, and for custom ones if
+  /// the caller may not list the real CRDs.
   public var outlines: [Entry]
 
   public init(

@@ -36,8 +36,12 @@ package struct ObjectConverter: Sendable {
     self.request = request
     list = ListedResource(resource: request.storage ?? request.source, kind: request.kind)
     let differs = minor != ServerVersion.ownMinor || request.source != request.storage
+    // The types and defaults of the stored version may be wrong for its successor.
+    let isSuccessor =
+      keepsUnknownFields && minor > ServerVersion.ownMinor && request.source != request.storage
     decoded =
-      differs && !request.isCustom ? request.storage.flatMap(Catalogue.shared.resource) : nil
+      differs && !request.isCustom && !isSuccessor
+      ? request.storage.flatMap(Catalogue.shared.resource) : nil
   }
 
   var count: Int { list.entries.count + rejected }
@@ -73,7 +77,9 @@ package struct ObjectConverter: Sendable {
         list.droppedFields[path.replacing(/\[\d+\]/, with: "[]"), default: 0] += 1
       }
       Defaulting.apply(to: &object, resource: decoded)
-      if request.source != storage { relabelManagedFields(of: &object, as: storage) }
+    }
+    if request.source != storage, !request.isCustom {
+      relabelManagedFields(of: &object, as: storage)
     }
     return object
   }

@@ -20,6 +20,7 @@ package struct ResourceLister: Sendable {
 
   let api: any ClusterAPI
   package let minor: Int
+  let keepsUnknownFields: Bool
   /// Limits the namespaced resources.
   package var namespace: String?
   package var revision: Revision?
@@ -32,7 +33,7 @@ package struct ResourceLister: Sendable {
   package func list(_ request: ListRequest, receiver: Receiver? = nil) async throws -> Outcome {
     var (exact, attempt) = (revision, 0)
     while true {
-      var converter = ObjectConverter(request, minor: minor)
+      var converter = ObjectConverter(request, minor: minor, keepsUnknownFields: keepsUnknownFields)
       let status: APIStatus
       switch try await pages(of: request, at: exact, into: &converter, or: receiver) {
       case .failure(let failure): status = failure

@@ -38,4 +38,8 @@ class Recording:
         name = f"mark-{uuid.uuid4().hex}"
         path = f"/api/v1/namespaces/{namespace}/configmaps?fieldManager={name}"
         self.cluster.api.request("POST", path, make("ConfigMap", name, data={"a": "b"}))
-        return until("the recorder", lambda: self.lines(f"log list configmaps/{namespace}/{name}"))[0]["revision"]
+        return self.await_object(f"configmaps/{namespace}/{name}")
+
+    def await_object(self, reference):
+        """Returns the revision of an object's first recorded write."""
+        return until("the recorder", lambda: self.lines(f"log list {reference}"))[0]["revision"]

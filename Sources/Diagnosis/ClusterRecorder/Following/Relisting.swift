@@ -53,7 +53,9 @@ struct Relisting: Sendable {
     for entry in state.entries(prefix: Key(feed.name + "/"))
     where !seen.contains(entry.key) && !namespaces.contains(where: entry.key.belongs) {
       var object: JSONValue = [:]
-      let metadata = try coder.object(of: entry).meta
+      let recorded = try coder.object(of: entry)
+      if ClusterReader.isBuiltInOutline(recorded) { continue }
+      let metadata = recorded.meta
       (object.meta.name, object.meta.namespace) = (metadata.name, metadata.namespace)
       (object.meta.uid, object.meta.ownerReferences) = (metadata.uid, metadata.ownerReferences)
       let observation = Observation(

@@ -46,7 +46,7 @@ extension SourceSession {
     let recorded = await writer.cluster
     let wanted = (recorded?.namespaces ?? scope.namespaces).first
     var survey = try await ClusterReader(
-      client: client, scope: wanted ?? client.configuration.namespace
+      client: client, scope: wanted ?? client.configuration.namespace, keepsNewer: true
     ).survey()
     if recorded != nil || wanted != nil { survey.lister.namespace = wanted }
     survey.omissions += survey.requests.filter { $0.storage == nil }.map {

@@ -1,4 +1,5 @@
 import ChangeOwners
+import ClusterReader
 import JSONDocument
 import KubernetesCore
 
@@ -24,6 +25,7 @@ enum Regeneration {
   /// Whether `subject` is left to a controller or an operator.
   static func covers(_ subject: RevertSubject) -> Bool {
     guard let object = subject.target ?? subject.current else { return false }
+    if ClusterReader.isBuiltInOutline(object) { return true }
     // Writing one would attach a disk to its former node, or detach it from a running pod.
     if [attachments, trafficReports].contains(subject.reference.resource) { return true }
     if let owner = object.meta.controller ?? subject.current?.meta.controller {

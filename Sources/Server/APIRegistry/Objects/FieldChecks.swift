@@ -23,7 +23,8 @@ package enum FieldChecks {
       ? problems.withoutDuplicates {
         FieldValidation.isReadApart($0, of: object, typeName: info.typeName)
       } : problems
-    var findings = FieldValidation.prune(&object, resource: info, stored: stored)
+    var findings = FieldValidation.prune(
+      &object, resource: info, stored: stored, keepsUnknown: context.keepsUnknownFields)
     // What a patch leaves is no text that would have an order.
     if isPatched, info.custom == nil { findings.unknown.sort() }
     if let mismatch = findings.mismatch {

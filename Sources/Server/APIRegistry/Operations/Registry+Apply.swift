@@ -25,7 +25,7 @@ extension Registry {
     }
     let type = "\(info.group)/\(info.version), Kind=\(info.kind)"
     try Self.check(
-      sent["metadata"]?.objectValue == nil ? sent : configuration, by: manager,
+      declared(sent["metadata"]?.objectValue == nil ? sent : configuration, info), by: manager,
       "\(sent.meta.namespace)/\(sent.meta.name); \(type)")
     let wanted = configuration
     let write = write(info, subresource: subresource, context)
@@ -94,6 +94,13 @@ extension Registry {
     }
   }
 
+  /// Returns the part of an object that must fit the schema. Other fields merge as untyped ones.
+  private func declared(_ object: JSONValue, _ info: ResourceInfo) -> JSONValue {
+    guard configuration.keepsUnknownFields, info.custom == nil else { return object }
+    var known = object
+    return FieldValidation.prune(&known, resource: info).mismatch == nil ? known : object
+  }
+
   private func checkConfiguration(
     _ configuration: inout JSONValue, _ info: ResourceInfo, namespace: String?, name: String
   ) throws(APIStatus) {
@@ -113,7 +120,7 @@ extension Registry {
     _ configuration: JSONValue, sent: JSONValue, to live: JSONValue, _ manager: FieldManager,
     _ info: ResourceInfo, force: Bool, isCreation: Bool, _ write: FieldManager.Write
   ) throws(APIStatus) -> JSONValue {
-    if !isCreation, let problem = manager.problem(ofUnmanaged: live) {
+    if !isCreation, let problem = manager.problem(ofUnmanaged: declared(live, info)) {
       let type = "\(info.group)/\(info.version), Kind=\(info.kind)"
       throw .withoutReason(
         "failed to create manager for existing fields: failed to convert new object "
@@ -131,7 +138,8 @@ extension Registry {
     }
     let managedFields = result.at("metadata", "managedFields")
     result.set(nil, at: "metadata", "managedFields")
-    let findings = FieldValidation.prune(&result, resource: info)
+    let findings = FieldValidation.prune(
+      &result, resource: info, stored: nil, keepsUnknown: self.configuration.keepsUnknownFields)
     if let mismatch = findings.mismatch {
       guard info.custom == nil else {
         throw FieldValidation.decodingError(mismatch, resource: info)

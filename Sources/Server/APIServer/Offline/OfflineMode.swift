@@ -17,6 +17,8 @@ public struct OfflineMode: Sendable {
   public var redactionAdvice: String
   /// Nil for a read-only server.
   package var fork: (any ForkDelegate)?
+  /// Whether writes keep the fields that this version lacks, because the state is of a newer one.
+  package var keepsUnknownFields: Bool = false
 
   public init(label: String, redactedNamespaces: Set<String> = [], redactionAdvice: String = "") {
     self.label = label

@@ -35,6 +35,7 @@ final class RESTHandler: Sendable {
       user: filtered.user, impersonator: filtered.impersonator,
       agent: String(request.userAgent.prefix(256)))
     context.audit = request.audit?.annotations
+    context.keepsUnknownFields = decoder.registry.configuration.keepsUnknownFields
     if resource.deprecation != nil { context.audit?.add("k8s.io/deprecated", "true") }
     var response: HTTPResponse
     if endpoint == .connect {

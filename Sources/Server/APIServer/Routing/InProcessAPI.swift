@@ -215,6 +215,7 @@ public struct InProcessAPI: Sendable {
         user: filtered.user, agent: agent, cause: cause(), fieldManager: fieldManager)
       context.reason = reason()
       context.fence = fence
+      context.keepsUnknownFields = registry.configuration.keepsUnknownFields
       return .local(
         try ResourceEndpoint(filtered.info, of: resource),
         ResourceRequest(
@@ -271,7 +272,9 @@ public struct InProcessAPI: Sendable {
     _ operation: ResourceOperation, _ endpoint: ResourceEndpoint, _ resource: ResourceInfo
   ) throws(APIStatus) -> ResourceOperation {
     func prune(_ object: inout JSONValue, stored: JSONValue?) -> FieldValidation.Findings {
-      FieldValidation.prune(&object, resource: resource, stored: stored)
+      FieldValidation.prune(
+        &object, resource: resource, stored: stored,
+        keepsUnknown: registry.configuration.keepsUnknownFields)
     }
     func typed(_ object: JSONValue) -> JSONValue {
       var object = object

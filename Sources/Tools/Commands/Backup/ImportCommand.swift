@@ -109,7 +109,7 @@ struct ImportCommand: AsyncParsableCommand {
       options: ClusterReader.clientOptions(userAgent: "taffrail-import"), rules: .clientGo())
     defer { client.shutDown() }
     LogOutput.note("Reading \(TerminalText.escaped(client.address))")
-    let listed = try await ListProgress.read(client, scope: nil)
+    let listed = try await ListProgress.read(client, scope: nil, keepsNewer: false)
     var options = try self.options()
     await options.download(for: listed, from: client)
     var imported = try ImportedCluster(listed, options: options, now: .now)

@@ -112,7 +112,7 @@ struct StateOptions: ParsableArguments {
       configuration: kubeconfig, options: ClusterReader.clientOptions(userAgent: "taffrail-read"),
       rules: .clientGo())
     defer { client.shutDown() }
-    let cluster = try await ListProgress.read(client, scope: scope ?? namespace)
+    let cluster = try await ListProgress.read(client, scope: scope ?? namespace, keepsNewer: true)
     var state = PastState(cluster, showsSecrets: showsSecrets)
     LogOutput.note(
       TerminalText.escaped(

@@ -13,12 +13,12 @@ final class ListProgress: Sendable {
 
   /// Lists a cluster with the permissions of the client.
   ///
-  /// - Parameter scope: The namespace to list if the caller may not list pods in all.
-  static func read(_ client: HTTPSClient, scope: String?) async throws -> ListedCluster {
+  /// The parameters are those of `ClusterReader`.
+  static func read(_ client: HTTPSClient, scope: String?, keepsNewer: Bool) async throws -> ListedCluster {
     let progress = ListProgress()
     defer { if progress.isTerminal { write("\r\u{1b}[K") } }
     do {
-      return try await ClusterReader(client: client, scope: scope).read(progress: progress.show)
+      return try await ClusterReader(client: client, scope: scope, keepsNewer: keepsNewer).read(progress: progress.show)
     } catch let error as ClusterReadError {
       throw LogToolError(TerminalText.escaped(error.description))
     }
