@@ -74,7 +74,8 @@ public struct ClusterReader: Sendable {
     let total = Mutex(0)
     let keepsUnknown = keepsNewer && version.minor > ServerVersion.ownMinor
     let lister = ResourceLister(
-      api: api, minor: version.minor, keepsUnknownFields: keepsUnknown, namespace: namespace, revision: revision,
+      api: api, minor: version.minor, keepsUnknownFields: keepsUnknown, namespace: namespace,
+      revision: revision,
       retryDelay: retryDelay
     ) { resource, count in
       total.withLock {
@@ -89,7 +90,8 @@ public struct ClusterReader: Sendable {
     let discovery = try await discover(
       [("", "v1")] + groups, apiServices: outcomes[1].list?.objects ?? [],
       definitions: definitions ?? [])
-    let plan = ListPlan(discovered: discovery.resources, definitions: definitions, keepsUnknownKinds: keepsUnknown)
+    let plan = ListPlan(
+      discovered: discovery.resources, definitions: definitions, keepsUnknownKinds: keepsUnknown)
     return ClusterSurvey(
       version: version, requests: plan.requests, omissions: discovery.omissions + plan.omissions,
       served: Set(discovery.resources.map(\.resource)), outlines: plan.outlines, lister: lister,

@@ -37,7 +37,8 @@ struct ListPlan {
   ///   - discovered: Each group's versions in the order of preference.
   ///   - definitions: Nil if the caller may not list CRDs.
   ///   - keepsUnknownKinds: Whether a built-in kind that Taffrail lacks is held as a custom one.
-  init(discovered: [DiscoveredResource], definitions: [JSONValue]?, keepsUnknownKinds: Bool = false) {
+  init(discovered: [DiscoveredResource], definitions: [JSONValue]?, keepsUnknownKinds: Bool = false)
+  {
     let defined = (definitions ?? []).map(CustomResourceDefinition.init)
     for definition in defined { add(definition) }
     let custom = Set(defined.map(\.name))
@@ -100,7 +101,9 @@ struct ListPlan {
       ]
     }
     return [
-      "metadata": ["name": .string(resource.description), "uid": .string("\(uidPrefix)\(resource)")],
+      "metadata": [
+        "name": .string(resource.description), "uid": .string("\(uidPrefix)\(resource)"),
+      ],
       "spec": [
         "group": .string(resource.group), "names": names, "versions": .array(served),
         "scope": first.isNamespaced ? "Namespaced" : "Cluster",

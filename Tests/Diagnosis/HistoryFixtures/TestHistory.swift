@@ -61,7 +61,9 @@ struct TestHistory: Sendable {
         mutations: keys.map { key in
           value.map { .put(key: Key(key), value: $0.serialized(), revisionOffset: nil) }
             ?? .delete(key: Key(key))
-        }, provenance: Provenance(user: user, agent: agent, verb: "update", cause: cause, reason: reason),
+        },
+        provenance: Provenance(
+          user: user, agent: agent, verb: "update", cause: cause, reason: reason),
         timeMilliseconds: Self.epoch + revision * 1000))
     return revision
   }

@@ -136,7 +136,9 @@ def main():
     parser.add_argument("--seeds", type=int, default=0, help="number of generated pods")
     parser.add_argument("--from", type=int, default=0, dest="first", help="first seed (default: 0)")
     parser.add_argument("--parallel", type=int, default=30, help="pods per side at a time (default: 30)")
-    parser.add_argument("--runs", type=int, default=twins.RUNS, help="runs of a pod that differs (default: %(default)s)")
+    parser.add_argument(
+        "--runs", type=int, default=twins.RUNS, help="runs of a pod that differs (default: %(default)s)"
+    )
     parser.add_argument(
         "--control", action="store_true", help="run upstream on both sides, to find nondeterministic pods"
     )

@@ -14,11 +14,14 @@ final class ListProgress: Sendable {
   /// Lists a cluster with the permissions of the client.
   ///
   /// The parameters are those of `ClusterReader`.
-  static func read(_ client: HTTPSClient, scope: String?, keepsNewer: Bool) async throws -> ListedCluster {
+  static func read(_ client: HTTPSClient, scope: String?, keepsNewer: Bool) async throws
+    -> ListedCluster
+  {
     let progress = ListProgress()
     defer { if progress.isTerminal { write("\r\u{1b}[K") } }
     do {
-      return try await ClusterReader(client: client, scope: scope, keepsNewer: keepsNewer).read(progress: progress.show)
+      return try await ClusterReader(client: client, scope: scope, keepsNewer: keepsNewer).read(
+        progress: progress.show)
     } catch let error as ClusterReadError {
       throw LogToolError(TerminalText.escaped(error.description))
     }
