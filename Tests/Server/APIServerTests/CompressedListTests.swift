@@ -1,7 +1,9 @@
 import JSONDocument
 import Keyspace
+import KubernetesCore
 import NIOCore
 import Outbound
+import Synchronization
 import Testing
 
 @testable import APIRegistry
@@ -16,7 +18,7 @@ import Testing
   }
 
   private static func inflated(
-    _ entries: [Entry], _ cache: SegmentCache, write: @escaping ListLayout.ItemWriter
+    _ entries: [Entry], _ cache: SegmentCache?, write: @escaping ListLayout.ItemWriter
   ) throws -> [UInt8]? {
     let body = CompressedList(
       ListCursor(entries.map { StoredObject(listing: $0) }),
@@ -27,17 +29,17 @@ import Testing
   }
 
   /// Checks the body of a list, and returns the number of items that were encoded for it.
-  private static func misses(_ entries: [Entry], _ cache: SegmentCache) throws -> Int {
-    let count = LockedValue(0)
+  private static func misses(_ entries: [Entry], _ cache: SegmentCache?) throws -> Int {
+    let count = Mutex(0)
     let body = try inflated(entries, cache) {
-      count.set(count.get() + 1)
+      count.withLock { $0 += 1 }
       $1.writeBytes($0.value)
     }
     var expected: [UInt8] = []
     for entry in entries { expected += [expected.isEmpty ? 1 : 2] + entry.value }
     let isEqual = body == expected + [3]
     #expect(isEqual)
-    return count.get()
+    return count.withLock { $0 }
   }
 
   @Test func aChangeCompressesOnlyNearbyItems() throws {
@@ -54,6 +56,26 @@ import Testing
     #expect((1...80).contains(try Self.misses(entries, cache)))
     entries.insert(Self.entry(500), at: 0)
     #expect((1...80).contains(try Self.misses(entries, cache)))
+  }
+
+  @Test func aListWithoutACacheEncodesEachItemOnce() throws {
+    for count in [1, 13, 300] {
+      #expect(try Self.misses((0..<count).map { Self.entry($0) }, nil) == count)
+    }
+  }
+
+  @Test func nothingFollowsAnItemThatFails() throws {
+    let entries = (0..<300).map { Self.entry($0) }
+    for failing in stride(from: 40, to: 140, by: 10) {
+      let body = try #require(
+        try Self.inflated(entries, nil) {
+          if $0.createRevision == failing { throw CancellationError() }
+          $1.writeBytes($0.value)
+        })
+      let intact = [1] + entries[..<failing].map(\.value).joined(separator: [2])
+      let isPrefix = intact.starts(with: body.dropLast())
+      #expect(isPrefix && body.last == 0)
+    }
   }
 
   @Test func aPageCanBeginAtAnyItem() throws {
@@ -94,6 +116,27 @@ import Testing
           let isEqual = body?.suffix(plain.count - 500) == plain.dropFirst(500)
           #expect(isEqual, "\(accept) \(query)")
         }
+      }
+    }
+  }
+
+  @Test func aTableSharesNoSegmentWithTheList() async throws {
+    try await TestServer.run { server in
+      let text = JSONValue.string(String(repeating: "abcdefgh", count: 2_500))
+      let names = (10..<40).map { "a\($0)" }
+      for name in names {
+        let object = ObjectTests.configMap(name, data: ["text": text])
+        _ = try await server.admin.send(.POST, ObjectTests.path, object)
+      }
+      let (list, table) = ("application/json", "application/json;as=Table;g=meta.k8s.io;v=v1")
+      for accept in [list, table, list] {
+        let response = try await server.admin.with("Accept", accept).with("Accept-Encoding", "gzip")
+          .get(ObjectTests.path + "?includeObject=Object")
+        let body = try JSONValue(parsing: try #require(gunzip(response.body)))
+        let objects =
+          accept == table
+          ? body["rows"]?.arrayValue?.compactMap { $0["object"] } : body["items"]?.arrayValue
+        #expect(objects?.map(\.meta.name).filter { $0.hasPrefix("a") } == names)
       }
     }
   }

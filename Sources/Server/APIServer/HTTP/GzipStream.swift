@@ -4,9 +4,9 @@ import Synchronization
 
 /// Turns bytes that come piece by piece into gzip's form of them (RFC 1952).
 final class GzipStream: Sendable {
-  /// Of what is compressed a piece is looked for in so many bytes before it, as a power of two. More takes
-  /// memory for each client and is slower.
-  private static let windowBits: Int32 = 14
+  /// Of what is compressed a piece is looked for in so many bytes before it, as a power of two. The largest
+  /// window takes 64 KiB more for each client than the next, and is faster on lists.
+  private static let windowBits: Int32 = MAX_WBITS
   /// zlib's way to ask for gzip's head and end.
   private static let gzip: Int32 = 16
   private static let memoryLevel: Int32 = 7

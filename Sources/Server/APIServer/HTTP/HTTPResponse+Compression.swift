@@ -13,6 +13,9 @@ final class Compressions: Sendable {
     fileprivate init(_ all: Compressions) { self.all = all }
 
     deinit { all.active.subtract(1, ordering: .relaxed) }
+
+    /// Whether no other response is being compressed.
+    var isAlone: Bool { all.active.load(ordering: .relaxed) == 1 }
   }
 
   static let maximum = 32

@@ -8,6 +8,9 @@ import NIOCore
 
 // Lists, assembled from stored bytes as the client reads them.
 extension ResponseEncoder {
+  /// The stored bytes that are encoded in parallel, between two chances to yield.
+  private static let batchBytes: Int = 256 << 10
+
   /// Streams an unfiltered list in the storage version from one snapshot of the store.
   ///
   /// - Returns: Nil for any other list.
@@ -68,11 +71,12 @@ extension ResponseEncoder {
       }
     }
     var response = HTTPResponse(contentType: representation.contentType, bytes: [])
-    if Self.reusesSegments(call), layout.exceeds(HTTPResponse.shortBytes, items),
+    if Self.hasSegments(call), layout.exceeds(HTTPResponse.shortBytes, items),
       let seat = compressions.begin()
     {
+      let isCached = Self.isCacheable(resource) && representation.transform == .none
       let list = CompressedList(
-        items, layout: layout, format: representation.format, cache: segments)
+        items, layout: layout, format: representation.format, cache: isCached ? segments : nil)
       return response.withGzipBody(list.body(share: listPieces.begin(), seat: seat))
     }
     response.body = .pieces(layout.body(items, share: listPieces.begin()))
@@ -81,10 +85,9 @@ extension ResponseEncoder {
 
   /// Whether a long list is a `CompressedList`. The dispatcher compresses the others, after it has
   /// audited and indented them.
-  private static func reusesSegments(_ call: ResourceCall) -> Bool {
+  private static func hasSegments(_ call: ResourceCall) -> Bool {
     let (request, format) = (call.request, call.representation.format)
     return request.method == .GET && HTTPResponse.takesGzip(request.headers)
-      && isCacheable(call.resource) && call.representation.transform == .none
       && (format == .protobuf || format == .json && !request.wantsLines)
       && request.audit?.level != .requestResponse
   }
@@ -107,10 +110,22 @@ extension ResponseEncoder {
         ? protobufItems.item(entry, isMetadata: transcoder.isMetadata, encode: encode) : encode()
     }
     var (items, total, slice) = (items, 0, TimeSlice())
-    while let entry = items.current {
-      total += try item(entry).count
-      items.advance()
-      if slice.isOver(afterBytes: entry.valueCount) { try await slice.yield() }
+    while items.current != nil {
+      var (missing, bytes): ([Entry], Int) = ([], 0)
+      while bytes < Self.batchBytes, let entry = items.current {
+        let id = ProtobufItemID(value: ValueIdentity(entry), isMetadata: transcoder.isMetadata)
+        if isCached, let cached = protobufItems.value(for: id) {
+          total += cached.count
+        } else {
+          missing.append(entry)
+        }
+        bytes += entry.valueCount
+        items.advance()
+      }
+      for size in missing.parallelMap({ entry throws(APIStatus) in try item(entry).count }) {
+        total += try size.get()
+      }
+      if slice.isOver(afterBytes: bytes) { try await slice.yield() }
     }
     do {
       return ListLayout(

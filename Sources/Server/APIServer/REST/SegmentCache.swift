@@ -1,5 +1,4 @@
 import Keyspace
-import NIOCore
 
 /// Holds the compressed segments of recent lists.
 typealias SegmentCache = ListCache<SegmentID, (values: [ValueIdentity], segment: DeflateSegment)>
@@ -16,19 +15,16 @@ extension SegmentCache {
   /// An item's two array elements and the allocator's headers.
   private static var entryOverhead: Int { 112 }
 
-  /// Returns the cached segment if no entry has changed, or else compresses the result of `encode`.
-  func segment(
-    of entries: [Entry], format: Representation.Format, isFirst: Bool,
-    encode: () throws -> ByteBuffer
-  ) rethrows -> DeflateSegment {
-    let id = SegmentID(keys: entries.map(\.key), format: format, isFirst: isFirst)
+  /// Returns the cached segment if no entry has changed.
+  func segment(of entries: [Entry], id: SegmentID) -> DeflateSegment? {
+    value(for: id).flatMap { $0.values == entries.map(ValueIdentity.init) ? $0.segment : nil }
+  }
+
+  func store(_ segment: DeflateSegment, of entries: [Entry], id: SegmentID) {
     let values = entries.map(ValueIdentity.init)
-    if let cached = value(for: id), cached.values == values { return cached.segment }
-    let segment = DeflateSegment(try encode())
     let retained = zip(id.keys, values).reduce(0) {
       $0 + $1.0.bytes.count + $1.1.retainedBytes + Self.entryOverhead
     }
     store((values, segment), for: id, bytes: retained + segment.bytes.count)
-    return segment
   }
 }
