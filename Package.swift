@@ -197,7 +197,7 @@ let modules: [Target] = [
     ["ChildProcesses", "JSONDocument", "Keyspace", "UserText", crypto, cryptoExtras, logging]),
 
   module("API/KubernetesCore", ["JSONDocument"]),
-  module("API/YAMLDocument", ["JSONDocument", "KubernetesCore", yams]),
+  module("API/YAMLDocument", ["JSONDocument", "KubernetesCore", "UserText", yams]),
   module("API/KubernetesSchema", ["JSONDocument", "KubernetesCore"]),
   module("API/CEL", ["JSONDocument", "KubernetesCore", "KubernetesSchema"]),
   module(
@@ -229,7 +229,7 @@ let modules: [Target] = [
   module("API/KubernetesRules", ["CEL", "JSONDocument", "KubernetesCore", "KubernetesSchema"]),
   module("API/PeerViews", ["JSONDocument", "KubernetesCore"]),
   module("API/PortClaims", ["JSONDocument", "KubernetesCore"]),
-  module("API/LogHistory", ["JSONDocument", "Keyspace", "KubernetesCore"]),
+  module("API/LogHistory", ["JSONDocument", "Keyspace", "KubernetesCore", "UserText"]),
 
   module(
     "Server/APIRegistry",
@@ -435,7 +435,7 @@ let modules: [Target] = [
     [
       "ChangeOwners", "ChildProcesses", "ClusterReader", "EventLog", "EventStore", "JSONDocument",
       "Keyspace", "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema",
-      "LogHistory", "RecordedLog", "StoreHistory", "TimeExpressions", "UserText",
+      "LogHistory", "RecordedLog", "StoreHistory", "TimeExpressions", "UserText", "YAMLDocument",
     ]),
   module(
     "Diagnosis/ClusterRecorder",
@@ -466,7 +466,7 @@ let modules: [Target] = [
       "CTimelinePage", "ChangeOwners", "ClusterChecks", "ClusterConfiguration",
       "ClusterMessages", "ClusterTools", "FindingAlerts", "HTTPServing", "JSONDocument", "Keyspace",
       "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
-      "LogTools", "PastCluster", "RecordedLog", nio, nioHTTP1, nioPosix,
+      "LogTools", "PastCluster", "RecordedLog", "YAMLDocument", nio, nioHTTP1, nioPosix,
     ]),
 
   module(
@@ -587,7 +587,7 @@ let testTargets: [Target] = [
       "APIRegistry", "APIServer", "Admission", "CZlib", "ChildProcesses", "ClusterConfiguration",
       "EventStore", "HTTPRelay", "HTTPServing", "HostEnrollment", "JSONDocument", "Keyspace",
       "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory", "Outbound", "PeerViews",
-      "TestSupport", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio, nioEmbedded,
+      "Raft", "TestSupport", "YAMLDocument", asn1, crypto, cryptoExtras, logging, nio, nioEmbedded,
       nioHPACK, nioHTTP1, nioHTTP2, nioPosix, nioSSL, nioWebSocket, x509,
     ]),
   tests(

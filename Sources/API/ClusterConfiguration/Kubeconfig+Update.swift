@@ -108,7 +108,7 @@ extension Kubeconfig {
     /// Prefers the edited text, which keeps comments and layout, if it parses to the edited tree.
     func serialized() -> String {
       if (try? YAMLReader.read(text.utf8, checksSpacing: false).value) == root { return text }
-      return String(decoding: YAMLWriter.bytes(of: root), as: UTF8.self)
+      return YAMLText.render(root)
     }
   }
 }

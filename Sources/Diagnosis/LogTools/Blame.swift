@@ -2,6 +2,7 @@ import ChangeOwners
 import JSONDocument
 import Keyspace
 import LogHistory
+import YAMLDocument
 
 /// One version of an object with the write that last set each field.
 public struct Blame: Sendable {
@@ -113,7 +114,7 @@ public struct Blame: Sendable {
   /// The members or elements of a value in YAML order; empty for a leaf.
   private static func children(of value: JSONValue) -> [(step: String, key: String?, JSONValue)] {
     if let object = value.objectValue {
-      return object.keys.sorted().map { key in
+      return object.keys.sorted(by: YAMLKeyOrder.isOrdered).map { key in
         let step = key.contains(".") || key.contains("/") ? "[\(key)]" : ".\(key)"
         return (step, key, object[key] ?? .null)
       }

@@ -3,6 +3,7 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import LogHistory
+import YAMLDocument
 
 /// One event in full: who, when, why, and what it made different.
 public enum EventReport {

@@ -1,3 +1,5 @@
+import KubernetesCore
+
 /// A unified diff of two texts, for people.
 public enum LineDiff {
   public enum Line: Sendable, Hashable {
@@ -6,10 +8,8 @@ public enum LineDiff {
     case added(String)
   }
 
-  /// The shortest edit script by the greedy algorithm of Myers, "An O(ND) Difference Algorithm
-  /// and Its Variations" (1986), §4. Past `maximumEdits` it gives up on being shortest and
-  /// replaces the rest whole.
-  public static func lines(from old: [String], to new: [String], maximumEdits: Int = 2_000)
+  /// Returns an edit script. Past `maximumSteps`, it replaces all between the first and the last change.
+  public static func lines(from old: [String], to new: [String], maximumSteps: Int = 2_000_000)
     -> [Line]
   {
     var prefix = 0
@@ -20,74 +20,19 @@ public enum LineDiff {
     { suffix += 1 }
     let middle = script(
       Array(old[prefix..<(old.count - suffix)]), Array(new[prefix..<(new.count - suffix)]),
-      maximumEdits: maximumEdits)
+      maximumSteps: maximumSteps)
     return old[..<prefix].map(Line.same) + middle + old[(old.count - suffix)...].map(Line.same)
   }
 
-  private static func script(_ old: [String], _ new: [String], maximumEdits: Int) -> [Line] {
-    let replaced = old.map(Line.removed) + new.map(Line.added)
-    if old.isEmpty || new.isEmpty { return replaced }
-    let limit = min(old.count + new.count, maximumEdits)
-    var frontier = [Int](repeating: 0, count: 2 * limit + 2)
-    var trace: [[Int]] = []
-    func at(_ diagonal: Int) -> Int { diagonal + limit }
-    for edits in 0...limit {
-      trace.append(frontier)
-      for diagonal in stride(from: -edits, through: edits, by: 2) {
-        var x: Int
-        if diagonal == -edits
-          || (diagonal != edits && frontier[at(diagonal - 1)] < frontier[at(diagonal + 1)])
-        {
-          x = frontier[at(diagonal + 1)]
-        } else {
-          x = frontier[at(diagonal - 1)] + 1
-        }
-        var y = x - diagonal
-        while x < old.count, y < new.count, old[x] == new[y] {
-          x += 1
-          y += 1
-        }
-        frontier[at(diagonal)] = x
-        if x >= old.count, y >= new.count {
-          return backtrack(old, new, trace: trace, limit: limit)
-        }
-      }
-      if edits == limit { break }
+  private static func script(_ old: [String], _ new: [String], maximumSteps: Int) -> [Line] {
+    guard let parts = TextDifference.parts(old, new, within: maximumSteps) else {
+      return old.map(Line.removed) + new.map(Line.added)
     }
-    return replaced
-  }
-
-  private static func backtrack(_ old: [String], _ new: [String], trace: [[Int]], limit: Int)
-    -> [Line]
-  {
-    var lines: [Line] = []
-    var x = old.count
-    var y = new.count
-    for edits in trace.indices.reversed() {
-      let frontier = trace[edits]
-      let diagonal = x - y
-      let goesDown =
-        diagonal == -edits
-        || (diagonal != edits
-          && frontier[diagonal - 1 + limit] < frontier[diagonal + 1 + limit])
-      let previous = goesDown ? diagonal + 1 : diagonal - 1
-      let previousX = edits == 0 ? 0 : frontier[previous + limit]
-      let previousY = edits == 0 ? 0 : previousX - previous
-      while x > previousX, y > previousY {
-        lines.append(.same(old[x - 1]))
-        x -= 1
-        y -= 1
-      }
-      if edits == 0 { break }
-      if goesDown {
-        lines.append(.added(new[y - 1]))
-        y -= 1
-      } else {
-        lines.append(.removed(old[x - 1]))
-        x -= 1
-      }
+    return parts.flatMap {
+      $0.isSame
+        ? old[$0.before].map(Line.same)
+        : old[$0.before].map(Line.removed) + new[$0.after].map(Line.added)
     }
-    return lines.reversed()
   }
 
   /// With `context` unchanged lines around each change, `…` where more are left out.

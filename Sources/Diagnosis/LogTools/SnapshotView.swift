@@ -3,6 +3,7 @@ import Keyspace
 import KubernetesCore
 import KubernetesRules
 import LogHistory
+import YAMLDocument
 
 /// `get` on the cluster as it was at a revision, printed as kubectl would.
 public struct SnapshotView {

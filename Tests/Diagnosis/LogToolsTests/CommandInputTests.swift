@@ -1,6 +1,8 @@
 import JSONDocument
 import KubernetesCore
 import Testing
+import UserText
+import YAMLDocument
 
 @testable import LogTools
 
@@ -35,7 +37,7 @@ struct CommandInputTests {
       ColumnText.render(header: nil, rows: [[text]]),
     ]
     for output in outputs {
-      #expect(!output.unicodeScalars.contains { $0 != "\n" && TerminalText.isUnsafe($0) })
+      #expect(!output.unicodeScalars.contains { $0 != "\n" && $0.isUnsafeOnTerminal })
     }
     #expect(outputs[0] == #"a\u001b[2J\u009b\u202e\u007f\r\nb"#)
     #expect(try JSONValue(parsing: outputs[2]) == value)

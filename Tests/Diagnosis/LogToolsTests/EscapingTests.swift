@@ -73,10 +73,6 @@ struct EscapingTests {
       let documents: [(JSONValue, String)] = [
         (value, YAMLText.render(value)),
         (["a": .string(text)], "a: '" + Escaping.yamlQuote.apply(to: text) + "'"),
-        (
-          ["a": .string(text)],
-          String(decoding: YAMLWriter.bytes(of: ["a": .string(text)]), as: UTF8.self)
-        ),
       ]
       for (expected, document) in documents {
         #expect(

@@ -3,6 +3,7 @@ import Keyspace
 import KubernetesCore
 import TestSupport
 import Testing
+import YAMLDocument
 
 @testable import HistoryFixtures
 @testable import LogHistory

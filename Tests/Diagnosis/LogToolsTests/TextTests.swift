@@ -1,5 +1,6 @@
 import JSONDocument
 import Testing
+import YAMLDocument
 
 @testable import LogTools
 
@@ -50,8 +51,8 @@ struct TextTests {
     }
     let old = (0..<next(30)).map { _ in "\(next(6))" }
     let new = (0..<next(30)).map { _ in "\(next(6))" }
-    for maximumEdits in [5, 2_000] {
-      let lines = LineDiff.lines(from: old, to: new, maximumEdits: maximumEdits)
+    for maximumSteps in [5, 2_000_000] {
+      let lines = LineDiff.lines(from: old, to: new, maximumSteps: maximumSteps)
       var before: [String] = []
       var after: [String] = []
       for line in lines {
@@ -65,6 +66,16 @@ struct TextTests {
       }
       #expect(before == old && after == new)
     }
+  }
+
+  @Test func distantEditsOfALongTextStayApart() {
+    let old = (0..<20_000).map { $0 % 3 == 0 ? "type: string" : "field\($0):" }
+    var new = old
+    (new[10], new[9_000], new[19_990]) = ("a", "b", "c")
+    let same = LineDiff.lines(from: old, to: new).count {
+      if case .same = $0 { true } else { false }
+    }
+    #expect(same == old.count - 3)
   }
 
   @Test func leavesOutWhatDidNotChange() {

@@ -44,7 +44,7 @@ import YAMLDocument
 
         let yaml = try await get("application/yaml").body
         expected["metadata"] = try YAMLReader.readVerbatim(yaml).value["metadata"]
-        #expect(YAMLWriter.bytes(of: expected) == yaml)
+        #expect(YAMLText.bytes(of: expected) == yaml)
 
         let metadata = try await get("application/json" + Self.partial).json
         let partials = metadata["items"]?.arrayValue ?? []

@@ -1,4 +1,5 @@
 import JSONDocument
+import Raft
 import Testing
 import YAMLDocument
 
@@ -170,10 +171,30 @@ import YAMLDocument
     } throws: { ($0 as? YAMLReader.Failure)?.message == "exceeded max depth" }
   }
 
-  @Test(arguments: ["", "yes", "1", "0x1", "1.5", "null", "~", "2001-01-01", "plain", "a: b"])
+  @Test(arguments: [
+    "", "yes", "1", "0x1", "1.5", "null", "~", "2001-01-01", "plain", "a: b", "0xFF", "+.inf", "<<",
+    "... a", "\u{FEFF}a", "a\u{FFFF}\n", "a\n ", "a\n\n b\n", String(repeating: "k", count: 2_000),
+  ])
   func whatIsWrittenIsReadAgain(text: String) throws {
     let value: JSONValue = [text: .string(text)]
-    let bytes = YAMLWriter.bytes(of: value)
+    let bytes = YAMLText.bytes(of: value)
     #expect(try YAMLReader.read(bytes).value == value)
+  }
+
+  @Test(arguments: 0..<20)
+  func generatedTextIsReadAgain(seed: UInt64) throws {
+    let parts = [
+      "a", "0", "0x", "F", "e", "1", ".", "...", "-", "---", "_", "+", ":", " ", "#", "\n", "\r", "\t",
+      "?", "<", "'", "\"", "\\", "|", "[", "}", ",", "é", "\u{301}", "\u{85}", "\u{A0}", "\u{FEFF}", "😀",
+    ]
+    var random = SplitMix64(seed: seed)
+    for _ in 0..<1_000 {
+      let text = (0..<Int.random(in: 1...5, using: &random))
+        .compactMap { _ in parts.randomElement(using: &random) }.joined()
+      let member: JSONValue = [text: .string(text)]
+      let value: JSONValue = [text: [member, .string(text), [.string(text)]]]
+      let read = try? YAMLReader.read(YAMLText.bytes(of: value), checksSpacing: false).value
+      #expect(read?.serialized() == value.serialized(), "\(text.debugDescription)")
+    }
   }
 }

@@ -16,18 +16,25 @@ package struct TextDifference {
   /// - Returns: empty where nothing is different, or too much to look at.
   package static func unified(_ before: [String], _ after: [String]) -> String {
     guard max(before.count, after.count) <= maximumLines else { return "" }
+    let difference = TextDifference(before, after)
+    guard let matches = difference.matches(within: maximumSteps) else { return "" }
+    return difference.hunks(matches).map { text(of: $0, before, after) }.joined()
+  }
+
+  /// Returns the equal and the changed parts in order; nil if finding them exceeds `steps`.
+  package static func parts(_ before: [String], _ after: [String], within steps: Int) -> [Part]? {
+    let difference = TextDifference(before, after)
+    return difference.matches(within: steps).map(difference.parts)
+  }
+
+  private init(_ old: [String], _ new: [String]) {
     var numbers: [String: Int] = [:]
     func number(_ line: String) -> Int {
       if let known = numbers[line] { return known }
       numbers[line] = numbers.count
       return numbers.count - 1
     }
-    let difference = TextDifference(before: before.map(number), after: after.map(number))
-    guard let matches = difference.matches else { return "" }
-    return difference.hunks(matches).map { text(of: $0, before, after) }.joined()
-  }
-
-  private init(before: [Int], after: [Int]) {
+    let (before, after) = (old.map(number), new.map(number))
     self.before = before
     self.after = after
     var places: [Int: [Int]] = [:]
@@ -37,10 +44,10 @@ package struct TextDifference {
   }
 
   /// A part of each text; where they are the same, `isSame`.
-  private struct Part {
-    var before: Range<Int>
-    var after: Range<Int>
-    var isSame: Bool
+  package struct Part {
+    package var before: Range<Int>
+    package var after: Range<Int>
+    package var isSame: Bool
   }
 
   private struct Match {
@@ -82,12 +89,12 @@ package struct TextDifference {
   }
 
   /// What both texts have in common, in order; nil where that takes too long to find.
-  private var matches: [Match]? {
+  private func matches(within limit: Int) -> [Match]? {
     var matches: [Match] = []
     var steps = 0
     var open = [(0..<before.count, 0..<after.count)]
     while let (old, new) = open.popLast() {
-      guard steps < Self.maximumSteps else { return nil }
+      guard steps < limit else { return nil }
       let match = longestMatch(old, new, steps: &steps)
       guard match.count > 0 else { continue }
       matches.append(match)

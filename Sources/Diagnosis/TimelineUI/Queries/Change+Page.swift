@@ -3,6 +3,7 @@ import Keyspace
 import KubernetesCore
 import LogHistory
 import LogTools
+import YAMLDocument
 
 extension Change {
   /// The write as a row of a list or a link of a tree.

@@ -44,7 +44,7 @@ struct DiagnosticPage: Sendable {
     var response = HTTPResponse(
       contentType: representation.contentType,
       bytes: format == .yaml
-        ? YAMLWriter.bytes(of: .object(object)) : JSONValue.object(object).serialized())
+        ? YAMLText.bytes(of: .object(object)) : JSONValue.object(object).serialized())
     if version != Self.versions[0] {
       response.headers.add(
         name: "Warning",

@@ -36,11 +36,11 @@ struct ListLayout: Sendable {
     func members(where isIncluded: (String) -> Bool) -> [UInt8] {
       let members = (document.objectValue ?? [:]).filter { isIncluded($0.key) }
       return members.isEmpty
-        ? [] : YAMLWriter.bytes(of: .object(JSONObject(members.map { ($0.key, $0.value) })))
+        ? [] : YAMLText.bytes(of: .object(JSONObject(members.map { ($0.key, $0.value) })))
     }
     let line = Array("\(itemsKey):\n".utf8)
     return ListLayout(head: members { $0 < itemsKey } + line, tail: members { $0 > itemsKey }) {
-      $1.writeBytes(YAMLWriter.bytes(of: [itemsKey: [try item($0)]]).dropFirst(line.count))
+      $1.writeBytes(YAMLText.bytes(of: [itemsKey: [try item($0)]]).dropFirst(line.count))
     }
   }
 

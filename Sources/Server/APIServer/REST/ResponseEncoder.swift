@@ -77,7 +77,7 @@ struct ResponseEncoder: Sendable {
     let bytes: [UInt8]
     switch representation.format {
     case .json: bytes = value.serialized()
-    case .yaml: bytes = YAMLWriter.bytes(of: value)
+    case .yaml: bytes = YAMLText.bytes(of: value)
     case .protobuf: bytes = try Self.protobuf(value)
     }
     return HTTPResponse(status: status, contentType: representation.contentType, bytes: bytes)

@@ -30,7 +30,7 @@ struct KubeletSettings {
   /// The source's flags that the document does not carry over, and the values that it rejects.
   private(set) var unused: [String] = []
 
-  var text: String { String(decoding: YAMLWriter.bytes(of: document), as: UTF8.self) }
+  var text: String { YAMLText.render(document) }
 
   /// - Parameter live: The kubelet's response at `/configz`, which wins over all else.
   init(_ node: CoreV1.Node, source: SourceConfiguration, live: JSONValue?) throws {

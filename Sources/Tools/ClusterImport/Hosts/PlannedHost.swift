@@ -130,7 +130,7 @@ struct PlannedHost: Sendable {
       options["wait"] = "30m"
       if isServer { options["server"] = true }
     }
-    return String(decoding: YAMLWriter.bytes(of: options), as: UTF8.self)
+    return YAMLText.render(options)
   }
 
   /// Takes the addresses and labels from the host's options file, which the user may have edited.

@@ -1,35 +1,39 @@
 import JSONDocument
+import UserText
 
 /// Writes JSON values as YAML in kubectl's manner: two spaces, sequences not indented below
-/// their key, members in their order or sorted.
+/// their key, members in upstream's order. The text is safe to print on a terminal.
 public enum YAMLText {
-  public static func render(_ value: JSONValue, sortKeys: Bool = true) -> String {
+  /// A parser looks no further than 1,024 characters for the colon after a key.
+  private static let maximumImplicitKey: Int = 1_000
+
+  public static func render(_ value: JSONValue) -> String {
     var output = ""
-    write(value, indent: 0, sortKeys: sortKeys, into: &output)
+    write(value, indent: 0, into: &output)
     return output
   }
 
-  private static func write(
-    _ value: JSONValue, indent: Int, sortKeys: Bool, into output: inout String
-  ) {
+  package static func bytes(of value: JSONValue) -> [UInt8] { Array(render(value).utf8) }
+
+  private static func write(_ value: JSONValue, indent: Int, into output: inout String) {
     let margin = String(repeating: " ", count: indent)
     switch value {
     case .object(let object) where !object.isEmpty:
-      let keys = sortKeys ? object.keys.sorted() : Array(object.keys)
-      for key in keys {
-        guard let member = object[key] else { continue }
-        output += "\(margin)\(scalar(key, blockIndent: nil)):"
-        writeMember(member, indent: indent, sortKeys: sortKeys, into: &output)
+      for (key, member) in object.sorted(by: { YAMLKeyOrder.isOrdered($0.0, $1.0) }) {
+        let name = scalar(key, blockIndent: nil)
+        let isImplicit = name.utf8.count <= maximumImplicitKey
+        output += isImplicit ? "\(margin)\(name):" : "\(margin)? \(name)\n\(margin):"
+        writeMember(member, indent: indent, into: &output)
       }
     case .array(let array) where !array.isEmpty:
       for element in array {
         var inner = ""
         switch element {
         case .object(let object) where !object.isEmpty:
-          write(element, indent: indent + 2, sortKeys: sortKeys, into: &inner)
+          write(element, indent: indent + 2, into: &inner)
           output += margin + "- " + String(inner.unicodeScalars.dropFirst(indent + 2))
         case .array(let nested) where !nested.isEmpty:
-          write(element, indent: indent + 2, sortKeys: sortKeys, into: &inner)
+          write(element, indent: indent + 2, into: &inner)
           output += margin + "- " + String(inner.unicodeScalars.dropFirst(indent + 2))
         default:
           output += "\(margin)- \(text(of: element, indent: indent + 2))\n"
@@ -40,22 +44,20 @@ public enum YAMLText {
     }
   }
 
-  private static func writeMember(
-    _ value: JSONValue, indent: Int, sortKeys: Bool, into output: inout String
-  ) {
+  private static func writeMember(_ value: JSONValue, indent: Int, into output: inout String) {
     switch value {
     case .object(let object) where !object.isEmpty:
       output += "\n"
-      write(value, indent: indent + 2, sortKeys: sortKeys, into: &output)
+      write(value, indent: indent + 2, into: &output)
     case .array(let array) where !array.isEmpty:
       output += "\n"
-      write(value, indent: indent, sortKeys: sortKeys, into: &output)
+      write(value, indent: indent, into: &output)
     default:
       output += " \(text(of: value, indent: indent + 2))\n"
     }
   }
 
-  static func text(of value: JSONValue, indent: Int) -> String {
+  package static func text(of value: JSONValue, indent: Int) -> String {
     switch value {
     case .string(let string): scalar(string, blockIndent: indent)
     case .array: "[]"
@@ -66,7 +68,7 @@ public enum YAMLText {
 
   /// Quoted only where a plain scalar would be read as something else; several lines become a
   /// literal block, where one is allowed (`blockIndent`).
-  static func scalar(_ string: String, blockIndent: Int?) -> String {
+  package static func scalar(_ string: String, blockIndent: Int?) -> String {
     if string.isEmpty { return "\"\"" }
     if let blockIndent, string.contains("\n"), isBlockSafe(string) {
       let margin = String(repeating: " ", count: blockIndent)
@@ -77,20 +79,28 @@ public enum YAMLText {
       return (endsWithNewline ? "|\n" : "|-\n") + body
     }
     if isPlain(string) { return string }
-    return TerminalText.escaped(JSONValue.string(string).text)
+    let quoted = JSONValue.string(string).text
+    guard quoted.unicodeScalars.contains(where: needsEscape) else { return quoted }
+    return quoted.unicodeScalars.map { needsEscape($0) ? $0.unicodeEscape : String($0) }.joined()
+  }
+
+  /// Whether a scalar is unsafe on a terminal, a byte order mark, or not printable in YAML.
+  private static func needsEscape(_ scalar: Unicode.Scalar) -> Bool {
+    scalar.isUnsafeOnTerminal || [0xFEFF, 0xFFFE, 0xFFFF].contains(scalar.value)
   }
 
   private static func isBlockSafe(_ string: String) -> Bool {
     string.unicodeScalars.first != " " && !string.hasPrefix("\n") && !string.hasSuffix("\n\n")
-      && !string.unicodeScalars.contains { TerminalText.isUnsafe($0) && $0 != "\n" }
+      && !string.unicodeScalars.contains { needsEscape($0) && $0 != "\n" }
   }
 
   private static let reserved: Set<String> = [
     "true", "false", "null", "yes", "no", "on", "off", "y", "n", "~", ".nan", ".inf", "-.inf",
+    "<<", "=",
   ]
 
   private static func isPlain(_ string: String) -> Bool {
-    if reserved.contains(string.lowercased()) { return false }
+    if reserved.contains(string.lowercased()) || !YAMLScalar.isWord(string) { return false }
     guard let first = string.unicodeScalars.first, let last = string.unicodeScalars.last else {
       return false
     }
@@ -98,18 +108,19 @@ public enum YAMLText {
     // An option such as -c is plain, a dash before a blank begins an element.
     let isOption = first == "-" && second.map { ("a"..."z").contains($0) || $0 == "-" } ?? false
     if ("-?:,[]{}#&*!|>'\"%@` ".unicodeScalars.contains(first) && !isOption)
-      || string.utf8.starts(with: "---".utf8) || last == " " || last == ":"
+      || string.utf8.starts(with: "---".utf8) || string.utf8.starts(with: "...".utf8)
+      || last == " " || last == ":"
     {
       return false
     }
     // Whatever begins like a number may be one (dates and 1e3 too): quoting is never wrong.
     if ("0"..."9").contains(first) || "+.".unicodeScalars.contains(first) {
       let numeric = string.unicodeScalars.allSatisfy {
-        "0123456789.+-eE_:xobTZ".unicodeScalars.contains($0)
+        "0123456789.+-eE_:xobTtZ ".unicodeScalars.contains($0)
       }
       if numeric { return false }
     }
     if string.utf8.contains(": ".utf8) || string.utf8.contains(" #".utf8) { return false }
-    return !string.unicodeScalars.contains(where: TerminalText.isUnsafe)
+    return !string.unicodeScalars.contains(where: needsEscape)
   }
 }
