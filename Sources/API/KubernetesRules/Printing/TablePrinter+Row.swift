@@ -15,6 +15,13 @@ extension TablePrinter {
     func string(_ path: String...) -> String { object.at(path: path)?.stringValue ?? "" }
     func int(_ path: String...) -> Int64 { object.at(path: path)?.intValue ?? 0 }
     func list(_ path: String...) -> [JSONValue] { object.at(path: path)?.arrayValue ?? [] }
+    // The usual paths, without an array of their names.
+    func string(_ first: String, _ second: String) -> String {
+      object.at(first, second)?.stringValue ?? ""
+    }
+    func list(_ first: String, _ second: String) -> [JSONValue] {
+      object.at(first, second)?.arrayValue ?? []
+    }
     func count(_ path: String...) -> Int64 {
       switch object.at(path: path) {
       case .object(let members): Int64(members.count)

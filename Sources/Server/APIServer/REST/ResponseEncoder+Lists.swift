@@ -11,6 +11,8 @@ extension ResponseEncoder {
   /// The stored bytes that are encoded in parallel, between two chances to yield.
   private static let batchBytes: Int = 256 << 10
 
+  private static var now: Timestamp { Timestamp(milliseconds: Int64(WallClock.milliseconds())) }
+
   /// Streams an unfiltered list in the storage version from one snapshot of the store.
   ///
   /// - Returns: Nil for any other list.
@@ -62,8 +64,12 @@ extension ResponseEncoder {
     case (.json, let transcoder?):
       layout = .json(document, itemsKey: key) { $1.writeBytes(try transcoder.item(served($0))) }
     case (.json, nil) where isTable:
-      let row = Self.tree(call, served: served)
-      layout = .json(document, itemsKey: key) { $1.writeBytes(try row($0).serialized()) }
+      if let rows = TableRowWriter(call, now: Self.now) {
+        layout = .json(document, itemsKey: key) { try rows.write(served($0), key: $0.key, to: &$1) }
+      } else {
+        let row = Self.tree(call, served: served)
+        layout = .json(document, itemsKey: key) { $1.writeBytes(try row($0).serialized()) }
+      }
     case (.json, nil):
       let prefix = ObjectCodec.listedPrefix(resource)
       layout = .json(document, itemsKey: key) {
@@ -141,7 +147,7 @@ extension ResponseEncoder {
   private static func tree(_ call: ResourceCall, served: @escaping @Sendable (Entry) -> [UInt8])
     -> @Sendable (Entry) throws -> JSONValue
   {
-    let now = Timestamp(milliseconds: Int64(WallClock.milliseconds()))
+    let now = Self.now
     return { entry in
       var object = try ObjectCodec.parse(served(entry), key: entry.key)
       switch call.representation.transform {
