@@ -43,7 +43,10 @@ extension Trial {
     guard observer.unread.isEmpty else {
       throw LogToolError(
         "the change cannot be watched without reading \(observer.unread.joined(separator: ", ")), "
-          + "so nothing was written; ask for the permission to list them, or select another namespace with -n"
+          + "so nothing was written; "
+          + (history.isRecording
+            ? "let the recorder list and record them"
+            : "ask for the permission to list them, or select another namespace with -n")
       )
     }
     let writes = TrialWrites(after: observer.start, needsNotes: history.isRecording)

@@ -29,17 +29,23 @@ struct TrialHistoryTests {
     ]
   }
 
-  private static func cronJob(succeeded: String = "2000-01-01T00:00:05Z") -> JSONValue {
+  private static func cronJob(
+    succeeded: String = "2000-01-01T00:00:05Z", scheduled: String = "2000-01-01T00:00:00Z"
+  ) -> JSONValue {
     [
       "apiVersion": "batch/v1", "kind": "CronJob",
       "metadata": ["name": "report", "namespace": "a", "uid": "c"],
       "status": [
-        "lastScheduleTime": "2000-01-01T00:00:00Z", "lastSuccessfulTime": .string(succeeded),
+        "lastScheduleTime": .string(scheduled), "lastSuccessfulTime": .string(succeeded),
       ],
     ]
   }
 
-  private enum Step { case job, change, undo, deletion, ownDeletion }
+  private static let failing: JSONValue = cronJob(succeeded: "1999-12-31T00:00:05Z")
+
+  private enum Step {
+    case job, change, earlierChange, undo, deletion, ownDeletion, goodRun, badRun
+  }
 
   /// Takes the steps between two looks, and returns the objects that have failed.
   private func failures(
@@ -51,7 +57,13 @@ struct TrialHistoryTests {
       let start = try await history.write("configmaps/a/settings")
       var (end, changes): (Revision, [Change]) = (start, [])
       for step in steps {
-        let isJob = step != .change && step != .undo
+        guard step != .goodRun, step != .badRun else {
+          try await history.write(
+            Self.cronJob.key.description, value: step == .goodRun ? Self.cronJob() : Self.failing,
+            user: "system:serviceaccount:kube-system:cronjob-controller", cause: start)
+          continue
+        }
+        let isJob = ![.change, .earlierChange, .undo].contains(step)
         end = try await history.write(
           isJob ? key : "configmaps/a/settings", value: step == .job ? job : isJob ? nil : [:],
           agent: step == .undo ? "taffrail-revert" : "")
@@ -76,13 +88,31 @@ struct TrialHistoryTests {
     #expect(try await failures(of: Self.job(), [.change, .job, .ownDeletion]) == [])
   }
 
-  @Test func aFailureFromBeforeTheChangeDoesNotCountUnlessAnUndoHasFollowed() async throws {
-    let (bare, failing) = (Self.job(owner: nil), Self.cronJob(succeeded: "1999-12-31T00:00:05Z"))
-    #expect(try await failures(of: Self.job(), before: [failing]) == [])
+  @Test func runsUnderAnUndoneChangeSayNothingAboutACronJob() async throws {
+    let attempt: [Step] = [.earlierChange, .badRun, .undo]
+    func counts(_ past: [Step], _ cronJob: JSONValue = Self.failing) async throws -> Bool {
+      try await !failures(of: Self.job(), past + [.change, .job], before: [cronJob]).isEmpty
+    }
+    #expect(try await counts([.goodRun] + attempt))
+    #expect(try await counts([.goodRun] + attempt + attempt))
+    #expect(try await !counts([.badRun] + attempt))
+    #expect(try await !counts([.badRun] + attempt + attempt))
+    #expect(try await !counts([.goodRun] + attempt + [.earlierChange]))
     #expect(
-      try await failures(of: Self.job(), [.undo, .change, .job], before: [failing]) == [
-        Self.cronJob
-      ])
+      try await !counts([.goodRun] + attempt, Self.cronJob(scheduled: "2999-01-01T00:00:00Z")))
+  }
+
+  @Test func aRunningJobCountsOnlyIfItsSpecIsChanged() async throws {
+    var (running, failed) = (Self.job(owner: nil), Self.job(owner: nil))
+    running["status"] = [:]
+    #expect(try await failures(of: failed, before: [running], reach: [Self.job]) == [])
+    failed["spec"] = ["activeDeadlineSeconds": 1]
+    #expect(try await failures(of: failed, before: [running], reach: [Self.job]) == [Self.job])
+  }
+
+  @Test func aFailureFromBeforeTheChangeDoesNotCount() async throws {
+    let bare = Self.job(owner: nil)
+    #expect(try await failures(of: Self.job(), before: [Self.failing]) == [])
     #expect(try await failures(of: Self.job(), [.job, .change, .deletion, .job]) == [])
     #expect(try await failures(of: bare, before: [bare], reach: [Self.job]) == [])
     let replaced = Self.job(uid: "old", owner: nil)

@@ -165,6 +165,18 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         self.attempt(ns, 2, flags=["--no-plan"], script=ns.script("delete job hook", job("hook")) + "\nfalse")
         self.assertEqual(ns.list("jobs", "batch/v1"), [])
 
+    def test_a_job_from_before_the_change_is_neither_awaited_nor_counted(self):
+        pod = template("old", restartPolicy="Never", schedulingGates=[{"name": "never"}])
+        ns = self.namespace("earlier", make("Job", "long", {"template": pod}))
+        ns.do(make("Job", "doomed", {"template": pod, "backoffLimit": 0}))
+        until("its pod", lambda: len([each for each in ns.list("pods") if "doomed" in each["metadata"]["name"]]))
+        # A deleted pod counts as failed. The harness's user is another writer.
+        script = ns.script("label job long doomed a=b", "wait job/doomed --for condition=Failed --timeout 100s")
+        with self.cluster.start(*self.arguments(ns, ["--no-plan", "--timeout", "100s"], script)) as process:
+            process.printed("doomed labeled")
+            ns.do("delete pods -l job-name=doomed --wait=false")
+            self.assertEqual(process.wait(), 0, process.output())
+
     def test_a_cron_job_that_keeps_no_failed_job_is_undone(self):
         ns = self.namespace("nightly")
         pod = template("report", restartPolicy="Never", schedulingGates=[{"name": "never"}])

@@ -85,7 +85,12 @@ struct HarmObserver {
       return Observation()
     }
     let workloads = workloads(in: present.state)
-    rollouts.observe(workloads.values.filter { !waived.contains($0.now.subject) }, at: time)
+    let earlierRuns = workloads.values.filter { $0.now.isJob || $0.now.failure != nil }
+      .map(\.now.subject).filter {
+        JobFailures.isSameRun(before.object($0), present.state.object($0))
+      }
+    let ignored = waived.union(earlierRuns)
+    rollouts.observe(workloads.values.filter { !ignored.contains($0.now.subject) }, at: time)
     let isNew: @Sendable (Finding) -> Bool = { [baseline, written, waived] finding in
       !baseline.explains(finding, rollout: workloads[finding.subject])
         && !(finding.isSymptom && waived.contains(finding.subject))

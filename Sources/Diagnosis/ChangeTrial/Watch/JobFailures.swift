@@ -3,7 +3,6 @@ import JSONDocument
 import Keyspace
 import KubernetesCore
 import LogHistory
-import LogRevert
 
 /// Finds the Jobs that a change has made fail. It reads the log, because a TTL or a history limit
 /// can remove a Job between two looks.
@@ -16,9 +15,7 @@ struct JobFailures {
   private let first: Revision
   /// The revision of the change's last write to each object; the maximum for a deletion.
   private let written: [Key: Revision]
-  /// The Unix seconds of the last undo of a written object. Runs before it had another change.
-  private let undoTime: Int64
-  /// The owners of Jobs that started before the change, and have failed since.
+  /// The owners whose last run before the change has failed.
   private var failing: Set<Subject> = []
 
   /// - Parameter changes: The writes of the change, oldest first.
@@ -28,8 +25,6 @@ struct JobFailures {
       ($0.key, $0.isDeletion || $0.provenance.verb == "delete" ? .max : $0.revision)
     }
     written = Dictionary(ends) { $1 }
-    let undos = changes.compactMap(\.previous).filter { $0.program == RevertExecutor.userAgent }
-    undoTime = undos.map { Int64(clamping: $0.timeMilliseconds / 1_000) }.max() ?? 0
   }
 
   /// - Parameters:
@@ -48,7 +43,8 @@ struct JobFailures {
           event.isDeletion || Self.failure(of: state.object(job), as: job) != nil,
           let last = try await source.lastChange(of: event.key, notAfter: event.revision)
         else { continue }
-        observe(last.event.object == nil ? last.previous : last.event, as: job, in: state, reach)
+        let version = last.event.object == nil ? last.previous : last.event
+        try await observe(version, as: job, in: state, reach, source)
       }
       return true
     }
@@ -56,8 +52,9 @@ struct JobFailures {
   }
 
   private mutating func observe(
-    _ version: LoggedEvent?, as job: Subject, in state: ClusterState, _ reach: Set<Subject>
-  ) {
+    _ version: LoggedEvent?, as job: Subject, in state: ClusterState, _ reach: Set<Subject>,
+    _ source: any LogSource
+  ) async throws {
     guard let version, let object = version.object, let failure = Self.failure(of: object, as: job)
     else { return }
     let former = before.object(job).flatMap { $0.meta.uid == object.meta.uid ? $0 : nil }
@@ -67,9 +64,14 @@ struct JobFailures {
       reach.first { $0.name == owner.name && state.object($0)?.meta.uid == owner.uid }
     }
     if let owner, version.createRevision < first { failing.insert(owner) }
-    guard let subject = owner ?? (reach.contains(job) ? job : nil), !wasFailing(subject),
+    guard let subject = owner ?? (reach.contains(job) ? job : nil),
+      owner != nil || !Self.isSameRun(former, object), !failing.contains(subject),
       !findings.contains(where: { $0.subject == subject })
     else { return }
+    guard try await !wasFailing(subject, source) else {
+      failing.insert(subject)
+      return
+    }
     let lead = owner == nil ? "" : "its Job \(job.name) "
     findings.append(Finding(.harm, .jobFailed, subject, "\(lead)has failed: \(failure)"))
   }
@@ -80,16 +82,37 @@ struct JobFailures {
     return WorkloadCounts(object, as: job)?.failure
   }
 
-  /// Whether an owner's last run before the change has not succeeded.
-  private func wasFailing(_ subject: Subject) -> Bool {
-    if failing.contains(subject) { return true }
+  /// Whether a Job or pod started before the change, which has left its spec alone. Its failure is
+  /// then its own, and no undo would repair it.
+  static func isSameRun(_ before: JSONValue?, _ now: JSONValue?) -> Bool {
+    guard let before, let now, before.meta.uid == now.meta.uid else { return false }
+    return BatchV1.Job(before).spec == BatchV1.Job(now).spec
+  }
+
+  /// Whether a CronJob's last run before the change has not succeeded. Runs under a change that was
+  /// undone say nothing about it.
+  private func wasFailing(_ subject: Subject, _ source: any LogSource) async throws -> Bool {
     guard subject.isOne(of: .cronJobs), let object = before.object(subject) else { return false }
-    let status = BatchV1.CronJob(object).status
-    let isRunning = status.active.contains {
+    var status = BatchV1.CronJob(object).status
+    var isRunning = status.active.contains {
       let job = Subject(.jobs, namespace: subject.namespace, name: $0.name)
       return WorkloadCounts(before.object(job), as: job).map { $0.desired > 0 } ?? false
     }
-    let scheduled = status.lastScheduleTime?.seconds ?? 0
-    return !isRunning && max(status.lastSuccessfulTime?.seconds ?? 0, undoTime) < scheduled
+    var scheduled: Int64 { status.lastScheduleTime?.seconds ?? 0 }
+    var hasFailed: Bool { !isRunning && status.lastSuccessfulTime?.seconds ?? 0 < scheduled }
+    guard hasFailed else { return false }
+    do {
+      let keys = written.keys.sorted()
+      for change in try await UndoneChange.series(of: keys, before: first, in: source) {
+        guard hasFailed, scheduled <= change.end else { break }
+        let last = try await source.lastChange(of: subject.key, notAfter: change.revision - 1)
+        guard let earlier = last?.event.object else { return false }
+        status = BatchV1.CronJob(earlier).status
+        isRunning = !status.active.isEmpty
+      }
+    } catch let error as LogToolError where error.kind != .unavailable {
+      // The oldest status that can be read decides.
+    }
+    return hasFailed
   }
 }

@@ -270,7 +270,7 @@ extension LogCommand {
     ) {
       let reservations = [
         owners.map { "\($0) will put the change back unless it is undone at its source" },
-        resolved.remainder == nil ? nil : "the rest of the change is not undone",
+        resolved.remainder == nil ? nil : resolved.reservation,
         staleWorkloads == 0 ? nil : "the pods above need a restart", checks,
       ].compactMap(\.self)
       let complete = reservations.isEmpty ? "Restored" : "The objects are restored"

@@ -56,7 +56,8 @@ struct RevertAuthorOptions: ParsableArguments {
     }
     return RevertTargetOptions.Resolved(
       request: .undo(changes), heading: "Undo the writes \(subject).",
-      reason: "revert of the writes \(subject)", remainder: gap)
+      reason: "revert of the writes \(subject)", remainder: gap,
+      reservation: "the user may have made other writes")
   }
 
   /// Returns a sentence on the writes whose user is not known; nil if there are none.

@@ -17,6 +17,8 @@ struct RevertTargetOptions: ParsableArguments {
     var reason: String
     /// Set if the request undoes only a part of a change: the rest, and the command that undoes it.
     var remainder: String?
+    /// The clause about `remainder` in the last line.
+    var reservation: String = "the rest of the change is not undone"
   }
 
   @Argument(
