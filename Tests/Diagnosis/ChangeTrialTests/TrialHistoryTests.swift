@@ -41,6 +41,8 @@ struct TrialHistoryTests {
     ]
   }
 
+  private static let healthy: JSONValue = cronJob(
+    succeeded: "1999-12-31T00:00:05Z", scheduled: "1999-12-31T00:00:00Z")
   private static let failing: JSONValue = cronJob(succeeded: "1999-12-31T00:00:05Z")
 
   private enum Step {
@@ -59,7 +61,7 @@ struct TrialHistoryTests {
       for step in steps {
         guard step != .goodRun, step != .badRun else {
           try await history.write(
-            Self.cronJob.key.description, value: step == .goodRun ? Self.cronJob() : Self.failing,
+            Self.cronJob.key.description, value: step == .goodRun ? Self.healthy : Self.failing,
             user: "system:serviceaccount:kube-system:cronjob-controller", cause: start)
           continue
         }
@@ -96,18 +98,42 @@ struct TrialHistoryTests {
     #expect(try await counts([.goodRun] + attempt))
     #expect(try await counts([.goodRun] + attempt + attempt))
     #expect(try await !counts([.badRun] + attempt))
+    // A Job of the undone change fails during the watch, before one of this change.
+    for (past, expected) in [([Step.goodRun], [Self.cronJob]), ([.badRun], [])] {
+      let steps = past + [.earlierChange, .job, .undo, .change, .deletion, .job]
+      #expect(try await failures(of: Self.job(), steps, before: [Self.failing]) == expected)
+    }
     #expect(try await !counts([.badRun] + attempt + attempt))
     #expect(try await !counts([.goodRun] + attempt + [.earlierChange]))
     #expect(
       try await !counts([.goodRun] + attempt, Self.cronJob(scheduled: "2999-01-01T00:00:00Z")))
   }
 
-  @Test func aRunningJobCountsOnlyIfItsSpecIsChanged() async throws {
-    var (running, failed) = (Self.job(owner: nil), Self.job(owner: nil))
+  @Test func anEarlierJobCountsOnlyIfItsSpecOrItsPodIsWritten() async throws {
+    var running = Self.job(owner: nil)
     running["status"] = [:]
-    #expect(try await failures(of: failed, before: [running], reach: [Self.job]) == [])
-    failed["spec"] = ["activeDeadlineSeconds": 1]
-    #expect(try await failures(of: failed, before: [running], reach: [Self.job]) == [Self.job])
+    #expect(
+      try await failures(of: Self.job(owner: nil), before: [running], reach: [Self.job]) == [])
+    var (labelled, shortened) = (running, running)
+    labelled.set("b", at: "metadata", "labels", "a")
+    shortened["spec"] = ["activeDeadlineSeconds": 1]
+    let pod: JSONValue = ["metadata": ["ownerReferences": [["uid": "j", "controller": true]]]]
+    let job = Self.job.key.description
+    let edits: [(key: String, old: JSONValue, new: JSONValue?, isEarlier: Bool)] = [
+      (job, running, labelled, true), (job, running, shortened, false),
+      (Subject(.pods, namespace: "a", name: "p").key.description, pod, nil, false),
+    ]
+    try await TestHistory.run { [running] history in
+      for edit in edits {
+        try await history.write(edit.key, value: edit.old)
+        let revision = try await history.write(edit.key, value: edit.new)
+        let runs = EarlierRuns(
+          in: ClusterState(objects: [running], time: .now),
+          changes: try await history.source().changes(at: revision))
+        // An undo restores the spec, but not the run.
+        #expect(runs.contains(Self.job, running) == edit.isEarlier)
+      }
+    }
   }
 
   @Test func aFailureFromBeforeTheChangeDoesNotCount() async throws {

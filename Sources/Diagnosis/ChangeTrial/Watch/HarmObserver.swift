@@ -48,6 +48,7 @@ struct HarmObserver {
   private var distantSearches: Int = 0
   /// Nil during a recovery: no undo repairs a past run, and the next may be a day away.
   private var jobs: JobFailures?
+  private var earlierRuns: EarlierRuns?
 
   /// Reads the present as the state before the change.
   init(reading source: any LogSource, gate: FindingGate) async throws {
@@ -70,6 +71,7 @@ struct HarmObserver {
     written = Set(writes.events.compactMap { Subject($0.key) } + writes.missing)
     revisions = Set(writes.events.map(\.revision))
     jobs = JobFailures(after: start, in: before, changes: changes)
+    earlierRuns = EarlierRuns(in: before, changes: changes)
     waived = Set(accepted.filter { $0.blocksCompletion && $0.kind.has(.stallsFork) }.map(\.subject))
   }
 
@@ -85,11 +87,9 @@ struct HarmObserver {
       return Observation()
     }
     let workloads = workloads(in: present.state)
-    let earlierRuns = workloads.values.filter { $0.now.isJob || $0.now.failure != nil }
-      .map(\.now.subject).filter {
-        JobFailures.isSameRun(before.object($0), present.state.object($0))
-      }
-    let ignored = waived.union(earlierRuns)
+    let runs = workloads.values.filter { $0.now.isJob || $0.now.failure != nil }.map(\.now.subject)
+    let ignored = waived.union(
+      runs.filter { earlierRuns?.contains($0, present.state.object($0)) == true })
     rollouts.observe(workloads.values.filter { !ignored.contains($0.now.subject) }, at: time)
     let isNew: @Sendable (Finding) -> Bool = { [baseline, written, waived] finding in
       !baseline.explains(finding, rollout: workloads[finding.subject])

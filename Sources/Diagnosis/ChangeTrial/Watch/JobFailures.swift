@@ -15,6 +15,9 @@ struct JobFailures {
   private let first: Revision
   /// The revision of the change's last write to each object; the maximum for a deletion.
   private let written: [Key: Revision]
+  private let earlierRuns: EarlierRuns
+  /// Read when it is first needed.
+  private var undone: [UndoneChange]?
   /// The owners whose last run before the change has failed.
   private var failing: Set<Subject> = []
 
@@ -25,6 +28,7 @@ struct JobFailures {
       ($0.key, $0.isDeletion || $0.provenance.verb == "delete" ? .max : $0.revision)
     }
     written = Dictionary(ends) { $1 }
+    earlierRuns = EarlierRuns(in: before, changes: changes)
   }
 
   /// - Parameters:
@@ -63,9 +67,16 @@ struct JobFailures {
     let owner = controller.flatMap { owner in
       reach.first { $0.name == owner.name && state.object($0)?.meta.uid == owner.uid }
     }
-    if let owner, version.createRevision < first { failing.insert(owner) }
+    if let owner, version.createRevision < first {
+      let created = object.meta.creationTimestamp?.seconds ?? 0
+      let isUndone = try await undoneChanges(source).contains {
+        $0.revision < version.createRevision && created <= $0.end
+      }
+      if !isUndone { failing.insert(owner) }
+      return
+    }
     guard let subject = owner ?? (reach.contains(job) ? job : nil),
-      owner != nil || !Self.isSameRun(former, object), !failing.contains(subject),
+      owner != nil || !earlierRuns.contains(job, object), !failing.contains(subject),
       !findings.contains(where: { $0.subject == subject })
     else { return }
     guard try await !wasFailing(subject, source) else {
@@ -82,16 +93,17 @@ struct JobFailures {
     return WorkloadCounts(object, as: job)?.failure
   }
 
-  /// Whether a Job or pod started before the change, which has left its spec alone. Its failure is
-  /// then its own, and no undo would repair it.
-  static func isSameRun(_ before: JSONValue?, _ now: JSONValue?) -> Bool {
-    guard let before, let now, before.meta.uid == now.meta.uid else { return false }
-    return BatchV1.Job(before).spec == BatchV1.Job(now).spec
+  private mutating func undoneChanges(_ source: any LogSource) async throws -> [UndoneChange] {
+    if let undone { return undone }
+    let series = try await UndoneChange.series(of: written.keys.sorted(), before: first, in: source)
+    undone = series
+    return series
   }
 
   /// Whether a CronJob's last run before the change has not succeeded. Runs under a change that was
   /// undone say nothing about it.
-  private func wasFailing(_ subject: Subject, _ source: any LogSource) async throws -> Bool {
+  private mutating func wasFailing(_ subject: Subject, _ source: any LogSource) async throws -> Bool
+  {
     guard subject.isOne(of: .cronJobs), let object = before.object(subject) else { return false }
     var status = BatchV1.CronJob(object).status
     var isRunning = status.active.contains {
@@ -99,20 +111,21 @@ struct JobFailures {
       return WorkloadCounts(before.object(job), as: job).map { $0.desired > 0 } ?? false
     }
     var scheduled: Int64 { status.lastScheduleTime?.seconds ?? 0 }
-    var hasFailed: Bool { !isRunning && status.lastSuccessfulTime?.seconds ?? 0 < scheduled }
-    guard hasFailed else { return false }
+    var hasSucceeded: Bool { status.lastSuccessfulTime?.seconds ?? 0 >= scheduled }
+    guard !hasSucceeded else { return false }
     do {
-      let keys = written.keys.sorted()
-      for change in try await UndoneChange.series(of: keys, before: first, in: source) {
-        guard hasFailed, scheduled <= change.end else { break }
+      for change in try await undoneChanges(source) {
+        guard !hasSucceeded, scheduled <= change.end else { break }
         let last = try await source.lastChange(of: subject.key, notAfter: change.revision - 1)
-        guard let earlier = last?.event.object else { return false }
-        status = BatchV1.CronJob(earlier).status
-        isRunning = !status.active.isEmpty
+        guard let earlier = last?.event.object.map({ BatchV1.CronJob($0).status }) else {
+          return false
+        }
+        guard earlier.lastScheduleTime?.seconds ?? 0 < scheduled else { continue }
+        (status, isRunning) = (earlier, !earlier.active.isEmpty)
       }
     } catch let error as LogToolError where error.kind != .unavailable {
       // The oldest status that can be read decides.
     }
-    return hasFailed
+    return !isRunning && !hasSucceeded
   }
 }

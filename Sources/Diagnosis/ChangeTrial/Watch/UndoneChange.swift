@@ -13,7 +13,8 @@ struct UndoneChange: Sendable {
   /// The Unix seconds of its undo.
   var end: Int64
 
-  /// Returns the unbroken series of undone changes that ends last, newest first.
+  /// Returns the unbroken series of undone changes that ends last, newest first. It skips the
+  /// objects whose history cannot be read.
   static func series(of keys: [Key], before revision: Revision, in source: any LogSource)
     async throws -> [UndoneChange]
   {
@@ -21,9 +22,14 @@ struct UndoneChange: Sendable {
     for key in keys.prefix(maximumKeys) {
       var filter = LogFilter()
       (filter.reference, filter.isExternalOnly) = (ObjectReference(key: key), true)
-      let page = try await source.changes(
-        ChangeQuery(filter, through: revision - 1, newestFirst: true, limit: maximumWrites))
-      let found = series(in: page.changes.map(\.event))
+      let query = ChangeQuery(
+        filter, through: revision - 1, newestFirst: true, limit: maximumWrites)
+      let found: [UndoneChange]
+      do {
+        found = series(in: try await source.changes(query).changes.map(\.event))
+      } catch let error as LogToolError where error.kind != .unavailable {
+        continue
+      }
       if found.first?.revision ?? 0 > latest.first?.revision ?? 0 { latest = found }
     }
     return latest
