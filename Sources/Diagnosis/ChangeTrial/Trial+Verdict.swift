@@ -46,7 +46,8 @@ extension Trial {
           + "so nothing was written; "
           + (history.isRecording
             ? "let the recorder list and record them"
-            : "ask for the permission to list them, or select another namespace with -n")
+            : "ask for the permission to list them wherever you may read the history; "
+              + "if that is in single namespaces, -n selects one")
       )
     }
     let writes = TrialWrites(after: observer.start, needsNotes: history.isRecording)
@@ -73,7 +74,9 @@ extension Trial {
       if failure == nil {
         result = try await hold(changes, &observer, watch, warnsOfOwners: !hasWarned)
       }
-      guard let reason = result.failure else { return try await keep(changes, result) }
+      guard let reason = result.failure else {
+        return try await keep(changes, result, observer.runsLeft)
+      }
       report("Undoing, because \(reason)\(result.details.isEmpty ? "." : ":")", result.details)
       var (remainders, hasWritten) = try await undo(changes, of: writes, with: client)
       remainders += found.missing.map {
@@ -91,7 +94,8 @@ extension Trial {
       // The back-off of a crashing container is at most as long as its failure has lasted.
       let patience = min(max(Self.recoveryPatience, .now - began), settings.timeout.duration)
       let goal = WatchRules.Goal.recover(Int64(patience / .milliseconds(1)))
-      return conclude(try await watch.run(&observer, goal: goal), remainders)
+      let recovery = try await watch.run(&observer, goal: goal)
+      return conclude(recovery, remainders, observer.runsLeft)
     } catch {
       let found = try? await Task { try await writes.find(in: history.kept()) }.value
       announcer.announce(found.flatMap(writes.selection))
@@ -158,7 +162,12 @@ extension Trial {
     return try await watch.run(&observer, goal: .hold(Int64(settings.duration / .milliseconds(1))))
   }
 
-  private func keep(_ changes: [Change], _ result: TrialWatch.Result) async throws -> Ending {
+  private func keep(_ changes: [Change], _ result: TrialWatch.Result, _ runs: RunsLeft)
+    async throws -> Ending
+  {
+    for job in runs.unfinished {
+      say("Warning: \(job) began under the change and has not ended, so it may yet fail.")
+    }
     if !result.earlier.isEmpty {
       report("Failing as before the change:", TrialWatch.lines(of: result.earlier))
     }
@@ -190,13 +199,20 @@ extension Trial {
     return try await Task { try await undo.run(changes) }.value
   }
 
-  private func conclude(_ recovery: TrialWatch.Result, _ remainders: [String]) -> Ending {
+  private func conclude(_ recovery: TrialWatch.Result, _ remainders: [String], _ runs: RunsLeft)
+    -> Ending
+  {
     if !remainders.isEmpty { report("Not undone:", remainders) }
+    if !runs.beyondRepair.isEmpty {
+      let lines = runs.beyondRepair.map { "\($0): \($1)" }
+      report("Not recovered: no undo repairs these Jobs:", lines.sorted())
+    }
     if let failure = recovery.failure {
       report("Not recovered: \(failure)\(recovery.details.isEmpty ? "." : ":")", recovery.details)
       say("`taffrail check` and `taffrail why` show what is left.")
       return .unresolved
     }
+    guard runs.beyondRepair.isEmpty else { return .unresolved }
     let checks =
       "no new fault is left" + (settings.verification == nil ? "" : ", and the verification passes")
     say(remainders.isEmpty ? "Undone: \(checks)." : "Partly undone: \(checks).")

@@ -249,6 +249,7 @@ struct LifeCycleTests {
 
   @Test(arguments: [
     ("ImagePullBackOff", 0, true), ("CrashLoopBackOff", 1, false), ("CrashLoopBackOff", 3, true),
+    ("ImagePullBackOff", 1, true), ("RunContainerError", 1, false),
   ])
   func aJobMayRetry(reason: String, restarts: Int, fails: Bool) throws {
     let last = restarts == 0 ? "" : "terminated: {exitCode: 1}"

@@ -165,6 +165,46 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         self.attempt(ns, 2, flags=["--no-plan"], script=ns.script("delete job hook", job("hook")) + "\nfalse")
         self.assertEqual(ns.list("jobs", "batch/v1"), [])
 
+    def test_an_earlier_job_that_the_change_fails_is_not_recovered(self):
+        # No kubelet ends these pods, so a Job stays at FailureTarget until its pod is forced out.
+        Kubelet(self.cluster, "halted").stop()
+        pod = {"restartPolicy": "Never", "nodeName": "halted", "terminationGracePeriodSeconds": 600}
+        spec = {"backoffLimit": 0, "ttlSecondsAfterFinished": 0}
+        ns = self.namespace("ended")
+        ns.do([make("Job", name, spec | {"template": template(name, **pod)}) for name in ("slow", "gone")])
+        ns.await_success("the pods", "wait job/slow job/gone --for 'jsonpath={.status.active}=1' --timeout 1s")
+        flags, lost = ["--no-plan"], "Not recovered: no undo repairs these Jobs:\n  jobs/ended/{}: the change has made"
+        steps = (
+            """patch job slow -p '{"spec": {"activeDeadlineSeconds": 1}}'""",
+            "wait job/slow --for condition=FailureTarget",
+        )
+        self.assertIn(lost.format("slow"), self.attempt(ns, 1, *steps, flags=flags))
+        steps = ("delete pod -l job-name=gone --force", "wait job/gone --for delete")
+        self.assertIn(lost.format("gone"), self.attempt(ns, 1, *steps, flags=flags))
+
+    def test_a_stuck_run_counts_unless_the_runs_were_stuck_before(self):
+        self.addCleanup(Kubelet(self.cluster, "batch").stop)
+        run = {"spec": {"template": template("report", restartPolicy="Never", nodeName="batch")}}
+        ns = self.namespace("runs", make("CronJob", "report", {"schedule": "@yearly", "jobTemplate": run}))
+        steps = (
+            "set image cronjob/report app=app:broken",
+            """patch cronjob report -p '{"spec": {"schedule": "@every 5s"}}'""",
+        )
+        flags = ["--no-plan", "--for", "25s"]
+        for _ in range(2):
+            output = self.attempt(ns, 1, *steps, flags=flags)
+            self.assertRegex(output, r"(?s)does harm:.*ImagePullBackOff.*Not recovered.*cannot run; delete it")
+            # All runs of one minute have the same name, so this makes room for the next.
+            ns.do("delete jobs --all")
+        ns.do(*steps)
+        check = ("taffrail", "check", "-n", ns.name)
+        until("a stuck run", lambda: "ImagePullBackOff" in self.cluster.execute(*check).stdout)
+        with self.cluster.start(*self.arguments(ns, flags, ns.script("label cronjob report a=b"))) as process:
+            process.printed("Watching")
+            ns.do("delete jobs --all")
+            self.assertEqual(process.wait(), 0, process.output())
+            self.assertRegex(process.output(), r"(?s)began under the change.*Failing as before the change")
+
     def test_a_job_from_before_the_change_is_neither_awaited_nor_counted(self):
         pod = template("old", restartPolicy="Never", schedulingGates=[{"name": "never"}])
         ns = self.namespace("earlier", make("Job", "long", {"template": pod}))

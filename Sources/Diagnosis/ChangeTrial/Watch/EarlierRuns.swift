@@ -6,7 +6,7 @@ import LogHistory
 /// The Jobs and pods from before a change that it has not disturbed. Their failures are their own. Pure.
 struct EarlierRuns: Sendable {
   private let before: ClusterState
-  /// The UIDs of those whose spec the change has edited, or whose pod it has written.
+  /// The UIDs of those whose spec the change has edited, or of whose pod it has written more than metadata.
   private var disturbed: Set<String> = []
 
   init(in before: ClusterState, changes: [Change]) {
@@ -19,11 +19,19 @@ struct EarlierRuns: Sendable {
       if subject.isOne(of: .jobs), BatchV1.Job(old).spec != BatchV1.Job(new).spec {
         disturbed.insert(old.meta.uid)
       } else if subject.isOne(of: .pods) {
-        if CoreV1.Pod(old).spec != CoreV1.Pod(new).spec { disturbed.insert(old.meta.uid) }
-        if let owner = old.meta.controller { disturbed.insert(owner.uid) }
+        let (was, now) = (CoreV1.Pod(old), CoreV1.Pod(new))
+        if was.spec != now.spec { disturbed.insert(old.meta.uid) }
+        let isEnded = change.event.isDeletion || new.meta.isBeingDeleted
+        if let owner = old.meta.controller,
+          isEnded || was.spec != now.spec || was.status != now.status
+        {
+          disturbed.insert(owner.uid)
+        }
       }
     }
   }
+
+  func isDisturbed(_ object: JSONValue) -> Bool { disturbed.contains(object.meta.uid) }
 
   /// - Parameter object: Its present version.
   func contains(_ subject: Subject, _ object: JSONValue?) -> Bool {

@@ -31,6 +31,8 @@ struct HarmObserver {
   let start: Revision
   /// The resources without which the checks say little, and that could not be read.
   let unread: [String]
+  /// As of the last look.
+  private(set) var runsLeft: RunsLeft = RunsLeft()
   private let before: ClusterState
   private let baseline: Baseline
   private let gate: FindingGate
@@ -46,8 +48,9 @@ struct HarmObserver {
   /// Whether each fault whose cause was searched is the change's.
   private var blame: [Finding.Identity: Bool] = [:]
   private var distantSearches: Int = 0
-  /// Nil during a recovery: no undo repairs a past run, and the next may be a day away.
   private var jobs: JobFailures?
+  /// A recovery ignores failed runs: no undo repairs one, and the next may be a day away.
+  private var isRecovering: Bool = false
   private var earlierRuns: EarlierRuns?
 
   /// Reads the present as the state before the change.
@@ -77,7 +80,7 @@ struct HarmObserver {
 
   /// Starts to wait for the rollouts of an undo.
   mutating func beginRecovery() {
-    (rollouts, scopeExpiry, jobs) = (RolloutTracker(), .now, nil)
+    (rollouts, scopeExpiry, isRecovering) = (RolloutTracker(), .now, true)
   }
 
   /// - Parameter time: The milliseconds since the watch began.
@@ -87,17 +90,24 @@ struct HarmObserver {
       return Observation()
     }
     let workloads = workloads(in: present.state)
+    let stuck = try await judgeRuns(of: workloads, source, at: position.revision, in: present.state)
     let runs = workloads.values.filter { $0.now.isJob || $0.now.failure != nil }.map(\.now.subject)
-    let ignored = waived.union(
+    let ignored = waived.union(isRecovering ? Array(runsLeft.beyondRepair.keys) : []).union(
       runs.filter { earlierRuns?.contains($0, present.state.object($0)) == true })
     rollouts.observe(workloads.values.filter { !ignored.contains($0.now.subject) }, at: time)
+    // A running Job is incomplete, which excuses nothing that the change does to it.
+    let excusable = workloads.filter { !$0.value.now.isJob || ignored.contains($0.key) }
     let isNew: @Sendable (Finding) -> Bool = { [baseline, written, waived] finding in
-      !baseline.explains(finding, rollout: workloads[finding.subject])
-        && !(finding.isSymptom && waived.contains(finding.subject))
+      // `jobs` judges the runs of a CronJob, of which the checks see only those that are kept.
+      let isOfRuns =
+        finding.kind == .jobFailed && finding.subject.isOne(of: .cronJobs)
+        && workloads[finding.subject] != nil
+      let isExplained =
+        isOfRuns
+        ? !stuck.contains(finding.subject)
+        : baseline.explains(finding, rollout: excusable[finding.subject])
+      return !isExplained && !(finding.isSymptom && waived.contains(finding.subject))
         && !finding.kind.has(.causedByTime)
-        // `jobs` judges the runs of a CronJob, of which the checks see only those that are kept.
-        && !(finding.kind == .jobFailed && finding.subject.isOne(of: .cronJobs)
-          && workloads[finding.subject] != nil)
         && !finding.dependencies.contains { $0.isOne(of: .nodes) && !written.contains($0) }
     }
     let gaps = rollouts.gaps
@@ -106,10 +116,8 @@ struct HarmObserver {
     let lasting = Set(follower.open.flatMap(\.findings).map(\.identity))
     let roots = Set(follower.open.map(\.root.identity))
     let fresh = present.failing.filter(isNew).sorted(by: Finding.isOrdered)
-    let reach = scope.members
-    try await jobs?.read(source, through: position.revision, in: present.state, reach: reach)
     let logged = (jobs?.findings ?? []).filter {
-      !rollouts.failures.map(\.identity).contains($0.identity)
+      !isRecovering && !rollouts.failures.map(\.identity).contains($0.identity)
     }
     let failures = (rollouts.failures + logged).filter {
       gate.fails(on: accepting($0, in: present.state))
@@ -133,6 +141,24 @@ struct HarmObserver {
     observation.inProgress = rollouts.inProgress
     observation.isInterrupted = rollouts.interruptsService
     return observation
+  }
+
+  /// Returns the CronJobs whose stuck runs count as faults.
+  private mutating func judgeRuns(
+    of workloads: [Subject: Rollout], _ source: any LogSource, at revision: Revision,
+    in state: ClusterState
+  ) async throws -> Set<Subject> {
+    let reach = scope.members
+    try await jobs?.read(source, through: revision, in: state, reach: reach)
+    try await jobs?.findStuckRuns(of: workloads.values.map(\.now), source, in: state)
+    guard let jobs else { return [] }
+    runsLeft = RunsLeft(
+      of: workloads.keys, lost: jobs.lost.subtracting(waived), stuck: jobs.stuck, before: before,
+      now: state)
+    let stuck = jobs.stuck.filter {
+      !isRecovering || $0.value.contains { runsLeft.beyondRepair[$0] == nil }
+    }
+    return Set(stuck.keys)
   }
 
   private mutating func workloads(in state: ClusterState) -> [Subject: Rollout] {

@@ -9,6 +9,12 @@ import LogHistory
 struct JobFailures {
   /// One for each Job or owner within the change's reach.
   private(set) var findings: [Finding] = []
+  /// The Jobs that ran before the change, and that it has made fail.
+  private(set) var lost: Set<Subject> = []
+  /// The runs that the change keeps from running now, by CronJob.
+  private(set) var stuck: [Subject: [Subject]] = [:]
+  /// Whether each stuck run is the change's, by UID.
+  private var isBlamed: [String: Bool] = [:]
   private let before: ClusterState
   private var position: Revision
   /// The revision of the change's first write.
@@ -55,6 +61,27 @@ struct JobFailures {
     position = revision
   }
 
+  /// - Parameter workloads: Those that the change reaches, in `state`.
+  mutating func findStuckRuns(
+    of workloads: [WorkloadProgress], _ source: any LogSource, in state: ClusterState
+  ) async throws {
+    var found: [Subject: [Subject]] = [:]
+    for workload in workloads {
+      // Names sort by the scheduled time, and an earlier run's failure excuses the later ones.
+      for job in workload.stuckRuns.sorted() {
+        guard let uid = state.object(job)?.meta.uid else { continue }
+        if isBlamed[uid] == nil,
+          let version = try await source.lastChange(of: job.key, notAfter: position)?.event
+        {
+          let reach: Set<Subject> = [workload.subject, job]
+          isBlamed[uid] = try await victim(of: version, as: job, in: state, reach, source) != nil
+        }
+        if isBlamed[uid] == true { found[workload.subject, default: []].append(job) }
+      }
+    }
+    stuck = found
+  }
+
   private mutating func observe(
     _ version: LoggedEvent?, as job: Subject, in state: ClusterState, _ reach: Set<Subject>,
     _ source: any LogSource
@@ -62,29 +89,41 @@ struct JobFailures {
     guard let version, let object = version.object, let failure = Self.failure(of: object, as: job)
     else { return }
     let former = before.object(job).flatMap { $0.meta.uid == object.meta.uid ? $0 : nil }
-    guard Self.failure(of: former, as: job) == nil else { return }
+    guard Self.failure(of: former, as: job) == nil,
+      let subject = try await victim(of: version, as: job, in: state, reach, source)
+    else { return }
+    if former != nil { lost.insert(job) }
+    guard !findings.contains(where: { $0.subject == subject }) else { return }
+    let lead = subject == job ? "" : "its Job \(job.name) "
+    findings.append(Finding(.harm, .jobFailed, subject, "\(lead)has failed: \(failure)"))
+  }
+
+  /// Returns the failing Job or its owner; nil if the failure is not the change's.
+  private mutating func victim(
+    of version: LoggedEvent, as job: Subject, in state: ClusterState, _ reach: Set<Subject>,
+    _ source: any LogSource
+  ) async throws -> Subject? {
+    guard let object = version.object else { return nil }
     let controller = written[job.key] == nil ? object.meta.controller : nil
     let owner = controller.flatMap { owner in
       reach.first { $0.name == owner.name && state.object($0)?.meta.uid == owner.uid }
     }
-    if let owner, version.createRevision < first {
+    if let owner, version.createRevision < first, !earlierRuns.isDisturbed(object) {
       let created = object.meta.creationTimestamp?.seconds ?? 0
       let isUndone = try await undoneChanges(source).contains {
         $0.revision < version.createRevision && created <= $0.end
       }
       if !isUndone { failing.insert(owner) }
-      return
+      return nil
     }
     guard let subject = owner ?? (reach.contains(job) ? job : nil),
-      owner != nil || !earlierRuns.contains(job, object), !failing.contains(subject),
-      !findings.contains(where: { $0.subject == subject })
-    else { return }
+      owner != nil || !earlierRuns.contains(job, object), !failing.contains(subject)
+    else { return nil }
     guard try await !wasFailing(subject, source) else {
       failing.insert(subject)
-      return
+      return nil
     }
-    let lead = owner == nil ? "" : "its Job \(job.name) "
-    findings.append(Finding(.harm, .jobFailed, subject, "\(lead)has failed: \(failure)"))
+    return subject
   }
 
   private static func failure(of object: JSONValue?, as job: Subject) -> String? {
@@ -106,9 +145,11 @@ struct JobFailures {
   {
     guard subject.isOne(of: .cronJobs), let object = before.object(subject) else { return false }
     var status = BatchV1.CronJob(object).status
+    let wereStuck = before.progress(of: [subject])[subject]?.stuckRuns ?? []
     var isRunning = status.active.contains {
       let job = Subject(.jobs, namespace: subject.namespace, name: $0.name)
-      return WorkloadCounts(before.object(job), as: job).map { $0.desired > 0 } ?? false
+      return !wereStuck.contains(job)
+        && WorkloadCounts(before.object(job), as: job)?.desired ?? 0 > 0
     }
     var scheduled: Int64 { status.lastScheduleTime?.seconds ?? 0 }
     var hasSucceeded: Bool { status.lastSuccessfulTime?.seconds ?? 0 >= scheduled }

@@ -13,7 +13,7 @@ package struct WorkloadCounts {
   /// The pods of the current template; nil if template changes are not rolled out to all pods.
   package var updated: Int64?
   package var template: JSONValue
-  /// The message of a Job's Failed condition.
+  /// The message of a Job that has failed, or only waits for its pods to end.
   package var failure: String?
   /// Whether the status is that of the current spec. A Job does not say.
   package var isObserved: Bool = true
@@ -65,11 +65,11 @@ package struct WorkloadCounts {
       // A Job needs one pod for as long as it is to run.
       let job = BatchV1.Job(object)
       let end = job.status.conditions.first {
-        $0.status == "True" && ["Complete", "Failed"].contains($0.type)
+        $0.status == "True" && ["Complete", "Failed", "FailureTarget"].contains($0.type)
       }
       let isIdle = end != nil || job.spec.suspend == true || job.spec.parallelism == 0
       self.init(isIdle ? 0 : 1, job.status.active, job.status.active, job.spec.template)
-      if let end, end.type == "Failed" { failure = end.message }
+      if let end, end.type != "Complete" { failure = end.message }
     default: return nil
     }
     isHeld = updated == nil && subject.isOne(of: .deployments, .statefulSets, .daemonSets)

@@ -19,6 +19,8 @@ package struct WorkloadProgress: Sendable, Equatable {
   package var isComplete: Bool = false
   /// The message of a Job or pod that has failed.
   package var failure: String?
+  /// The Jobs of a CronJob that have a pod which cannot start or keeps crashing.
+  package var stuckRuns: Set<Subject> = []
   /// By UID.
   package var readyPods: Set<String> = []
   /// Those of the last ten minutes.
@@ -55,6 +57,8 @@ extension StateReader {
     var progress = WorkloadProgress(subject)
     if subject.isOne(of: .cronJobs) {
       progress.isComplete = true
+      let stuck = (podSource(subject).map(stuckPods) ?? []).compactMap(\.metadata.controller)
+      progress.stuckRuns = Set(stuck.map { Subject($0, in: subject.namespace) })
       return progress
     }
     let counts = WorkloadCounts(object, as: subject)

@@ -8,6 +8,8 @@ extension StateReader {
   private static let backOffResetSeconds: Int64 = 600
   /// The longest run between OOM kills that count as repeated.
   private static let leakSeconds: Int64 = 3_600
+  /// The reasons for which a container waits between two attempts of its program.
+  private static let retryReasons: Set<String> = ["CrashLoopBackOff", "RunContainerError"]
 
   /// Returns the reason why a pod fails; nil if it serves, starts normally or has ended.
   func failure(of pod: CoreV1.Pod) -> String? {
@@ -38,10 +40,17 @@ extension StateReader {
         || $0.lastState.terminated.isPresent
     }
     let cannotStart = containers.contains {
-      $0.state.waiting.reason == pod.failure && $0.restartCount ?? 0 == 0
-        && !$0.lastState.terminated.isPresent
+      let hasRun = $0.restartCount ?? 0 > 0 || $0.lastState.terminated.isPresent
+      return $0.state.waiting.reason == pod.failure
+        && !(hasRun && Self.retryReasons.contains($0.state.waiting.reason))
     }
     return !isAtWork || cannotStart || pod.restarts >= Self.loopRestarts ? failure(of: pod) : nil
+  }
+
+  /// Returns the pods of a CronJob's active runs that cannot start or keep crashing.
+  func stuckPods(ofCronJob workload: PodSource) -> [CoreV1.Pod] {
+    guard !BatchV1.CronJob(workload.object).status.active.isEmpty else { return [] }
+    return pods(of: workload).filter { !awaitsNode($0) && failure(ofBatchPod: $0) != nil }
   }
 
   /// Returns the loop of a pod that is Ready between two crashes. A container has recovered once it
