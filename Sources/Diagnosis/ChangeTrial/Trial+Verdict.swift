@@ -95,7 +95,7 @@ extension Trial {
       let patience = min(max(Self.recoveryPatience, .now - began), settings.timeout.duration)
       let goal = WatchRules.Goal.recover(Int64(patience / .milliseconds(1)))
       let recovery = try await watch.run(&observer, goal: goal)
-      return conclude(recovery, remainders, observer.runsLeft)
+      return conclude(recovery, remainders, lost: observer.lostJobs)
     } catch {
       let found = try? await Task { try await writes.find(in: history.kept()) }.value
       announcer.announce(found.flatMap(writes.selection))
@@ -165,7 +165,7 @@ extension Trial {
   private func keep(_ changes: [Change], _ result: TrialWatch.Result, _ runs: RunsLeft)
     async throws -> Ending
   {
-    for job in runs.unfinished {
+    for job in runs.jobs {
       say("Warning: \(job) began under the change and has not ended, so it may yet fail.")
     }
     if !result.earlier.isEmpty {
@@ -199,20 +199,21 @@ extension Trial {
     return try await Task { try await undo.run(changes) }.value
   }
 
-  private func conclude(_ recovery: TrialWatch.Result, _ remainders: [String], _ runs: RunsLeft)
+  private func conclude(_ recovery: TrialWatch.Result, _ remainders: [String], lost: [Subject])
     -> Ending
   {
     if !remainders.isEmpty { report("Not undone:", remainders) }
-    if !runs.beyondRepair.isEmpty {
-      let lines = runs.beyondRepair.map { "\($0): \($1)" }
-      report("Not recovered: no undo repairs these Jobs:", lines.sorted())
+    if !lost.isEmpty {
+      report(
+        "Not recovered: no undo resumes a failed Job; replace it with a new one:",
+        lost.map(\.description))
     }
     if let failure = recovery.failure {
       report("Not recovered: \(failure)\(recovery.details.isEmpty ? "." : ":")", recovery.details)
       say("`taffrail check` and `taffrail why` show what is left.")
       return .unresolved
     }
-    guard runs.beyondRepair.isEmpty else { return .unresolved }
+    guard lost.isEmpty else { return .unresolved }
     let checks =
       "no new fault is left" + (settings.verification == nil ? "" : ", and the verification passes")
     say(remainders.isEmpty ? "Undone: \(checks)." : "Partly undone: \(checks).")

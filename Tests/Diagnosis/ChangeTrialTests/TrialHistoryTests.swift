@@ -118,13 +118,14 @@ struct TrialHistoryTests {
     labelled.set("b", at: "metadata", "labels", "a")
     shortened["spec"] = ["activeDeadlineSeconds": 1]
     let pod: JSONValue = ["metadata": ["ownerReferences": [["uid": "j", "controller": true]]]]
-    var labelledPod = pod
+    var (labelledPod, expiring) = (pod, running)
+    expiring["spec"] = ["ttlSecondsAfterFinished": 60]
     labelledPod.set("b", at: "metadata", "labels", "a")
     let job = Self.job.key.description
     let podKey = Subject(.pods, namespace: "a", name: "p").key.description
     let edits: [(key: String, old: JSONValue, new: JSONValue?, isEarlier: Bool)] = [
       (job, running, labelled, true), (job, running, shortened, false),
-      (podKey, pod, nil, false), (podKey, pod, labelledPod, true),
+      (podKey, pod, nil, false), (podKey, pod, labelledPod, true), (job, running, expiring, true),
     ]
     try await TestHistory.run { [running] history in
       for edit in edits {

@@ -247,6 +247,27 @@ struct LifeCycleTests {
     #expect(found.map(\.severity.rawValue) == expected)
   }
 
+  @Test(arguments: [(0, 3, true), (4, 3, false), (4, 4, false), (4, 5, true)])
+  func aRunMayRestartAsOftenAsOneThatSucceeded(usual: Int, restarts: Int, fails: Bool) throws {
+    func pod(of job: String, _ phase: String, _ restarts: Int, _ state: String) -> String {
+      """
+      kind: Pod, metadata: {name: \(job)-a, ownerReferences: [
+        {apiVersion: batch/v1, kind: Job, name: \(job), uid: \(job), controller: true}]},
+        spec: {nodeName: a}, status: {phase: \(phase), containerStatuses: [
+        {restartCount: \(restarts), state: {\(state)}, lastState: {terminated: {exitCode: 1}}}]}
+      """
+    }
+    let cronJob = """
+      kind: CronJob, metadata: {name: web}, status: {active: [{}]}, spec: {schedule: '0 * * * *',
+        jobTemplate: {spec: {template: {spec: {containers: [{name: a, image: a}]}}}}}
+      """
+    let objects = [
+      cronJob, pod(of: "web-1", "Succeeded", usual, "terminated: {exitCode: 0}"),
+      pod(of: "web-2", "Running", restarts, "waiting: {reason: CrashLoopBackOff}"),
+    ]
+    #expect(try findings(objects, .jobFailed).isEmpty == !fails)
+  }
+
   @Test(arguments: [
     ("ImagePullBackOff", 0, true), ("CrashLoopBackOff", 1, false), ("CrashLoopBackOff", 3, true),
     ("ImagePullBackOff", 1, true), ("RunContainerError", 1, false),

@@ -173,7 +173,7 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         ns = self.namespace("ended")
         ns.do([make("Job", name, spec | {"template": template(name, **pod)}) for name in ("slow", "gone")])
         ns.await_success("the pods", "wait job/slow job/gone --for 'jsonpath={.status.active}=1' --timeout 1s")
-        flags, lost = ["--no-plan"], "Not recovered: no undo repairs these Jobs:\n  jobs/ended/{}: the change has made"
+        flags, lost = ["--no-plan"], "no undo resumes a failed Job; replace it with a new one:\n  jobs/ended/{}\n"
         steps = (
             """patch job slow -p '{"spec": {"activeDeadlineSeconds": 1}}'""",
             "wait job/slow --for condition=FailureTarget",
@@ -190,15 +190,18 @@ class OnTaffrail(Scenarios, unittest.TestCase):
             "set image cronjob/report app=app:broken",
             """patch cronjob report -p '{"spec": {"schedule": "@every 5s"}}'""",
         )
-        flags = ["--no-plan", "--for", "25s"]
+        flags = ["--no-plan", "--for", "2m", "--timeout", "20s"]
         for _ in range(2):
             output = self.attempt(ns, 1, *steps, flags=flags)
-            self.assertRegex(output, r"(?s)does harm:.*ImagePullBackOff.*Not recovered.*cannot run; delete it")
+            self.assertRegex(
+                output, r"(?s)does harm:.*ImagePullBackOff.*Not recovered.*template of the change; delete it"
+            )
             # All runs of one minute have the same name, so this makes room for the next.
             ns.do("delete jobs --all")
         ns.do(*steps)
         check = ("taffrail", "check", "-n", ns.name)
         until("a stuck run", lambda: "ImagePullBackOff" in self.cluster.execute(*check).stdout)
+        flags = ["--no-plan", "--for", "30s"]
         with self.cluster.start(*self.arguments(ns, flags, ns.script("label cronjob report a=b"))) as process:
             process.printed("Watching")
             ns.do("delete jobs --all")

@@ -16,7 +16,7 @@ struct EarlierRuns: Sendable {
         continue
       }
       let new = change.event.object ?? .null
-      if subject.isOne(of: .jobs), BatchV1.Job(old).spec != BatchV1.Job(new).spec {
+      if subject.isOne(of: .jobs), Self.runSpec(of: old) != Self.runSpec(of: new) {
         disturbed.insert(old.meta.uid)
       } else if subject.isOne(of: .pods) {
         let (was, now) = (CoreV1.Pod(old), CoreV1.Pod(new))
@@ -29,6 +29,13 @@ struct EarlierRuns: Sendable {
         }
       }
     }
+  }
+
+  /// Returns the part of a Job's spec that matters before it ends.
+  private static func runSpec(of job: JSONValue) -> JSONValue {
+    var spec = BatchV1.Job(job).spec
+    spec.ttlSecondsAfterFinished = 0
+    return spec.json
   }
 
   func isDisturbed(_ object: JSONValue) -> Bool { disturbed.contains(object.meta.uid) }

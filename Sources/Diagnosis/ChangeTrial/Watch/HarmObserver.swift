@@ -53,6 +53,9 @@ struct HarmObserver {
   private var isRecovering: Bool = false
   private var earlierRuns: EarlierRuns?
 
+  /// The Jobs from before the change that have failed after it disturbed them.
+  var lostJobs: [Subject] { jobs?.lost.subtracting(waived).sorted() ?? [] }
+
   /// Reads the present as the state before the change.
   init(reading source: any LogSource, gate: FindingGate) async throws {
     follower = FindingFollower(.init(namespace: nil, gate: gate))
@@ -90,9 +93,12 @@ struct HarmObserver {
       return Observation()
     }
     let workloads = workloads(in: present.state)
-    let stuck = try await judgeRuns(of: workloads, source, at: position.revision, in: present.state)
+    let (reach, current) = (scope.members, workloads.values.map(\.now))
+    try await jobs?.read(source, through: position.revision, in: present.state, reach: reach)
+    let stuck = try await jobs?.stuckCronJobs(among: current, source, in: present.state) ?? []
+    runsLeft = RunsLeft(of: workloads.keys, before: before, now: present.state)
     let runs = workloads.values.filter { $0.now.isJob || $0.now.failure != nil }.map(\.now.subject)
-    let ignored = waived.union(isRecovering ? Array(runsLeft.beyondRepair.keys) : []).union(
+    let ignored = waived.union(isRecovering ? lostJobs : []).union(
       runs.filter { earlierRuns?.contains($0, present.state.object($0)) == true })
     rollouts.observe(workloads.values.filter { !ignored.contains($0.now.subject) }, at: time)
     // A running Job is incomplete, which excuses nothing that the change does to it.
@@ -133,7 +139,8 @@ struct HarmObserver {
     let counts = { [blame, scope] (finding: Finding) in
       blame[finding.identity] ?? scope.includes(finding)
     }
-    observation.suspected = (failures + fresh).filter(counts)
+    observation.suspected =
+      (failures + fresh).filter(counts) + (isRecovering ? runsLeft.outdated : [])
     observation.harms = due.contains { blame[$0.identity] == true } ? due.filter(counts) : []
     observation.earlier = present.failing.filter {
       scope.includes($0) && baseline.explains($0, rollout: workloads[$0.subject])
@@ -141,24 +148,6 @@ struct HarmObserver {
     observation.inProgress = rollouts.inProgress
     observation.isInterrupted = rollouts.interruptsService
     return observation
-  }
-
-  /// Returns the CronJobs whose stuck runs count as faults.
-  private mutating func judgeRuns(
-    of workloads: [Subject: Rollout], _ source: any LogSource, at revision: Revision,
-    in state: ClusterState
-  ) async throws -> Set<Subject> {
-    let reach = scope.members
-    try await jobs?.read(source, through: revision, in: state, reach: reach)
-    try await jobs?.findStuckRuns(of: workloads.values.map(\.now), source, in: state)
-    guard let jobs else { return [] }
-    runsLeft = RunsLeft(
-      of: workloads.keys, lost: jobs.lost.subtracting(waived), stuck: jobs.stuck, before: before,
-      now: state)
-    let stuck = jobs.stuck.filter {
-      !isRecovering || $0.value.contains { runsLeft.beyondRepair[$0] == nil }
-    }
-    return Set(stuck.keys)
   }
 
   private mutating func workloads(in state: ClusterState) -> [Subject: Rollout] {

@@ -11,8 +11,6 @@ struct JobFailures {
   private(set) var findings: [Finding] = []
   /// The Jobs that ran before the change, and that it has made fail.
   private(set) var lost: Set<Subject> = []
-  /// The runs that the change keeps from running now, by CronJob.
-  private(set) var stuck: [Subject: [Subject]] = [:]
   /// Whether each stuck run is the change's, by UID.
   private var isBlamed: [String: Bool] = [:]
   private let before: ClusterState
@@ -61,11 +59,13 @@ struct JobFailures {
     position = revision
   }
 
+  /// Returns the CronJobs with a run that is stuck because of the change.
+  ///
   /// - Parameter workloads: Those that the change reaches, in `state`.
-  mutating func findStuckRuns(
-    of workloads: [WorkloadProgress], _ source: any LogSource, in state: ClusterState
-  ) async throws {
-    var found: [Subject: [Subject]] = [:]
+  mutating func stuckCronJobs(
+    among workloads: [WorkloadProgress], _ source: any LogSource, in state: ClusterState
+  ) async throws -> Set<Subject> {
+    var found: Set<Subject> = []
     for workload in workloads {
       // Names sort by the scheduled time, and an earlier run's failure excuses the later ones.
       for job in workload.stuckRuns.sorted() {
@@ -76,10 +76,10 @@ struct JobFailures {
           let reach: Set<Subject> = [workload.subject, job]
           isBlamed[uid] = try await victim(of: version, as: job, in: state, reach, source) != nil
         }
-        if isBlamed[uid] == true { found[workload.subject, default: []].append(job) }
+        if isBlamed[uid] == true { found.insert(workload.subject) }
       }
     }
-    stuck = found
+    return found
   }
 
   private mutating func observe(

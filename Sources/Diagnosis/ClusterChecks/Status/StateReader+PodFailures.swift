@@ -47,10 +47,17 @@ extension StateReader {
     return !isAtWork || cannotStart || pod.restarts >= Self.loopRestarts ? failure(of: pod) : nil
   }
 
-  /// Returns the pods of a CronJob's active runs that cannot start or keep crashing.
+  /// Returns the pods of a CronJob's active runs that cannot start, or that crash more often than
+  /// one that has succeeded.
   func stuckPods(ofCronJob workload: PodSource) -> [CoreV1.Pod] {
     guard !BatchV1.CronJob(workload.object).status.active.isEmpty else { return [] }
-    return pods(of: workload).filter { !awaitsNode($0) && failure(ofBatchPod: $0) != nil }
+    let failing = Array(pods(of: workload)).filter {
+      !awaitsNode($0) && failure(ofBatchPod: $0) != nil
+    }
+    guard failing.contains(where: { $0.restarts > 0 }) else { return failing }
+    let succeeded = restartedPods(of: workload).filter { $0.status.phase == "Succeeded" }
+    let usual = succeeded.map(\.restarts).max() ?? 0
+    return failing.filter { $0.restarts == 0 || $0.restarts > usual }
   }
 
   /// Returns the loop of a pod that is Ready between two crashes. A container has recovered once it
