@@ -194,7 +194,7 @@ class OnTaffrail(Scenarios, unittest.TestCase):
         for _ in range(2):
             output = self.attempt(ns, 1, *steps, flags=flags)
             self.assertRegex(
-                output, r"(?s)does harm:.*ImagePullBackOff.*Not recovered.*template of the change; delete it"
+                output, r"(?s)does harm:.*ImagePullBackOff.*Not recovered.*still has the template of the change"
             )
             # All runs of one minute have the same name, so this makes room for the next.
             ns.do("delete jobs --all")

@@ -22,7 +22,9 @@ struct RunsLeft: Sendable {
         jobs.append(job)
         if BatchV1.Job(object).spec.template.spec != cronJob.spec.jobTemplate.spec.template.spec {
           outdated.append(
-            Finding(.harm, .jobFailed, job, "still has the template of the change; delete it"))
+            Finding(
+              .harm, .jobFailed, job,
+              "still has the template of the change; let it end, or delete it"))
         }
       }
     }
