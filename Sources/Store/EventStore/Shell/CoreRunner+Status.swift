@@ -4,7 +4,7 @@ import Raft
 /// What others are told of the replica.
 extension CoreRunner {
   func noticeLeadership() {
-    let status = (role: core.raft.role, term: core.raft.term, leader: core.raft.leader)
+    let status = read { (role: $0.raft.role, term: $0.raft.term, leader: $0.raft.leader) }
     guard status != lastSeen else { return }
     if status.role == .candidate, lastSeen.role != .candidate || lastSeen.term != status.term {
       figures.elections += 1

@@ -67,7 +67,7 @@ final class CoreRunner: @unchecked Sendable {
     // waking up.
     var quiet: UInt64 = 0
     func deadline() -> UInt64? {
-      quiet = needsTicks ? UInt64(min(Self.longestSleepTicks, Self.quietTicks(of: &core)) - 1) : 0
+      quiet = needsTicks ? UInt64(min(Self.longestSleepTicks, read { $0.quietTicks }) - 1) : 0
       return needsTicks ? nextTick + quiet * tick : nil
     }
     while let inputs = mailbox.takeAll(untilNanoseconds: deadline()) {
@@ -99,14 +99,13 @@ final class CoreRunner: @unchecked Sendable {
   }
 
   /// Alone and with nobody waiting, time changes nothing.
-  private var needsTicks: Bool { configuration.isReplicated || Self.waits(&core) }
-
-  // Both change nothing: what is only read of a variable that is not checked is copied first, all of it.
-  private static func quietTicks(of core: inout ReplicaCore) -> Int { core.quietTicks }
-
-  private static func waits(_ core: inout ReplicaCore) -> Bool {
-    core.hasPending || core.raft.role != .leader
+  private var needsTicks: Bool {
+    configuration.isReplicated || read { $0.hasPending || $0.raft.role != .leader }
   }
+
+  /// Reads from the core in place. A plain read of an unchecked variable first copies all of it.
+  @inline(__always)
+  func read<Value>(_ body: (inout ReplicaCore) -> Value) -> Value { body(&core) }
 
   // MARK: Inputs
 
@@ -156,7 +155,7 @@ final class CoreRunner: @unchecked Sendable {
   }
 
   func publishUsage() {
-    let usage = core.keyspace.usage
+    let usage = read { $0.keyspace.usage }
     surroundings.statistics.usage.withLock { $0 = usage }
   }
 
@@ -242,10 +241,12 @@ final class CoreRunner: @unchecked Sendable {
 
   func perform() {
     while true {
-      let mayApply = core.hasUnapplied
+      let mayApply = read { $0.hasUnapplied }
       if mayApply { surroundings.hub.withdraw() }
       let actions = core.takeActions()
-      if mayApply, actions.events.isEmpty { surroundings.hub.restore(core.keyspace.snapshot) }
+      if mayApply, actions.events.isEmpty {
+        surroundings.hub.restore(read { $0.keyspace.snapshot })
+      }
       if actions.isEmpty { break }
       if !actions.messages.isEmpty { surroundings.transport?.send(actions.messages) }
       if let batch = actions.persist { surroundings.writer.post(.persist(batch)) }
@@ -278,7 +279,7 @@ final class CoreRunner: @unchecked Sendable {
     if let floor = actions.floor { forget(before: floor) }
     if !actions.events.isEmpty {
       publishUsage()
-      surroundings.hub.publish(core.keyspace.snapshot, events: actions.events)
+      surroundings.hub.publish(read { $0.keyspace.snapshot }, events: actions.events)
     }
     answer(actions)
     figures.appliedEntries += actions.applied.count
