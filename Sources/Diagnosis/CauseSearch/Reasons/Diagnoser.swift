@@ -78,8 +78,6 @@ private struct Diagnoser {
   ]
   /// Bounds the lookups for a StatefulSet, whose pods each have their own claims.
   private static let maximumClaims: Int = 100
-  /// Bounds the search for the write that set a quota.
-  private static let maximumPages: Int = 10
 
   let source: any LogSource
   let search: Investigation
@@ -228,46 +226,19 @@ private struct Diagnoser {
 
   /// The quotas that the findings name, each with the write that set its limits.
   private func quotas() async throws -> [Diagnosis.Finding] {
-    let names = self.findings.compactMap { finding -> String? in
-      let words = finding.reason.message.split(separator: " ")
-      return zip(words, words.dropFirst()).first { $0.0 == "quota:" }
-        .map { String($0.1.prefix { $0 != "," && $0 != ":" }) }
+    let quotas = QuotaStanding.quotas(
+      namedIn: findings.map(\.reason.message), namespace: namespace ?? "")
+    guard !quotas.isEmpty else { return [] }
+    let edits = try await search.checks.edits(of: quotas, in: []).changes.filter { change in
+      change.event.object.map { CoreV1.ResourceQuota($0).spec }
+        != change.previous?.object.map { CoreV1.ResourceQuota($0).spec }
     }
-    var findings: [Diagnosis.Finding] = []
-    for name in Set(names).sorted() where !name.isEmpty && !name.contains("/") {
-      let key = key("resourcequotas", name)
-      guard let value = try await source.lastChange(of: key, notAfter: revision)?.event.object
-      else { continue }
-      let status = CoreV1.ResourceQuota(value).status
-      let usage = status.hard.dictionary.sorted { $0.key < $1.key }.map {
-        "\($0.key) \(status.used[$0.key] ?? .zero) of \($0.value)"
-      }
-      let write = try await lastExternalWrite(of: key) { change in
-        change.event.object.map { CoreV1.ResourceQuota($0).spec }
-          != change.previous?.object.map { CoreV1.ResourceQuota($0).spec }
-      }
-      findings.append(
-        .init(
-          key: key, reason: StatusReason(reason: "Quota", message: usage.joined(separator: ", ")),
-          origin: try await origin(write)))
-    }
-    return findings
-  }
-
-  private func lastExternalWrite(of key: Key, where isWanted: (Change) -> Bool)
-    async throws -> LoggedEvent?
-  {
-    var filter = LogFilter()
-    filter.reference = ObjectReference(key: key)
-    filter.isExternalOnly = true
-    var found: LoggedEvent?
-    var pages = 0
-    try await source.forEachPage(
-      ChangeQuery(filter, through: revision, newestFirst: true, limit: 50, includesValues: true)
-    ) { changes in
-      found = changes.first(where: isWanted)?.event
-      pages += 1
-      return found == nil && pages < Self.maximumPages
+    var found: [Diagnosis.Finding] = []
+    for quota in try await search.checks.objects(quotas) {
+      let reason = StatusReason(
+        reason: "Quota", message: QuotaStanding.usage(of: quota.object ?? .null))
+      let write = edits.first { $0.event.key == quota.key }?.event
+      found.append(.init(key: quota.key, reason: reason, origin: try await origin(write)))
     }
     return found
   }
