@@ -1,6 +1,8 @@
-import ClusterChecks
+import JSONDocument
 import KubernetesCore
 import Testing
+
+@testable import ClusterChecks
 
 /// Tables that tell the ordinary life of pods, Jobs and nodes from their faults.
 struct LifeCycleTests {
@@ -247,8 +249,27 @@ struct LifeCycleTests {
     #expect(found.map(\.severity.rawValue) == expected)
   }
 
-  @Test(arguments: [(0, 3, true), (4, 3, false), (4, 4, false), (4, 5, true)])
-  func aRunMayRestartAsOftenAsOneThatSucceeded(usual: Int, restarts: Int, fails: Bool) throws {
+  @Test(arguments: [
+    ("Suspended", true), ("Complete", false), ("Failed", false), ("FailureTarget", false),
+  ])
+  func aJobThatHasEndedNeedsNoPod(condition: String, needsPod: Bool) {
+    let job: JSONValue = [
+      "kind": "Job", "spec": ["template": ["spec": ["containers": [["name": "a"]]]]],
+      "status": ["conditions": [["type": .string(condition), "status": "True"]]],
+    ]
+    let subject = Subject(.jobs, namespace: "a", name: "job")
+    #expect((PodSource(subject, job) != nil) == needsPod)
+    #expect(WorkloadCounts(job, as: subject)?.desired == (needsPod ? 1 : 0))
+  }
+
+  @Test(arguments: [
+    (0, 3, "CrashLoopBackOff", true), (4, 3, "CrashLoopBackOff", false),
+    (4, 4, "CrashLoopBackOff", false), (4, 5, "CrashLoopBackOff", true),
+    (4, 1, "ImagePullBackOff", true), (4, 3, "CreateContainerConfigError", true),
+  ])
+  func aRunMayRestartAsOftenAsOneThatSucceeded(
+    usual: Int, restarts: Int, reason: String, fails: Bool
+  ) throws {
     func pod(of job: String, _ phase: String, _ restarts: Int, _ state: String) -> String {
       """
       kind: Pod, metadata: {name: \(job)-a, ownerReferences: [
@@ -263,7 +284,7 @@ struct LifeCycleTests {
       """
     let objects = [
       cronJob, pod(of: "web-1", "Succeeded", usual, "terminated: {exitCode: 0}"),
-      pod(of: "web-2", "Running", restarts, "waiting: {reason: CrashLoopBackOff}"),
+      pod(of: "web-2", "Running", restarts, "waiting: {reason: \(reason)}"),
     ]
     #expect(try findings(objects, .jobFailed).isEmpty == !fails)
   }

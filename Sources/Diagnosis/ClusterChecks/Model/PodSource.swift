@@ -64,10 +64,8 @@ struct PodSource {
     case "jobs.batch":
       let job = BatchV1.Job(object)
       template = job.spec.template
-      let hasEnded = job.status.conditions.contains {
-        $0.status == "True" && ["Complete", "Failed"].contains($0.type)
-      }
-      (desired, existing) = (hasEnded || job.spec.suspend == true ? 0 : 1, job.status.active ?? 0)
+      desired = job.hasEnded || job.spec.suspend == true ? 0 : 1
+      existing = job.status.active ?? 0
     case "daemonsets.apps":
       let status = AppsV1.DaemonSet(object).status
       template = deployment.spec.template

@@ -64,12 +64,9 @@ package struct WorkloadCounts {
     case .jobs?:
       // A Job needs one pod for as long as it is to run.
       let job = BatchV1.Job(object)
-      let end = job.status.conditions.first {
-        $0.status == "True" && ["Complete", "Failed", "FailureTarget"].contains($0.type)
-      }
-      let isIdle = end != nil || job.spec.suspend == true || job.spec.parallelism == 0
+      let isIdle = job.hasEnded || job.spec.suspend == true || job.spec.parallelism == 0
       self.init(isIdle ? 0 : 1, job.status.active, job.status.active, job.spec.template)
-      if let end, end.type != "Complete" { failure = end.message }
+      failure = job.failure?.message
     default: return nil
     }
     isHeld = updated == nil && subject.isOne(of: .deployments, .statefulSets, .daemonSets)

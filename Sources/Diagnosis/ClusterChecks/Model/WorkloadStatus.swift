@@ -61,12 +61,13 @@ package struct WorkloadStatus: Sendable {
 
   private mutating func assess(_ job: BatchV1.Job) {
     (ready, desired) = (job.status.succeeded ?? 0, job.spec.completions ?? 1)
-    let met = job.status.conditions.filter { $0.status == "True" }
-    if let failure = met.first(where: { $0.type == "Failed" || $0.type == "FailureTarget" }) {
+    if let failure = job.failure {
       health = Health(.down, failure.reason.isEmpty ? "Failed" : failure.reason)
-    } else if met.contains(where: { $0.type == "Complete" }) {
+    } else if job.isComplete {
       health = .complete
-    } else if met.contains(where: { $0.type == "Suspended" }) {
+    } else if job.status.conditions.contains(where: {
+      $0.type == "Suspended" && $0.status == "True"
+    }) {
       health = Health(.idle, "Suspended")
     } else if job.status.failed ?? 0 > 0 {
       health = Health(.degraded, "Pod failed")

@@ -39,12 +39,17 @@ extension StateReader {
       $0.state.running.isPresent || $0.state.terminated.exitCode ?? 0 != 0
         || $0.lastState.terminated.isPresent
     }
-    let cannotStart = containers.contains {
+    let fails = !isAtWork || Self.cannotStart(pod) || pod.restarts >= Self.loopRestarts
+    return fails ? failure(of: pod) : nil
+  }
+
+  /// Whether a container waits for something other than its next attempt.
+  private static func cannotStart(_ pod: CoreV1.Pod) -> Bool {
+    (pod.status.initContainerStatuses + pod.status.containerStatuses).contains {
       let hasRun = $0.restartCount ?? 0 > 0 || $0.lastState.terminated.isPresent
       return $0.state.waiting.reason == pod.failure
-        && !(hasRun && Self.retryReasons.contains($0.state.waiting.reason))
+        && !(hasRun && retryReasons.contains($0.state.waiting.reason))
     }
-    return !isAtWork || cannotStart || pod.restarts >= Self.loopRestarts ? failure(of: pod) : nil
   }
 
   /// Returns the pods of a CronJob's active runs that cannot start, or that crash more often than
@@ -57,7 +62,10 @@ extension StateReader {
     guard failing.contains(where: { $0.restarts > 0 }) else { return failing }
     let succeeded = restartedPods(of: workload).filter { $0.status.phase == "Succeeded" }
     let usual = succeeded.map(\.restarts).max() ?? 0
-    return failing.filter { $0.restarts == 0 || $0.restarts > usual }
+    return failing.filter {
+      $0.restarts == 0 || $0.restarts > usual || Self.cannotStart($0)
+        || stage(ofNode: $0.spec.nodeName) == .lost
+    }
   }
 
   /// Returns the loop of a pod that is Ready between two crashes. A container has recovered once it
