@@ -109,6 +109,33 @@ struct TrialHistoryTests {
       try await !counts([.goodRun] + attempt, Self.cronJob(scheduled: "2999-01-01T00:00:00Z")))
   }
 
+  @Test func anEarlierRunExcusesLaterOnesUnlessItFollowsASuccess() async throws {
+    let steps: [Step] = [.job, .change, .deletion, .job]
+    #expect(try await failures(of: Self.job(), [.goodRun] + steps) == [Self.cronJob])
+    #expect(try await failures(of: Self.job(), [.badRun] + steps) == [])
+  }
+
+  @Test func onlyARunWithTheUndoneTemplateIsOutdated() {
+    func state(template: String, run: String?) -> ClusterState {
+      let pod = { (image: String) -> JSONValue in
+        ["template": ["spec": ["containers": [["name": "a", "image": .string(image)]]]]]
+      }
+      var (cronJob, job) = (Self.cronJob(), Self.job())
+      cronJob["spec"] = ["jobTemplate": ["spec": pod(template)]]
+      cronJob["status"] = ["active": [["name": "report-1"]]]
+      job["spec"] = run.map(pod)
+      return ClusterState(objects: run == nil ? [cronJob] : [cronJob, job], time: .now)
+    }
+    for (now, run, isOutdated) in [
+      ("old", "bad", true), ("old", "old", false), ("new", "old", false),
+    ] {
+      let runs = RunsLeft(
+        of: [Self.cronJob], before: state(template: "old", run: nil),
+        now: state(template: now, run: run))
+      #expect(runs.jobs == [Self.job] && runs.outdated.isEmpty != isOutdated)
+    }
+  }
+
   @Test func anEarlierJobCountsOnlyIfItsSpecOrItsPodIsWritten() async throws {
     var running = Self.job(owner: nil)
     running["status"] = [:]

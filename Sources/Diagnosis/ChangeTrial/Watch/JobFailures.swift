@@ -113,7 +113,9 @@ struct JobFailures {
       let isUndone = try await undoneChanges(source).contains {
         $0.revision < version.createRevision && created <= $0.end
       }
-      if !isUndone { failing.insert(owner) }
+      if !isUndone, try await !Self.followsSuccess(version, of: owner, source) {
+        failing.insert(owner)
+      }
       return nil
     }
     guard let subject = owner ?? (reach.contains(job) ? job : nil),
@@ -124,6 +126,24 @@ struct JobFailures {
       return nil
     }
     return subject
+  }
+
+  /// Whether a run began after one that succeeded, with no edit of its CronJob in between. The change
+  /// may then have broken it, so its failure excuses no later run.
+  private static func followsSuccess(_ run: LoggedEvent, of owner: Subject, _ source: any LogSource)
+    async throws -> Bool
+  {
+    guard owner.isOne(of: .cronJobs) else { return false }
+    do {
+      let last = try await source.lastChange(of: owner.key, notAfter: run.createRevision - 1)
+      guard let cronJob = last?.event.object.map({ BatchV1.CronJob($0) }),
+        let success = cronJob.status.lastSuccessfulTime
+      else { return false }
+      let isEdited = last?.previous?.object.map { BatchV1.CronJob($0).spec != cronJob.spec }
+      return isEdited != true && success.seconds >= cronJob.status.lastScheduleTime?.seconds ?? 0
+    } catch let error as LogToolError where error.kind != .unavailable {
+      return false
+    }
   }
 
   private static func failure(of object: JSONValue?, as job: Subject) -> String? {
