@@ -36,17 +36,6 @@ import Testing
       resource: resource, new: new, old: old, checksConstraints: old == nil, nowSeconds: 0)
   }
 
-  @Test(arguments: [
-    ("pods \"a\" is forbidden: exceeded quota: small, requested: pods=1", "small"),
-    ("failed quota: a.b: must specify cpu", "a.b"),
-    ("status unknown for quota: new, resources: pods", "new"),
-    ("write failed, disk quota: exceeded", nil), ("exceeded quota: ../a", nil),
-    ("exceeded quota: ", nil),
-  ])
-  func aDenialNamesItsQuota(message: String, name: String?) {
-    #expect(QuotaCheck.quotaName(inDenial: message) == name)
-  }
-
   @Test func aPodTakesTheLargestAmountThatItNeedsAtOneTime() {
     let value: JSONValue = [
       "spec": [

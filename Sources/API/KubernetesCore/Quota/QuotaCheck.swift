@@ -95,16 +95,6 @@ public enum QuotaCheck {
     return .used(after)
   }
 
-  /// Returns the quota that a message names, if it contains one of the denials of `evaluate`.
-  public static func quotaName(inDenial message: String) -> String? {
-    let lead = ["exceeded quota: ", "failed quota: ", "status unknown for quota: "].lazy
-      .compactMap { message.firstRange(of: $0) }.first
-    guard let name = lead.map({ message[$0.upperBound...].prefix { !", :".contains($0) } }),
-      !name.isEmpty, !name.contains("/")
-    else { return nil }
-    return String(name)
-  }
-
   private static let constrained: Set<String> = [
     "cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory",
   ]

@@ -106,9 +106,9 @@ private struct Diagnoser {
       try await addReasons(of: claim, withOrigin: true)
     }
     try await addEvents(about: objects)
-    findings += try await quotas()
     isUnhealthy = objects.contains(where: \.isUnhealthy)
     try await search.examine()
+    findings += try await quotas()
     let candidates = try await search.candidates()
     let status = search.graph.root == root.write.subject ? root.reasons.last : nil
     var state = search.state(status: status)
@@ -224,21 +224,31 @@ private struct Diagnoser {
     }
   }
 
-  /// The quotas that the findings name, each with the write that set its limits.
+  /// The quotas that the checks and the reasons name, each with the write that set the limit.
   private func quotas() async throws -> [Diagnosis.Finding] {
-    let quotas = QuotaStanding.quotas(
-      namedIn: findings.map(\.reason.message), namespace: namespace ?? "")
-    guard !quotas.isEmpty else { return [] }
-    let edits = try await search.checks.edits(of: quotas, in: []).changes.filter { change in
-      change.event.object.map { CoreV1.ResourceQuota($0).spec }
-        != change.previous?.object.map { CoreV1.ResourceQuota($0).spec }
+    let checked = search.findings.filter { $0.subject == search.graph.root }.map(\.message)
+    let denials = (checked + findings.map(\.reason.message)).compactMap {
+      QuotaDenial(in: $0, namespace: namespace ?? "")
     }
+    guard !denials.isEmpty else { return [] }
+    let quotas = Set(denials.map(\.quota))
+    let edits = try await search.checks.edits(of: quotas, in: []).changes
     var found: [Diagnosis.Finding] = []
     for quota in try await search.checks.objects(quotas) {
-      let reason = StatusReason(
-        reason: "Quota", message: QuotaStanding.usage(of: quota.object ?? .null))
-      let write = edits.first { $0.event.key == quota.key }?.event
-      found.append(.init(key: quota.key, reason: reason, origin: try await origin(write)))
+      let denial = denials.first { $0.quota == quota.subject }
+      let edit = edits.first {
+        $0.event.key == quota.key && ($0.previous != nil || $0.event.previousRevision == 0)
+          && denial?.isDecided(byEditFrom: $0.previous?.object, to: $0.event.object) == true
+      }
+      if edit == nil {
+        search.checks.limits.insert(
+          "The limit of \(quota.subject) is older than the searched edits.")
+      }
+      let usage = QuotaDenial.usage(of: quota.object ?? .null)
+      found.append(
+        .init(
+          key: quota.key, reason: StatusReason(reason: "Quota", message: usage),
+          origin: try await origin(edit?.event)))
     }
     return found
   }

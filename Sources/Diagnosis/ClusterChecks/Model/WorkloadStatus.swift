@@ -28,7 +28,7 @@ package struct WorkloadStatus: Sendable {
     {
       (ready, desired) = (counts.ready, counts.desired)
       let failure = deployment.status.conditions.first {
-        $0.reason == "ProgressDeadlineExceeded"
+        ["ProgressDeadlineExceeded", "ReplicaSetCreateError"].contains($0.reason)
           || $0.type == "ReplicaFailure" && $0.status == "True"
       }
       assessReplicas(isRolledOut: counts.isSettled, failure: failure?.reason)
