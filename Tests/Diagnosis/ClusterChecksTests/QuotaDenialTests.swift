@@ -34,25 +34,45 @@ struct QuotaDenialTests {
     #expect(denial.isDecided(byEditFrom: nil, to: old))
   }
 
-  @Test(arguments: [
-    ("1Gi", 1, false, true), ("2Gi", 1, false, false), ("1Gi", 2, false, false),
-    ("1Gi", 1, true, false),
-  ])
-  func aStatefulSetNeedsRoomForAMissingClaim(limit: String, pods: Int, exists: Bool, fails: Bool)
+  private static func quota(_ name: String, _ hard: String, used: String) -> String {
+    "kind: ResourceQuota, metadata: {name: q}, spec: {hard: {\(name): '\(hard)'}}, "
+      + "status: {used: {\(name): '\(used)'}}"
+  }
+
+  private static let full: String = quota("requests.storage", "1Gi", used: "1Gi")
+
+  @Test(
+    arguments: [
+      (full, [5], "data-db-6 of a new pod would be rejected: exceeded quota: q,"),
+      (full, [6, 7], "data-db-5 of a new pod would be rejected: exceeded quota: q,"),
+      (full, [5, 6], nil), (quota("requests.storage", "2Gi", used: "1Gi"), [5], nil),
+      (
+        quota("fast.storageclass.storage.k8s.io/persistentvolumeclaims", "1", used: "1"), [5],
+        "exceeded quota: q,"
+      ),
+      (
+        "kind: LimitRange, metadata: {name: a}, "
+          + "spec: {limits: [{type: PersistentVolumeClaim, max: {storage: 500Mi}}]}",
+        [], "maximum storage usage"
+      ),
+    ] as [(String, [Int], String?)])
+  func aStatefulSetNeedsItsMissingClaimsAdmitted(limit: String, claims: [Int], denial: String?)
     throws
   {
-    let objects = [
-      """
-      kind: StatefulSet, metadata: {name: db}, status: {replicas: \(pods)}, spec: {replicas: 2,
-        template: {spec: {containers: [{name: a, image: a}]}}, volumeClaimTemplates: [
-        {metadata: {name: data}, spec: {resources: {requests: {storage: 1Gi}}}}]}
-      """,
-      "kind: ResourceQuota, metadata: {name: q}, spec: {hard: {requests.storage: \(limit)}}, "
-        + "status: {used: {requests.storage: 1Gi}}",
-      "kind: PersistentVolumeClaim, metadata: {name: data-db-\(exists ? 1 : 0)}",
-    ]
-    let denial = "the claim data-db-1 of a new pod would be rejected: exceeded quota: q,"
-    #expect(try findings(objects, .podRejected).contains { $0.hasPrefix(denial) } == fails)
+    let objects =
+      [
+        """
+        kind: StatefulSet, metadata: {name: db}, status: {replicas: 2}, spec: {replicas: 2,
+          ordinals: {start: 5}, template: {spec: {containers: [{name: a, image: a}]}},
+          volumeClaimTemplates: [{metadata: {name: data},
+          spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]}
+        """,
+        "apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast, "
+          + "annotations: {storageclass.kubernetes.io/is-default-class: 'true'}}",
+        limit,
+      ] + claims.map { "kind: PersistentVolumeClaim, metadata: {name: data-db-\($0)}" }
+    let found = try findings(objects, .podRejected)
+    #expect(found.map { $0.contains(denial ?? "") } == (denial == nil ? [] : [true]), "\(found)")
   }
 
   @Test(arguments: [("ReplicaSetCreateError", true), ("NewReplicaSetCreated", false)])

@@ -38,7 +38,9 @@ struct VerdictTests {
       var object = try YAMLReader.read("{\(text)}".utf8).value
       let kind = object["kind"]?.stringValue ?? ""
       object["apiVersion"] = object["apiVersion"] ?? .string(versions[kind] ?? "v1")
-      if object.meta.namespace.isEmpty, !["CustomResourceDefinition", "Node"].contains(kind) {
+      if object.meta.namespace.isEmpty,
+        !["CustomResourceDefinition", "Node", "StorageClass"].contains(kind)
+      {
         object.meta.namespace = "shop"
       }
       return object

@@ -14,7 +14,7 @@ import Logging
 import NIOPosix
 import Synchronization
 
-/// Creates pods as dry runs through the API server's registry and admission chain, without quotas.
+/// Creates pods and claims as dry runs through the API server's registry and admission chain, without quotas.
 ///
 /// No webhook is called: one whose Service has a ready endpoint admits the pod unchanged.
 package final class AdmissionTrial {
@@ -69,8 +69,11 @@ package final class AdmissionTrial {
     _ = store.takeJournal()
   }
 
-  func create(_ pod: CoreV1.Pod, as user: String, recordingIn state: StateReader) -> Outcome {
-    let result = Mutex<Result<JSONValue, APIStatus>>(.success(pod.json))
+  func create(
+    _ object: JSONValue, _ resource: GroupVersionResource, as user: String,
+    recordingIn state: StateReader
+  ) -> Outcome {
+    let result = Mutex<Result<JSONValue, APIStatus>>(.success(object))
     if let registry {
       let context = RequestContext(
         user: UserInfo(
@@ -81,12 +84,12 @@ package final class AdmissionTrial {
         defer { done.signal() }
         do throws(APIStatus) {
           let created = try await registry.create(
-            registry.resource(.pods), namespace: pod.metadata.namespace, object: pod.json,
+            registry.resource(resource), namespace: object.meta.namespace, object: object,
             context: context
           ).value()
           result.withLock { $0 = .success(created) }
         } catch {
-          result.withLock { $0 = .failure(error.redacted(for: .pods)) }
+          result.withLock { $0 = .failure(error.redacted(for: resource)) }
         }
       }
       done.wait()
@@ -197,8 +200,14 @@ extension StateReader {
   /// Returns the result of creating a workload's next pod.
   func admission(of workload: PodSource) -> AdmissionTrial.Outcome {
     shared("admission", of: workload) { workload in
-      shared(AdmissionTrial.resultName, for: Self.settingsMap) { AdmissionTrial(self) }
-        .create(workload.nextPod, as: workload.creator, recordingIn: self)
+      admission(of: workload.nextPod.json, .pods, as: workload.creator)
     }
+  }
+
+  func admission(of object: JSONValue, _ resource: GroupVersionResource, as user: String)
+    -> AdmissionTrial.Outcome
+  {
+    shared(AdmissionTrial.resultName, for: Self.settingsMap) { AdmissionTrial(self) }
+      .create(object, resource, as: user, recordingIn: self)
   }
 }
