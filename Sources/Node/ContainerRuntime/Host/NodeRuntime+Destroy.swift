@@ -19,10 +19,7 @@ extension NodeRuntime {
   }
 
   private func destroyBlocking(removingState: Bool) throws {
-    // containerd first: it would answer the death of a container.
-    end(processes(withArguments: ["--config", configurationPath]))
-    end(cgroupProcesses())
-    end(processes(withArguments: ["-address", ownSocketPath]))
+    endProcesses()
     removeShimSockets()
     SandboxNamespaces(runtime: self).remove()
     try unmount()
@@ -41,8 +38,43 @@ extension NodeRuntime {
       HostCNI.removeCopiedPlugin(record: copiedPluginRecord)
       for path in statePaths where path != pluginsDirectory { try remove(path) }
       try removePluginState()
+      let survivors = cgroupProcesses().filter(isRunning).sorted()
+      guard survivors.isEmpty else {
+        throw CommandError(
+          command: Command(["kill", "-KILL"] + survivors.map { String($0) }), status: 1,
+          output: "these processes of pods do not end; restart the machine")
+      }
     } else {
       try remove(ipamDirectory)
+    }
+  }
+
+  /// Repeats until it finds no new process, because a shim and its runc can start one until they
+  /// are dead themselves.
+  private func endProcesses() {
+    // containerd first: it would answer the death of a container.
+    let searches: [() -> [pid_t]] = [
+      { processes { $0 == "--config" && $1 == configurationPath } },
+      cgroupProcesses,
+      {
+        processes {
+          $0 == "-address" && $1 == ownSocketPath || $0 == "--root" && $1.hasPrefix(runDirectory + "/")
+        }
+      },
+    ]
+    var killed: Set<pid_t> = []
+    for _ in 0..<100 {
+      let count = killed.count
+      for search in searches { end(search().filter { killed.insert($0).inserted }) }
+      if killed.count == count { return }
+    }
+  }
+
+  /// runc freezes a container while it signals it, and leaves it so if it dies meanwhile. With
+  /// cgroup v1, a frozen process outlasts SIGKILL.
+  private func thawCgroups() {
+    for folder in cgroupFolders().filter({ $0.contains("/freezer/") }).flatMap(foldersBelow) {
+      try? "THAWED".write(toFile: "\(folder)/freezer.state", atomically: false, encoding: .utf8)
     }
   }
 
@@ -75,15 +107,15 @@ extension NodeRuntime {
 
   private func remove(_ path: String) throws { try DirectoryTree.remove(path) }
 
-  /// Ids of processes whose command line holds the two arguments in a row.
-  private func processes(withArguments pair: [String]) -> [pid_t] {
+  /// Ids of processes whose command line holds two matching arguments in a row.
+  private func processes(withArguments matches: (String, String) -> Bool) -> [pid_t] {
     let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
     return entries.compactMap { entry in
       guard let id = pid_t(entry), id != getpid(),
         let data = KernelFile.read("/proc/\(entry)/cmdline")
       else { return nil }
       let arguments = data.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
-      let found = zip(arguments, arguments.dropFirst()).contains { $0 == pair[0] && $1 == pair[1] }
+      let found = zip(arguments, arguments.dropFirst()).contains(where: matches)
       return found ? id : nil
     }
   }
@@ -92,9 +124,10 @@ extension NodeRuntime {
   private func end(_ ids: [pid_t]) {
     for id in ids { kill(id, SIGKILL) }
     var left = ids
-    for _ in 0..<1000 {
+    for attempt in 0..<1000 {
       left = left.filter { isRunning($0) }
       if left.isEmpty { return }
+      if attempt % 10 == 9 { thawCgroups() }
       usleep(10_000)
     }
   }
