@@ -227,20 +227,7 @@ struct PodStreamTests {
 
   // MARK: Refusals
 
-  private static let notFound =
-    #"{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Failure","message":"Internal error occurred: "#
-    + #"unable to upgrade connection: container not found (\"c\")","reason":"InternalError","details":{"causes""#
-    + #":[{"message":"unable to upgrade connection: container not found (\"c\")"}]},"code":500}"#
-
-  @Test func aNodesRefusalComesByTheStreamForErrors() {
-    let status = PodStreamUpgrade.status(
-      ofRefusal: ByteBuffer(string: "container not found (\"c\")\n"))
-    let messages = PodStreamChannels(options(stdout: true)).refusal(status)
-    #expect(messages.map(bytes) == [[1], [3] + Array(Self.notFound.utf8)])
-    // A status stays what it is.
-    let own = #"{"kind":"Status","status":"Failure","message":"no"}"#
-    #expect(PodStreamUpgrade.status(ofRefusal: ByteBuffer(string: own))["message"] == "no")
-  }
+  private static let pods: String = "/api/v1/namespaces/default/pods"
 
   @Test(
     arguments: [
@@ -261,8 +248,31 @@ struct PodStreamTests {
     }
   }
 
-  /// Over WebSockets a client is agreed with first, and then told that there is no node.
-  @Test func aNodeThatIsGoneIsNoFailedHandshake() async throws {
+  @Test func aNodesRefusalEndsTheHandshake() async throws {
+    try await TestServer.run { server in
+      var pod = KindTests.pod("b")
+      pod.set("n1", at: "spec", "nodeName")
+      #expect(try await server.admin.send(.POST, Self.pods, pod).status == 201)
+      try await TestBackend.run(
+        keys: (server.keys.api.certificate, server.keys.api.key),
+        { _, _ in TestBackend.response("container not found", status: "500 Internal Server Error") }
+      ) { kubelet in
+        try await ProxyTests.makeNode(kubelet, server)
+        let answer = try await exec(on: server, until: "container not found")
+        #expect(answer.hasPrefix("HTTP/1.1 500") && answer.contains("container not found"))
+      }
+    }
+  }
+
+  private func exec(on server: TestServer, until end: String) async throws -> String {
+    try await server.admin.talk(
+      "GET \(Self.pods)/b/exec?command=ls&stdout=1 HTTP/1.1\r\nHost: a\r\n"
+        + "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+        + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
+        + "Sec-WebSocket-Protocol: v5.channel.k8s.io\r\n\r\n", until: end, then: "", until: end)
+  }
+
+  @Test func aNodeThatIsGoneEndsTheHandshake() async throws {
     try await TestServer.run { server in
       let core = "/api/v1/namespaces/default/pods"
       var pod = KindTests.pod("b")
@@ -276,14 +286,8 @@ struct PodStreamTests {
       let log = try await server.admin.get("\(core)/b/log?timestamps=true&follow=true")
       #expect(log.status == 500 && log.message.hasPrefix("Get \"https://127.0.0.1:"))
       #expect(log.message.contains("?follow=true&timestamps=true\": dial tcp 127.0.0.1:"))
-      let answer = try await server.admin.talk(
-        "GET \(core)/b/exec?command=ls&stdout=1 HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"
-          + "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
-          + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
-          + "Sec-WebSocket-Protocol: v5.channel.k8s.io\r\n\r\n", until: "\"code\":500}", then: "",
-        until: "\"code\":500}")
-      #expect(answer.hasPrefix("HTTP/1.1 101"))
-      #expect(answer.contains("Internal error occurred: error sending request: Post "))
+      let answer = try await exec(on: server, until: "\"code\":500}")
+      #expect(answer.hasPrefix("HTTP/1.1 500") && answer.contains("error dialing backend"))
     }
   }
 }

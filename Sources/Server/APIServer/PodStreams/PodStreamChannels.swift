@@ -124,9 +124,4 @@ struct PodStreamChannels: Sendable {
     let message = status["message"]?.stringValue ?? ""
     return ByteBuffer(bytes: APIStatus.internalError(message).object.serialized())
   }
-
-  /// All that a client gets of a command that could not begin.
-  func refusal(_ status: JSONValue) -> [ByteBuffer] {
-    [greeting, Self.message(.error, ByteBuffer(bytes: status.serialized()))]
-  }
 }

@@ -1,6 +1,5 @@
 import HTTPRelay
 import HTTPServing
-import JSONDocument
 import KubernetesCore
 import NIOCore
 import NIOHTTP1
@@ -17,7 +16,6 @@ struct PodStreamUpgrade: Sendable {
 
   private static let channels = "v5.channel.k8s.io"
   private static let portForward = "SPDY/3.1+portforward.k8s.io"
-  private static let maximumReasonBytes = 64 * 1024
 
   private let handshake: WebSocketHandshake
   private let subprotocol: String
@@ -47,58 +45,18 @@ struct PodStreamUpgrade: Sendable {
 
   /// Asks the node, and answers the client.
   ///
-  /// A client whose streams are this server's is agreed with whatever the node says, and learns from the
-  /// stream for errors why it gets nowhere.
+  /// A failure ends the handshake, as when upstream's kubelet takes the WebSocket. Older kubectls can
+  /// miss an error that directly follows the handshake, and then exit with 0.
   func answer(_ request: APIRequest, _ streamed: StreamedRequest, to route: ReverseProxy.Route)
     async throws(ReverseProxy.Failure) -> HTTPResponse
   {
     var request = request
     request.headers = forwarded(request.headers)
-    let exchange: BackendExchange
-    do throws(ReverseProxy.Failure) {
-      exchange = try await ReverseProxy.begin(request, streamed, to: route)
-    } catch {
-      guard case .channels(let channels) = payload else { throw error }
-      let url = "https://\(route.backend.authority)\(route.target)"
-      let reason = "error sending request: Post \(GoFormat.quoted(url)): \(error.message)"
-      return refusal(channels.refusal(APIStatus.internalError(reason).object))
-    }
-    if exchange.isUpgraded {
-      return agreement(.upgraded(exchange, codec: { PodStreamHandler.handlers(payload) }))
-    }
-    guard case .channels(let channels) = payload else {
-      return ReverseProxy.response(exchange, to: request)
-    }
-    let body = try? await exchange.collect(limit: Self.maximumReasonBytes)
-    exchange.cancel()
-    return refusal(channels.refusal(Self.status(ofRefusal: body)))
-  }
-
-  /// What a client is told of a node's refusal: what the node says, in a status.
-  static func status(ofRefusal body: ByteBuffer?) -> JSONValue {
-    if let body, let status = try? JSONValue(parsing: Array(body.readableBytesView)),
-      status["kind"] == "Status"
-    {
-      return status
-    }
-    let reason =
-      body.map { String(buffer: $0).trimmedLine } ?? "unable to read error from server response"
-    return APIStatus.internalError("unable to upgrade connection: \(reason)").object
-  }
-
-  private func agreement(_ body: HTTPResponse.Body) -> HTTPResponse {
+    let exchange = try await ReverseProxy.begin(request, streamed, to: route)
+    guard exchange.isUpgraded else { return ReverseProxy.response(exchange, to: request) }
     var response = HTTPResponse(status: .switchingProtocols, bytes: [])
     response.headers = handshake.headers(agreeingTo: subprotocol)
-    response.body = body
+    response.body = .upgraded(exchange, codec: { PodStreamHandler.handlers(payload) })
     return response
-  }
-
-  private func refusal(_ messages: [ByteBuffer]) -> HTTPResponse {
-    agreement(
-      .stream { stream in
-        for message in messages { stream.write(WebSocketFrames.binary(message)) }
-        stream.write(WebSocketFrames.end)
-        stream.finish()
-      })
   }
 }
