@@ -371,10 +371,10 @@ let modules: [Target] = [
     "Diagnosis/ClusterChecks",
     [
       "APIRegistry", "APIServer", "Admission", "ClusterConfiguration", "ClusterDNS",
-      "ClusterMessages", "ComponentHealth", "HostEnrollment", "JSONDocument", "Keyspace", "Kubelet",
-      "KubernetesClient", "KubernetesCore", "KubernetesRules", "KubernetesSchema", "LogHistory",
-      "PodNetwork", "PortClaims", "Scheduler", "ServiceProxy", "YAMLDocument", asn1, logging,
-      nioPosix, x509,
+      "ClusterMessages", "ComponentHealth", "ControllerManager", "HostEnrollment", "JSONDocument",
+      "Keyspace", "Kubelet", "KubernetesClient", "KubernetesCore", "KubernetesRules",
+      "KubernetesSchema", "LogHistory", "PodNetwork", "PortClaims", "Scheduler", "ServiceProxy",
+      "YAMLDocument", asn1, logging, nioPosix, x509,
     ]),
   module(
     "Diagnosis/ChangePlan",

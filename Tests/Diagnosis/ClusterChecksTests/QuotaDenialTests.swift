@@ -75,6 +75,27 @@ struct QuotaDenialTests {
     #expect(found.map { $0.contains(denial ?? "") } == (denial == nil ? [] : [true]), "\(found)")
   }
 
+  @Test(
+    arguments: [
+      (["a-db-0", "b-db-0"], "1Gi", "b-db-1"), (["a-db-0", "b-db-0"], "2Gi", nil),
+      (["a-db-0", "b-db-0", "a-db-1", "a-db-2", "b-db-2"], "0", "b-db-1"),
+      (["a-db-0", "b-db-0", "a-db-1", "a-db-2", "b-db-2"], "1Gi", nil),
+    ] as [([String], String, String?)])
+  func theNextPodsClaimsCountTogether(claims: [String], room: String, rejected: String?) throws {
+    let spec = "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}"
+    let objects =
+      [
+        """
+        kind: StatefulSet, metadata: {name: db}, spec: {replicas: 3,
+          template: {spec: {containers: [{name: a, image: a}]}},
+          volumeClaimTemplates: [{metadata: {name: a}, \(spec)}, {metadata: {name: b}, \(spec)}]}
+        """, Self.quota("requests.storage", room, used: "0"),
+      ] + claims.map { "kind: PersistentVolumeClaim, metadata: {name: \($0)}" }
+    let found = try findings(objects, .podRejected)
+    let lead = "the claim \(rejected ?? "") of a new pod would be rejected: exceeded quota"
+    #expect(found.map { $0.hasPrefix(lead) } == (rejected == nil ? [] : [true]), "\(found)")
+  }
+
   @Test(arguments: [("ReplicaSetCreateError", true), ("NewReplicaSetCreated", false)])
   func aDeploymentWithoutItsReplicaSetFails(reason: String, fails: Bool) throws {
     let deployment = """

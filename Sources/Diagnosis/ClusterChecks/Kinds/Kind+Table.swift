@@ -145,8 +145,8 @@ extension Finding.Kind {
     case .podRejected:
       Definition(
         scope: .state, severities: [.harm, .unknown, .warning],
-        meaning: "Admission would reject a workload's next pod.",
-        remedy: "Change the pod template, or the policy or quota that rejects it.",
+        meaning: "Admission would reject a workload's next pod, or a claim that it needs.",
+        remedy: "Change the template, or the policy or quota that rejects it.",
         traits: [.endsWithRollout, .expectedDuringStartup, .predictedPodFailure])
     case .podUnschedulable:
       Definition(
