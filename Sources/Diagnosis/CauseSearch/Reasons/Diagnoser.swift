@@ -235,14 +235,13 @@ private struct Diagnoser {
     let edits = try await search.checks.edits(of: quotas, in: []).changes
     var found: [Diagnosis.Finding] = []
     for quota in try await search.checks.objects(quotas) {
-      let denial = denials.first { $0.quota == quota.subject }
-      let edit = edits.first {
-        $0.event.key == quota.key && ($0.previous != nil || $0.event.previousRevision == 0)
-          && denial?.isDecided(byEditFrom: $0.previous?.object, to: $0.event.object) == true
+      let own = denials.filter { $0.quota == quota.subject }
+      let edit = edits.first { edit in
+        edit.event.key == quota.key && (edit.previous != nil || edit.event.previousRevision == 0)
+          && own.contains { $0.isDecided(byEditFrom: edit.previous?.object, to: edit.event.object) }
       }
       if edit == nil {
-        search.checks.limits.insert(
-          "The limit of \(quota.subject) is older than the searched edits.")
+        search.checks.limits.insert("None of the searched edits set the limit of \(quota.subject).")
       }
       let usage = QuotaDenial.usage(of: quota.object ?? .null)
       found.append(
