@@ -46,7 +46,7 @@ struct TrialHistoryTests {
   private static let failing: JSONValue = cronJob(succeeded: "1999-12-31T00:00:05Z")
 
   private enum Step {
-    case job, change, earlierChange, undo, deletion, ownDeletion, goodRun, badRun
+    case job, change, earlierChange, undo, deletion, ownDeletion, goodRun, badRun, edit, label
   }
 
   /// Takes the steps between two looks, and returns the objects that have failed.
@@ -58,10 +58,17 @@ struct TrialHistoryTests {
       let (key, source) = (Self.job.key.description, history.source())
       let start = try await history.write("configmaps/a/settings")
       var (end, changes): (Revision, [Change]) = (start, [])
+      var cronJob = Self.healthy
       for step in steps {
+        if step == .edit || step == .label {
+          cronJob.set("b", at: step == .edit ? "spec" : "metadata", "a")
+          try await history.write(Self.cronJob.key.description, value: cronJob)
+          continue
+        }
         guard step != .goodRun, step != .badRun else {
+          cronJob["status"] = (step == .goodRun ? Self.healthy : Self.failing)["status"]
           try await history.write(
-            Self.cronJob.key.description, value: step == .goodRun ? Self.healthy : Self.failing,
+            Self.cronJob.key.description, value: cronJob,
             user: "system:serviceaccount:kube-system:cronjob-controller", cause: start)
           continue
         }
@@ -113,6 +120,12 @@ struct TrialHistoryTests {
     let steps: [Step] = [.job, .change, .deletion, .job]
     #expect(try await failures(of: Self.job(), [.goodRun] + steps) == [Self.cronJob])
     #expect(try await failures(of: Self.job(), [.badRun] + steps) == [])
+    for past in [[Step.goodRun, .label], [.badRun, .edit, .goodRun, .label]] {
+      #expect(try await failures(of: Self.job(), past + steps) == [Self.cronJob], "\(past)")
+    }
+    for past in [[Step.goodRun, .edit], [.goodRun, .edit, .label]] {
+      #expect(try await failures(of: Self.job(), past + steps) == [], "\(past)")
+    }
   }
 
   @Test func onlyARunWithTheUndoneTemplateIsOutdated() {

@@ -7,6 +7,8 @@ import LogHistory
 /// Finds the Jobs that a change has made fail. It reads the log, because a TTL or a history limit
 /// can remove a Job between two looks.
 struct JobFailures {
+  private static let maximumWritesBetweenRuns: Int = 32
+
   /// One for each Job or owner within the change's reach.
   private(set) var findings: [Finding] = []
   /// The Jobs that ran before the change, and that it has made fail.
@@ -135,12 +137,21 @@ struct JobFailures {
   {
     guard owner.isOne(of: .cronJobs) else { return false }
     do {
-      let last = try await source.lastChange(of: owner.key, notAfter: run.createRevision - 1)
-      guard let cronJob = last?.event.object.map({ BatchV1.CronJob($0) }),
-        let success = cronJob.status.lastSuccessfulTime
+      var write = try await source.lastChange(of: owner.key, notAfter: run.createRevision - 1)
+      guard let cronJob = write?.event.object.map({ BatchV1.CronJob($0) }),
+        let success = cronJob.status.lastSuccessfulTime,
+        success.seconds >= cronJob.status.lastScheduleTime?.seconds ?? 0
       else { return false }
-      let isEdited = last?.previous?.object.map { BatchV1.CronJob($0).spec != cronJob.spec }
-      return isEdited != true && success.seconds >= cronJob.status.lastScheduleTime?.seconds ?? 0
+      // Back to the version from which the successful run was made.
+      for _ in 0..<maximumWritesBetweenRuns {
+        guard let previous = write?.previous,
+          let earlier = previous.object.map({ BatchV1.CronJob($0) })
+        else { return write?.event.previousRevision == 0 }
+        guard earlier.spec == cronJob.spec else { return false }
+        if earlier.status.lastScheduleTime != cronJob.status.lastScheduleTime { return true }
+        write = try await source.lastChange(of: owner.key, notAfter: previous.revision)
+      }
+      return false
     } catch let error as LogToolError where error.kind != .unavailable {
       return false
     }
