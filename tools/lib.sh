@@ -403,9 +403,10 @@ run_tests() {
 # thousands of lines hide them. Fails if a test was skipped and TAFFRAIL_SKIP_NOTHING is set.
 summarize_tests() {
   local failed skipped
-  # The first issue of each test, with its comments and the cause of a Python script's failure.
+  # The first issue of each test, with its comments and the cause of a script's failure.
   failed=$(awk '/^[^ ]+ Test .* recorded an issue/ { left = seen[$3]++ ? 0 : 4; if (left) print; next }
-    /^(◇|✔|✘)/ { left = 0 } /^ *(FAIL|ERROR): (test|setUp|tearDown)/ { left = 24 } left && left-- { print }' "$1" |
+    /^(◇|✔|✘)/ { left = 0 } /^ *((FAIL|ERROR): (test|setUp|tearDown)|FAILED: )/ { left = 24 }
+    left && left-- { print }' "$1" |
     head -n 100 | cut -c1-600) || true
   skipped=$(grep -aE '^[^ ]+ (Test|Suite) .* skipped(: .*|\.)$' "$1") || true
   [ -z "$failed" ] || printf '\nFailed (all output is in %s):\n%s\n' "$1" "$failed"

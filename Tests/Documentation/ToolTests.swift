@@ -96,4 +96,16 @@ struct ToolTests {
     let script = #"source "$0/tools/lib.sh"; TAFFRAIL_SKIP_NOTHING=$2 summarize_tests "$1""#
     #expect(Int(try bash(script, log, example.skipNothing).exit.status) == example.status)
   }
+
+  @Test func theSummaryNamesTheFailedCheckOfALongScript() throws {
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let log = directory.path + "/log"
+    let lines =
+      ["✘ Test a() recorded an issue"] + Array(repeating: "  passed", count: 50)
+      + ["  FAILED: the pod runs", "  its diagnosis", "✘ Test a() failed"]
+    try lines.joined(separator: "\n").write(toFile: log, atomically: true, encoding: .utf8)
+    let summary = try bash(#"source "$0/tools/lib.sh"; summarize_tests "$1""#, log).outputText
+    #expect(summary.hasSuffix("  FAILED: the pod runs\n  its diagnosis\n"))
+  }
 }
