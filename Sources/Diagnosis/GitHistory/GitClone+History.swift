@@ -50,11 +50,13 @@ extension GitClone {
 
   package func history(of source: GitSource, on branch: Branch) async throws -> BranchHistory {
     let limit = ["--no-merges", "--max-count=\(Self.maximumCommits + 1)"]
-    let start = source.from.map { ["^" + $0] } ?? []
-    let synced = Set(try await git.lines(["rev-list"] + limit + [source.to] + start + ["--"]))
-    let fields = try await git.lines(
-      ["log", "-z", "--topo-order", "--raw", "--root", "--no-renames", "--no-abbrev", "--no-color"]
-        + ["--format=%x01%H%x01%an%x01%s"] + limit + [branch.tip] + start + ["--"])
+    let end: [String] = source.from.map { ["^" + $0, "--"] } ?? ["--"]
+    let synced = Set(try await git.lines(["rev-list"] + limit + [source.to] + end))
+    let log: [String] = [
+      "log", "-z", "--topo-order", "--raw", "--root", "--no-renames", "--no-abbrev", "--no-color",
+      "--format=%x01%H%x01%an%x01%s",
+    ]
+    let fields = try await git.lines(log + limit + [branch.tip] + end)
     var entries: [(commit: GitCommit, files: [ChangedFile])] = []
     var rest = fields[...]
     while let field = rest.popFirst() {

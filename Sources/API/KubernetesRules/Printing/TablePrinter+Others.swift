@@ -49,7 +49,9 @@ extension TablePrinter {
       let parent = row.object.at("spec", "parentRef")
       let resource = [parent?["resource"]?.stringValue, parent?["group"]?.stringValue]
         .compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: ".")
-      let parts = [resource, parent?["namespace"]?.stringValue, parent?["name"]?.stringValue]
+      let parts: [String?] = [
+        resource, parent?["namespace"]?.stringValue, parent?["name"]?.stringValue,
+      ]
       return [
         .string(row.name),
         .string(parts.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: "/")),

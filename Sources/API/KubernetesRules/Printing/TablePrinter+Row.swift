@@ -12,8 +12,14 @@ extension TablePrinter {
       self.now = now
     }
 
+    #if compiler(<6.3)
+      @_disfavoredOverload  // Otherwise a call with two keys is ambiguous.
+    #endif
     func string(_ path: String...) -> String { object.at(path: path)?.stringValue ?? "" }
     func int(_ path: String...) -> Int64 { object.at(path: path)?.intValue ?? 0 }
+    #if compiler(<6.3)
+      @_disfavoredOverload  // Otherwise a call with two keys is ambiguous.
+    #endif
     func list(_ path: String...) -> [JSONValue] { object.at(path: path)?.arrayValue ?? [] }
     // The usual paths, without an array of their names.
     func string(_ first: String, _ second: String) -> String {
