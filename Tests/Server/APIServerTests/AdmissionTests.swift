@@ -31,6 +31,32 @@ import Testing
     ["status": ["hard": hard, "used": used]]
   }
 
+  @Test func aClaimOutsideALimitRangeCanBeDeleted() async throws {
+    try await TestServer.run { server in
+      let (admin, claims) = (server.admin, Self.namespace + "/persistentvolumeclaims")
+      let claim: JSONValue = [
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": ["name": "c"],
+        "spec": ["accessModes": ["ReadWriteOnce"], "resources": ["requests": ["storage": "1Gi"]]],
+      ]
+      let range: JSONValue = [
+        "apiVersion": "v1", "kind": "LimitRange", "metadata": ["name": "r"],
+        "spec": ["limits": [["type": "PersistentVolumeClaim", "max": ["storage": "1Mi"]]]],
+      ]
+      try #require(try await admin.send(.POST, claims, claim).status == 201)
+      #expect(try await admin.send(.POST, Self.namespace + "/limitranges", range).status == 201)
+      func removeFinalizers() async throws -> Int {
+        try await admin.send(
+          .PATCH, claims + "/c", ["metadata": ["finalizers": .null]],
+          contentType: "application/merge-patch+json"
+        ).status
+      }
+      #expect(try await removeFinalizers() == 403)
+      #expect(try await admin.send(.DELETE, claims + "/c").status == 200)
+      #expect(try await removeFinalizers() == 200)
+      #expect(try await admin.get(claims + "/c").status == 404)
+    }
+  }
+
   /// Whatever their names, and however quickly they come: a pod pays for one of the claims that say they were
   /// made for it.
   @Test func aPodPaysForOneClaimOfDevices() async throws {

@@ -36,6 +36,8 @@ final class LimitRangerPlugin: MutatingAdmission, ValidatingAdmission {
   }
 
   private func ranges(_ request: AdmissionRequest) -> [JSONValue] {
+    // An object that is being deleted must be able to lose its finalizers.
+    guard request.oldObject?.meta.isBeingDeleted != true else { return [] }
     let prefix = Key(resource: "limitranges", group: "", namespace: request.namespace, name: "")
     return request.cluster.entries(prefix: prefix).compactMap { try? JSONValue(parsing: $0.value) }
   }
