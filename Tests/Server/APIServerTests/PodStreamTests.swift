@@ -163,10 +163,22 @@ struct PodStreamTests {
     // An empty write is done when all before it is.
     try channel.writeOutbound(ByteBuffer())
     #expect(try written(channel) == [])
+    try channel.writeOutbound(SPDYFrame.dataFrame(stream: 1, ByteBuffer(string: "{}")))
+    #expect(try written(channel) == [0x82, 3, 3] + Array("{}".utf8))
     channel.close(promise: nil)
     channel.embeddedEventLoop.run()
     #expect(try written(channel) == [0x88, 2, 0x03, 0xE8])
     #expect(!channel.isActive)
+  }
+
+  @Test func aCommandWithoutAStatusFails() throws {
+    let channel = try channel(.channels(PodStreamChannels(options(stdout: true))))
+    channel.close(promise: nil)
+    channel.embeddedEventLoop.run()
+    let frames = try written(channel)
+    try #require(frames.prefix(2) == [0x82, 126] && frames[4] == 3)
+    #expect(try JSONValue(parsing: Array(frames.dropFirst(5).dropLast(4)))["status"] == "Failure")
+    #expect(frames.suffix(4) == [0x88, 2, 0x03, 0xE8])
   }
 
   @Test func portsAreForwardedAsBytes() throws {

@@ -39,6 +39,8 @@ struct PodStreamChannels: Sendable {
   private var reader = SPDYFrame.Reader()
   /// Of the message of which more fragments may follow; nil: it is for nobody.
   private var current: Channel?
+  /// Whether the node has said how the command ended.
+  private var hasStatus: Bool = false
 
   init(_ options: ConnectOptions) {
     var channels: [Channel] = [.error]
@@ -100,6 +102,7 @@ struct PodStreamChannels: Sendable {
         let index = Int(stream / 2)
         guard stream % 2 == 1, index < channels.count, data.readableBytes > 0 else { continue }
         let channel = channels[index]
+        if channel == .error { hasStatus = true }
         output.messages.append(
           Self.message(channel, channel == .error ? Self.passedOn(data) : data))
       case .ping(let id): output.answer.writeImmutableBuffer(SPDYFrame.ping(answering: id))
@@ -107,6 +110,14 @@ struct PodStreamChannels: Sendable {
       }
     }
     return output
+  }
+
+  /// The last message of a stream that ends before its command. Clients take silence for success.
+  var interruption: ByteBuffer? {
+    guard !hasStatus else { return nil }
+    let status = APIStatus.internalError(
+      "the connection to the node ended before the command did, so its result is unknown")
+    return Self.message(.error, ByteBuffer(bytes: status.object.serialized()))
   }
 
   private static func message(_ channel: Channel, _ data: ByteBuffer) -> ByteBuffer {

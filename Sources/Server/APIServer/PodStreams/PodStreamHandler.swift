@@ -61,7 +61,7 @@ final class PodStreamHandler: ChannelDuplexHandler {
       guard context.channel.isWritable else { return }
       let pong = WebSocketFrame(fin: true, opcode: .pong, data: frame.unmaskedData)
       context.writeAndFlush(wrapOutboundOut(pong), promise: nil)
-    case .connectionClose: close(context: context, mode: .all, promise: nil)
+    case .connectionClose: close(context, .normalClosure, mode: .all, promise: nil)
     default: break
     }
   }
@@ -103,6 +103,11 @@ final class PodStreamHandler: ChannelDuplexHandler {
   }
 
   func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+    if mode != .input, !hasSaidEnd, case .channels(let channels) = payload,
+      let interruption = channels.interruption
+    {
+      write(interruption, context)
+    }
     close(context, .normalClosure, mode: mode, promise: promise)
   }
 
