@@ -58,7 +58,8 @@ extension NodeRuntime {
       cgroupProcesses,
       {
         processes {
-          $0 == "-address" && $1 == ownSocketPath || $0 == "--root" && $1.hasPrefix(runDirectory + "/")
+          $0 == "-address" && $1 == ownSocketPath
+            || $0 == "--root" && $1.hasPrefix(runDirectory + "/")
         }
       },
     ]
