@@ -38,4 +38,38 @@ struct RuntimeTeardownTests {
     try await runtime.destroy(removingState: true)
     #expect(access(cgroup, F_OK) != 0, "left: \(KernelFile.text("\(cgroup)/cgroup.procs"))")
   }
+
+  /// With cgroup v1, a process that another's cgroup freezes outlasts SIGKILL. With v2 it ends.
+  @Test func aSurvivorIsAnError() async throws {
+    let runtime = try TestNode(number: 73).runtime
+    let isV1 = access("/sys/fs/cgroup/freezer", F_OK) == 0
+    let cgroup = "/sys/fs/cgroup\(isV1 ? "/pids" : "")\(runtime.cgroupParent)/pod"
+    let freezer = isV1 ? "/sys/fs/cgroup/freezer/taffrail-survivor-\(getpid())" : cgroup
+    let state = "\(freezer)/\(isV1 ? "freezer.state" : "cgroup.freeze")"
+    func write(_ text: String, to path: String) throws {
+      try text.write(toFile: path, atomically: false, encoding: .utf8)
+    }
+    let process = try ChildProcess.start(["sleep", "600"])
+    defer {
+      try? write("THAWED", to: state)
+      process.terminateAndWait()
+      rmdir(freezer)
+    }
+    for folder in [cgroup, freezer] {
+      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+      try write("\(process.pid)", to: "\(folder)/cgroup.procs")
+    }
+    try write(isV1 ? "FROZEN" : "1", to: state)
+    if isV1 {
+      while !KernelFile.text(state).hasPrefix("FROZEN") {
+        try await Task.sleep(for: .milliseconds(10))
+      }
+      await #expect(throws: NodeRuntime.Survivors(ids: [process.pid])) {
+        try await runtime.destroy(removingState: false)
+      }
+      try write("THAWED", to: state)
+    }
+    try await runtime.destroy(removingState: true)
+    #expect(access(cgroup, F_OK) != 0)
+  }
 }

@@ -4,6 +4,16 @@ import Glibc
 import PodNetwork
 
 extension NodeRuntime {
+  /// Processes of pods that outlast SIGKILL, as in a call to a hung file system.
+  struct Survivors: Error, Equatable, CustomStringConvertible {
+    let ids: [pid_t]
+
+    var description: String {
+      "these processes of pods do not end: \(ids.map { String($0) }.joined(separator: ", ")); "
+        + "restart the machine"
+    }
+  }
+
   /// Ends everything that this node's runtime runs and removes what it mounted, also when its
   /// containerd is dead: processes in the node's cgroups, shims and containerd (known by its
   /// socket and configuration in their command lines), mounts below the node's folders, cgroups,
@@ -14,8 +24,14 @@ extension NodeRuntime {
   /// - Parameter removingState: whether the folder goes as well, with the logs of the node's pods;
   ///   otherwise images, logs and volumes stay, and a new `prepare()` starts from them. A host
   ///   always keeps its volumes and the data of drivers.
+  /// - Throws: `Survivors`, after everything else is removed. Their cgroups stay, so that the next
+  ///   call finds them too.
   public func destroy(removingState: Bool) async throws {
-    try await OwnThread.value { try destroyBlocking(removingState: removingState) }
+    let ids = try await OwnThread.value {
+      try destroyBlocking(removingState: removingState)
+      return cgroupProcesses().filter(isRunning).sorted()
+    }
+    guard ids.isEmpty else { throw Survivors(ids: ids) }
   }
 
   private func destroyBlocking(removingState: Bool) throws {
@@ -38,12 +54,6 @@ extension NodeRuntime {
       HostCNI.removeCopiedPlugin(record: copiedPluginRecord)
       for path in statePaths where path != pluginsDirectory { try remove(path) }
       try removePluginState()
-      let survivors = cgroupProcesses().filter(isRunning).sorted()
-      guard survivors.isEmpty else {
-        throw CommandError(
-          command: Command(["kill", "-KILL"] + survivors.map { String($0) }), status: 1,
-          output: "these processes of pods do not end; restart the machine")
-      }
     } else {
       try remove(ipamDirectory)
     }

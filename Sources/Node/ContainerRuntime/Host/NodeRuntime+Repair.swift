@@ -28,16 +28,21 @@ extension NodeRuntime {
     guard external == nil else { return nil }
     let files = FileManager.default
     guard files.fileExists(atPath: containerdRoot) else {
-      if files.fileExists(atPath: runDirectory) { try await destroy(removingState: false) }
+      if files.fileExists(atPath: runDirectory) { try await killContainers() }
       return nil
     }
     guard let database = lostDatabase else { return nil }
-    try await destroy(removingState: false)
+    try await killContainers()
     let quarantine = "\(containerdRoot).corrupt"
     try? files.removeItem(atPath: quarantine)
     try files.moveItem(atPath: containerdRoot, toPath: quarantine)
     return "\(database) is missing or corrupt; images and containers are recreated, and volumes "
       + "are kept. The old state is in \(quarantine) and can be removed"
+  }
+
+  /// A killed process that is stuck in the kernel must not keep containerd from starting.
+  private func killContainers() async throws {
+    do { try await destroy(removingState: false) } catch is Survivors {}
   }
 
   /// The path of a database that is corrupt, or missing although there are layers to describe.
