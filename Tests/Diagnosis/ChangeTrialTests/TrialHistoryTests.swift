@@ -120,7 +120,8 @@ struct TrialHistoryTests {
     let steps: [Step] = [.job, .change, .deletion, .job]
     #expect(try await failures(of: Self.job(), [.goodRun] + steps) == [Self.cronJob])
     #expect(try await failures(of: Self.job(), [.badRun] + steps) == [])
-    for past in [[Step.goodRun, .label], [.badRun, .edit, .goodRun, .label]] {
+    let busy = [Step.goodRun] + Array(repeating: .label, count: 40)
+    for past in [[Step.goodRun, .label], [.badRun, .edit, .goodRun, .label], busy] {
       #expect(try await failures(of: Self.job(), past + steps) == [Self.cronJob], "\(past)")
     }
     for past in [[Step.goodRun, .edit], [.goodRun, .edit, .label]] {

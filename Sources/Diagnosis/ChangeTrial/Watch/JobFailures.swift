@@ -151,7 +151,8 @@ struct JobFailures {
         if earlier.status.lastScheduleTime != cronJob.status.lastScheduleTime { return true }
         write = try await source.lastChange(of: owner.key, notAfter: previous.revision)
       }
-      return false
+      // No edit was found, and an excuse needs one.
+      return true
     } catch let error as LogToolError where error.kind != .unavailable {
       return false
     }
