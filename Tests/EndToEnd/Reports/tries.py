@@ -85,8 +85,8 @@ class Attempt(Trial):
         result["status"], is_written = process.returncode, "Nothing was written" not in process.stdout
         result["edit_lost"] = self.has_lost([value for _, value in edits.results if value])
         if process.returncode == 1 and not is_written:
-            # No verdict: a kill can break the command's first write.
-            if "(ServiceUnavailable)" not in process.stderr:
+            # No verdict: a kill can break the command's first write, or the first verification's `kubectl exec`.
+            if not re.search(r"\(ServiceUnavailable\)|websocket: close 1006", process.stdout + process.stderr):
                 raise Unproved("it exited with 1 before the change")
             result["ending"] = "interrupted"
         elif not case["outage"]:
