@@ -169,6 +169,10 @@ extension RaftNode {
       becomeFollower(term: term, leader: 0)
       // The vote was split, and nobody leads: no need to wait as long as for a leader's word.
       drawElectionTimeout(least: max(2, configuration.electionTicks / 3))
+    } else if role == .candidate, haveFastVotersResponded {
+      // Only a slow or dead voter could break the tie. The pause lets a rival that has won say so.
+      let pause = max(1, configuration.electionTicks / 10)
+      electionTimeout = min(electionTimeout, electionElapsed + pause + random.next(below: pause))
     }
   }
 

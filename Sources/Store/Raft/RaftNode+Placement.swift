@@ -21,7 +21,7 @@ extension RaftNode {
   /// Times below this one are all equally good.
   private var noticeableTicks: Int { max(2, configuration.electionTicks / 3) }
 
-  private func isMuchSlower(_ ticks: Int, than other: Int) -> Bool {
+  func isMuchSlower(_ ticks: Int, than other: Int) -> Bool {
     ticks >= noticeableTicks && ticks >= 4 * other
   }
 

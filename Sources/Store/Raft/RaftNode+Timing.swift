@@ -64,10 +64,21 @@ extension RaftNode {
   /// The time in which a quorum would have synced a message of this replica and responded; nil
   /// while no quorum is measured.
   public var quorumTicks: Int? {
-    let ticks = quorumMinimum { position in
-      position == own ? syncs.ticks : speeds[peers[position]].map { $0.roundTrip + $0.sync } ?? .max
-    }
+    let ticks = quorumMinimum { responseTicks(at: $0) }
     return ticks == .max ? nil : ticks
+  }
+
+  /// Whether only votes are outstanding whose voters are much slower than a quorum, or not measured.
+  var haveFastVotersResponded: Bool {
+    guard let quorumTicks else { return false }
+    return (incoming + outgoing).allSatisfy {
+      votes[$0] != nil || isMuchSlower(responseTicks(at: $0), than: quorumTicks)
+    }
+  }
+
+  /// The time in which a voter would have synced a message and responded; `.max` if not measured.
+  private func responseTicks(at position: Int) -> Int {
+    position == own ? syncs.ticks : speeds[peers[position]].map { $0.roundTrip + $0.sync } ?? .max
   }
 
   /// The time that this replica would need for a write as the leader, which also waits for its own

@@ -44,6 +44,12 @@ struct LastingSlowness: Sendable, CustomStringConvertible {
     return Self.time(milliseconds: 1) * bytes * Self.byteScale * 8 / (megabitsPerSecond * 1_000)
   }
 
+  /// The limit of a failover whose first write needs a slow replica.
+  var failoverTime: Int {
+    Self.time(milliseconds: 2_000) + 10 * (sync + roundTrip)
+      + 12 * transmissionTime(bytes: Self.largeValueBytes)
+  }
+
   var description: String {
     let unit = Self.time(milliseconds: 1)
     return "\(victim): syncs of \(sync / unit) ms, round trips of \(roundTrip / unit) ms"

@@ -73,7 +73,9 @@ extension Simulation {
       if random.chance(15) {
         mutations.append(.delete(key: key))
       } else {
-        let isLarge = offset == 0 && slownessRun?.writesLargeValues == true && random.chance(40)
+        let isLarge =
+          offset == 0 && slownessRun?.writesLargeValues == true && random.chance(40)
+          && slownessRun?.admitLargeValue(at: now) == true
         let count =
           isLarge ? LastingSlowness.largeValueBytes : random.next(in: 1...profile.valueBytes)
         let value = (0..<count).map { _ in

@@ -40,8 +40,21 @@ struct SlownessRun {
   var failure: (time: Int, requestID: UInt64) = (0, 0)
   /// Whether a write that began after the failure has succeeded.
   var hasResumed: Bool = false
+  /// When a link without other traffic would have carried all large values, with a tenth to spare.
+  private var largeValuesCarried: Int = 0
+
+  init(slowness: LastingSlowness) { self.slowness = slowness }
 
   var writesLargeValues: Bool { !victims.isEmpty && slowness.megabitsPerSecond != nil }
+
+  /// Admits bursts of five, and then 90% of the bandwidth. A follower whose link is slower than the
+  /// writes falls behind without bound, whatever the store does.
+  mutating func admitLargeValue(at now: Int) -> Bool {
+    let cost = slowness.transmissionTime(bytes: LastingSlowness.largeValueBytes) * 10 / 9
+    guard largeValuesCarried - now <= 4 * cost else { return false }
+    largeValuesCarried = max(largeValuesCarried, now) + cost
+    return true
+  }
 
   func isSlow(_ connection: Connection) -> Bool {
     victims.contains(connection.from) || victims.contains(connection.to)
@@ -65,6 +78,8 @@ extension Simulation {
       killLeader()
     case .failover:
       guard run.hasResumed else {
+        let left = run.failure.time + run.slowness.failoverTime - now
+        if left > 0, hasNarrowLeader { return schedule(.scenario, in: left) }
         return failSlowness("no write in \((now - run.failure.time) / 100) ms after the kill")
       }
       // The term stays, so that later elections count toward the kill.
@@ -91,6 +106,12 @@ extension Simulation {
     guard let slowness = slownessRun?.slowness else { return 0 }
     return 10 * Self.second + 12 * (slowness.sync + slowness.roundTrip)
       + 12 * slowness.transmissionTime(bytes: LastingSlowness.largeValueBytes)
+  }
+
+  /// Probes do not measure bandwidth, so a replica with narrow links can win an election.
+  private var hasNarrowLeader: Bool {
+    guard let run = slownessRun, let leader = establishedLeader?.id else { return false }
+    return run.slowness.megabitsPerSecond != nil && run.victims.contains(leader)
   }
 
   private var highestTerm: Term { replicas.compactMap { $0.core?.raft.term }.max() ?? 0 }
@@ -167,8 +188,7 @@ extension Simulation {
     var limit = isSilent || readsByLease ? Self.second : Self.second / 5
     let fast = ids.count { $0 != leader.id && !run.victims.contains($0) }
     if fast <= ids.count / 2 || run.victims.contains(leader.id) {
-      limit = Self.second * 2 + 10 * (run.slowness.sync + run.slowness.roundTrip)
-      limit += 12 * run.slowness.transmissionTime(bytes: LastingSlowness.largeValueBytes)
+      limit = run.slowness.failoverTime
     }
     enter(.failover, for: limit)
     restartClients()

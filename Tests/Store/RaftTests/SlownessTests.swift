@@ -126,6 +126,20 @@ import Testing
     #expect((30..<40).contains(ticksInRole()))
   }
 
+  /// Replica 2 refuses its vote. Replica 3 is fast, slow, or not measured, as after its death.
+  @Test(arguments: [(0, 10..<20), (70, 1..<2), (nil, 1..<2)] as [(Int?, Range<Int>)])
+  mutating func aSplitVoteWaitsOnlyForFastVoters(syncTicks: Int?, wait: Range<Int>) {
+    node.setSpeed(Self.fast, of: 2)
+    node.setSpeed(syncTicks.map { PeerSpeed(roundTrip: 0, sync: $0, commit: $0) }, of: 3)
+    stand()
+    sync()
+    receive(.voteResponse(granted: false))
+    #expect(wait.contains(ticksInRole()))
+    #expect(node.role == .preCandidate && node.term == 1)
+    receive(.voteResponse(granted: true), from: 3)
+    #expect(node.role == .leader)
+  }
+
   /// Returns the successor that a leader chooses within 300 ticks in which a write waits.
   private mutating func successor(commits: Bool, syncs: Bool) -> ReplicaID? {
     _ = node.propose([[1]])

@@ -64,6 +64,15 @@ import Testing
     #expect(outcome.succeeded, "\(outcome)")
   }
 
+  /// 609: the writes outran a follower's link. 773: a split vote waited for a slow voter. 3306: a
+  /// request timed out while the leader's large messages held up its probes. 5221: a replica with
+  /// narrow links won the election.
+  @Test(arguments: [609, 773, 3_306, 5_221] as [UInt64])
+  func whatOnceFailedUnderSlownessDoesNotFailAgain(seed: UInt64) {
+    let outcome = runSimulation(seed: seed, options: SimulationOptions(scenario: .slowness))
+    #expect(outcome.succeeded, "\(outcome)")
+  }
+
   /// A failure can be replayed: the same seed tells the same story, traced or not.
   @Test(arguments: [3, 14, 159] as [UInt64])
   func aSeedAlwaysTellsTheSameStory(seed: UInt64) {

@@ -100,7 +100,9 @@ extension ReplicaCore {
     if refusesProposals { return shortest }
     let recentSync = recentSyncMilliseconds / configuration.tickMilliseconds
     if raft.pendingSyncTicks >= shortest { return min(longest, shortest + 2 * recentSync) }
-    if leaderRoundTripTicks != nil { return longest }
+    // The responses to probes may be queued behind the leader's large messages.
+    let isLeaderBusy = raft.leader != 0 && leaderBusyAt >= now - PeerProbes.expiryTicks
+    if leaderRoundTripTicks != nil || isLeaderBusy { return longest }
     return min(longest, shortest + 6 * max(recentSync, raft.quorumTicks ?? 0))
   }
 
